@@ -47,7 +47,7 @@ export const STEPS = [
 export type StepName = (typeof STEPS)[number];
 
 /** Something that goes wrong, and how it is mended; neither lasts longer than it takes. */
-interface Fault {
+export interface Fault {
   strike(roles: Roles): Promise<unknown>;
   mend(roles: Roles): Promise<unknown>;
 }

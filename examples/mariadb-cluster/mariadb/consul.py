@@ -36,7 +36,8 @@ class Consul:
     def leave(self) -> None:
         """Else the others take it to be there for some seconds."""
         try:
-            self.ask("PUT", f"session/destroy/{self.session}")
+            if self.session:
+                self.ask("PUT", f"session/destroy/{self.session}")
         except OSError as error:
             print(f"Consul hears later that this member has gone: {error}", flush=True)
 

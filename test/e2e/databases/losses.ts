@@ -6,7 +6,7 @@ import { z } from 'zod';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { seeded } from '../../support/gossip-simulation.ts';
-import { FAULTS } from '../moves.ts';
+import { FAULTS, type Fault } from '../moves.ts';
 import {
   covey,
   deploy,
@@ -84,6 +84,15 @@ export function clustered(
     const { balanced } = appSchema.parse(JSON.parse(stdout)).app;
     return new Map(balanced.map(({ node, members: [member] }) => [node, member?.role]));
   }
+
+  /** Waits until `covey app` says that of a node's member. */
+  const says = (node: NodeName, text: string) =>
+    eventually(
+      () => covey('node1', 'app', app.name),
+      ({ stdout }) => stdout.split('\n').some((line) => line.startsWith(node) && line.includes(text)),
+      GENEROUS,
+      1_000,
+    );
 
   /** All of them are there, and each of the others would lose nothing. Who leads. */
   async function whole(): Promise<NodeName> {
@@ -178,18 +187,55 @@ export function clustered(
   afterAll(removeAll, GENEROUS);
 
   return {
-    ...{ app: () => app, publish, removeAll, exec, query, members, whole, writing, expectNothingLost },
+    ...{ app: () => app, container, publish, removeAll, exec, query },
+    ...{ members, says, whole, writing, expectNothingLost },
   };
 }
 
+type Cluster = ReturnType<typeof clustered>;
+
+/** Something befalls who leads while another node writes, and is mended once another one leads. */
+async function outlast(
+  { whole, members, writing, expectNothingLost }: Cluster,
+  { strike, mend }: Fault,
+  choose: (others: NodeName[]) => NodeName,
+): Promise<string> {
+  const leader = await whole();
+  const other = choose(NODES.filter((node) => node !== leader));
+  const roles = { old: leader, next: leader, third: other };
+  const writer = await writing(other);
+  await writer.more();
+  await strike(roles);
+  try {
+    await eventually(
+      () => members(other),
+      (all) => [...all].some(([node, role]) => node !== leader && role === 'leader'),
+      GENEROUS,
+    );
+    await writer.more();
+  } finally {
+    await mend(roles);
+  }
+  await whole();
+  const { rows, longest } = await writer.end();
+  await expectNothingLost();
+  return `${rows} rows, the longest time without one ${longest} ms`;
+}
+
+/** Its machine answers, so Consul has to wait for the lease; and it wakes up as one that leads. */
+export function outlastsHang(cluster: Cluster) {
+  it('loses no acknowledged row with a leader that hangs, and wakes up', { timeout: GENEROUS }, async () => {
+    const hang: Fault = {
+      strike: ({ old }) => must(old, 'docker', 'pause', cluster.container()),
+      mend: ({ old }) => must(old, 'docker', 'unpause', cluster.container()),
+    };
+    console.log(`it hangs: ${await outlast(cluster, hang, ([other = MASTER]) => other)}`);
+  });
+}
+
 /** Tests that it loses nothing, whatever befalls who leads. */
-export function losesNothing({
-  app,
-  whole,
-  members,
-  writing,
-  expectNothingLost,
-}: ReturnType<typeof clustered>) {
+export function losesNothing(cluster: Cluster) {
+  const { app, whole, writing, expectNothingLost } = cluster;
   const random = seeded(SEED);
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
@@ -211,29 +257,10 @@ export function losesNothing({
     `loses no acknowledged row with its leader, seed ${SEED}, round %i`,
     { timeout: 2 * GENEROUS },
     async (round) => {
-      const leader = await whole();
-      const other = pick(NODES.filter((node) => node !== leader));
       // The first ones are one of each.
       const loss =
         (Object.keys(LOSSES)[round - 1] as Loss | undefined) ?? pick(Object.keys(LOSSES) as Loss[]);
-      const roles = { old: leader, next: leader, third: other };
-      const writer = await writing(other);
-      await writer.more();
-      await LOSSES[loss].strike(roles);
-      try {
-        await eventually(
-          () => members(other),
-          (all) => [...all].some(([node, role]) => node !== leader && role === 'leader'),
-          GENEROUS,
-        );
-        await writer.more();
-      } finally {
-        await LOSSES[loss].mend(roles);
-      }
-      await whole();
-      const { rows, longest } = await writer.end();
-      console.log(`round ${round}, ${loss}: ${rows} rows, the longest time without one ${longest} ms`);
-      await expectNothingLost();
+      console.log(`round ${round}, ${loss}: ${await outlast(cluster, LOSSES[loss], pick)}`);
     },
   );
 }

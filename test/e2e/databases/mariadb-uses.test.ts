@@ -33,24 +33,14 @@ RUN { echo '#!/bin/sh'; echo 'exec /newer/ld-linux* --library-path /newer /newer
 `;
 
 const cluster = clustered(mariadb, onBookworm);
-const { app, exec, publish, query, whole } = cluster;
+const { app, container, exec, publish, query, says, whole } = cluster;
 
-const container = () => `${app().project}-db-1`;
 const docker = (verb: string, ...nodes: NodeName[]) =>
   Promise.all(nodes.map((node) => must(node, 'docker', verb, container())));
 const inMember = (node: NodeName, ...argv: string[]) => on(node, ['docker', 'exec', container(), ...argv]);
 /** As the superuser, to the member of that node, once it has all that the others have. */
 const ask = (node: NodeName, sql: string) =>
   inMember(node, 'mariadb', '--skip-column-names', '--execute', `SET wsrep_sync_wait = 3; ${sql}`);
-
-/** Waits until `covey app` says that of a node's member. */
-const says = (node: NodeName, text: string) =>
-  eventually(
-    () => covey('node1', 'app', app().name),
-    ({ stdout }) => stdout.split('\n').some((line) => line.startsWith(node) && line.includes(text)),
-    GENEROUS,
-    1_000,
-  );
 
 it('goes to a newer MariaDB by a deploy, while it is used', { timeout: 2 * GENEROUS }, async () => {
   const version = async () => Number.parseFloat(await query('node1', 'SELECT version()'));
@@ -77,8 +67,7 @@ it('goes on by itself after all nodes were off at once', { timeout: 2 * GENEROUS
   await whole();
   // Each for itself would take writes too.
   const size = ['mariadb', '--skip-column-names', '--execute', "SHOW STATUS LIKE 'wsrep_cluster_size'"];
-  for (const node of NODES)
-    expect(await must(node, 'docker', 'exec', `${app().project}-db-1`, ...size)).toMatch(/\t3$/m);
+  for (const node of NODES) expect(await must(node, 'docker', 'exec', container(), ...size)).toMatch(/\t3$/m);
   expect(await query('node2', 'SELECT what FROM kept')).toContain('of before');
   await cluster.expectNothingLost();
 });
