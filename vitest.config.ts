@@ -6,7 +6,7 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * test:full`.
  */
 const CHOSEN = [
-  ...['deploy', 'refusals', 'automatic-takeover', 'inherited', 'operators', 'drill', 'tenants'],
+  ...['deploy', 'automatic-takeover', 'inherited', 'drill', 'tenants'],
   'databases/postgres',
 ].map((name) => `test/e2e/${name}.test.ts`);
 
@@ -14,8 +14,13 @@ const CHOSEN = [
 const LONG = [
   'backups/images',
   'backups/restic',
+  'cli/clusters',
   'cli/drain',
   'cli/drill',
+  'cli/json',
+  'cli/lists',
+  'cli/login',
+  'cli/ui',
   'docker/git/git-lfs',
   'docker/git/git-servers',
   'docker/own-names',
@@ -23,10 +28,19 @@ const LONG = [
   'handlers/backups/backup',
   'handlers/backups/cluster',
   'handlers/backups/prove',
+  'peer/check',
+  'peer/cli',
   'peer/completion',
+  'peer/follow-hooks',
   'peer/images/images',
   'peer/package',
   'plan/stop-undone',
+  'proxy/drill',
+  'proxy/hold-bodies',
+  'proxy/hold-checks',
+  'proxy/hold-ports',
+  'proxy/replicas',
+  'ui/drill',
   'volumes/transfer-parts',
 ].map((name) => `test/integration/${name}.test.ts`);
 
@@ -58,6 +72,7 @@ export default defineConfig({
         test: {
           name: 'proxies',
           include: ['test/integration/proxy/**/*.test.ts'],
+          exclude: LONG,
           globalSetup: 'test/integration/proxy/setup.ts',
           testTimeout: 120_000,
           hookTimeout: 300_000,
