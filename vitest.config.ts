@@ -5,25 +5,33 @@ import { SlowestFirst } from './test/slowest-first.ts';
  * End-to-end tests that `npm test` runs; the others take longer than it may, and are for `npm run
  * test:full`.
  */
-const CHOSEN = [
-  ...['deploy', 'automatic-takeover', 'inherited', 'drill', 'tenants'],
-  'databases/postgres',
-].map((name) => `test/e2e/${name}.test.ts`);
+const CHOSEN = ['deploy', 'automatic-takeover', 'inherited', 'drill', 'databases/postgres'].map(
+  (name) => `test/e2e/${name}.test.ts`,
+);
 
-/** What takes longest of the others, beside tests of the same parts: for `test:full` too. */
+/**
+ * Integration tests that take longest, beside others of the same parts. `npm test` leaves them out,
+ * by `--mode=short`, unless it is asked for files by their names.
+ */
 const LONG = [
   'backups/images',
   'backups/restic',
+  'cli/access',
+  'cli/app',
   'cli/clusters',
   'cli/drain',
   'cli/drill',
   'cli/json',
   'cli/lists',
   'cli/login',
+  'cli/push',
   'cli/ui',
   'docker/git/git-lfs',
+  'docker/git/git-same',
   'docker/git/git-servers',
+  'docker/log-lines',
   'docker/own-names',
+  'handlers/apps/rollback',
   'handlers/apps/tenant',
   'handlers/backups/backup',
   'handlers/backups/cluster',
@@ -35,16 +43,22 @@ const LONG = [
   'peer/images/images',
   'peer/package',
   'plan/stop-undone',
+  'proxy/balance-tls',
   'proxy/drill',
   'proxy/hold-bodies',
+  'proxy/hold-certificates',
   'proxy/hold-checks',
+  'proxy/hold-drain',
   'proxy/hold-ports',
+  'proxy/hold-streams',
+  'proxy/ipv6',
+  'proxy/pacing',
   'proxy/replicas',
   'ui/drill',
   'volumes/transfer-parts',
 ].map((name) => `test/integration/${name}.test.ts`);
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   test: {
     sequence: { sequencer: SlowestFirst },
     projects: [
@@ -60,7 +74,7 @@ export default defineConfig({
         test: {
           name: 'integration',
           include: ['test/integration/**/*.test.ts'],
-          exclude: ['test/integration/proxy/**', ...LONG],
+          exclude: ['test/integration/proxy/**', ...(mode === 'short' ? LONG : [])],
           testTimeout: 120_000,
           hookTimeout: 300_000,
           maxWorkers: 2, // they wait as much as they work
@@ -72,7 +86,7 @@ export default defineConfig({
         test: {
           name: 'proxies',
           include: ['test/integration/proxy/**/*.test.ts'],
-          exclude: LONG,
+          exclude: mode === 'short' ? LONG : [],
           globalSetup: 'test/integration/proxy/setup.ts',
           testTimeout: 120_000,
           hookTimeout: 300_000,
@@ -92,7 +106,7 @@ export default defineConfig({
       {
         test: {
           name: 'full',
-          include: ['test/{full,e2e}/**/*.test.ts', ...LONG],
+          include: ['test/{full,e2e}/**/*.test.ts'],
           exclude: CHOSEN,
           globalSetup: 'test/e2e/setup.ts',
           testTimeout: 600_000,
@@ -102,4 +116,4 @@ export default defineConfig({
       },
     ],
   },
-});
+}));

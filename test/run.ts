@@ -108,7 +108,8 @@ const { values, positionals } = parseArgs({
   options: { full: { type: 'boolean' }, changed: { type: 'boolean' } },
 });
 const near = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
-const [only, ...filters] = near ? [] : positionals;
+const [only, ...named] = near ? [] : positionals;
+const filters = values.full || named.length > 0 ? named : ['--mode=short'];
 // The tests of proxies and the others that use real programs wait as much as they work: they run
 // beside each other.
 const groups = [['unit'], ['integration', 'proxies'], ['e2e'], ...(values.full ? [['full']] : [])];
