@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { covey, deploy, destroy, dropSnapshots, eventually, must, NODES, on, through } from '../support.ts';
-import { clustered, MASTER, onForky } from './losses.ts';
+import { clustered, MASTER, onForky, outlastsHang } from './losses.ts';
 import { postgres } from './postgres.ts';
 
 const GENEROUS = 600_000;
@@ -15,7 +15,23 @@ const PACKAGE = `mkdir -p /tmp/containerd/DEBIAN && cd /tmp
 printf 'Package: containerd\\nVersion: 99\\nArchitecture: all\\nMaintainer: lab <lab@lab>\\nDescription: none\\n' > containerd/DEBIAN/control
 dpkg-deb --build containerd containerd_99_all.deb`;
 
-const { app, exec, expectNothingLost, publish, query, removeAll, whole, writing } = clustered(postgres);
+const cluster = clustered(postgres);
+const { app, exec, expectNothingLost, publish, query, removeAll, whole, writing } = cluster;
+
+outlastsHang(cluster);
+
+it('goes on by itself after all nodes were off at once', { timeout: 2 * GENEROUS }, async () => {
+  const before = await writing('node3');
+  await before.more();
+  await before.end();
+  await Promise.all(NODES.map((node) => lab.kill(node)));
+  await Promise.all(NODES.map((node) => lab.start(node)));
+  await whole();
+  const after = await writing('node3');
+  await after.more();
+  await after.end();
+  await expectNothingLost();
+});
 
 it('gets another master while it is used, and most members stay there', { timeout: GENEROUS }, async () => {
   const next = 'node2';
