@@ -233,12 +233,8 @@ export function outlastsHang(cluster: Cluster) {
   });
 }
 
-/** Tests that it loses nothing, whatever befalls who leads. */
-export function losesNothing(cluster: Cluster) {
-  const { app, whole, writing, expectNothingLost } = cluster;
-  const random = seeded(SEED);
-  const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
-
+/** Tests that it loses nothing while it is deployed again. */
+export function outlastsDeploy({ app, whole, writing, expectNothingLost }: Cluster) {
   it('a deploy changes the members one by one, who leads last', { timeout: GENEROUS }, async () => {
     const leader = await whole();
     const writer = await writing('node3');
@@ -252,6 +248,12 @@ export function losesNothing(cluster: Cluster) {
     console.log(`deployed: ${rows} rows, the longest time without one ${longest} ms`);
     await expectNothingLost();
   });
+}
+
+/** Tests that it loses nothing, whatever befalls who leads. */
+export function losesNothing(cluster: Cluster) {
+  const random = seeded(SEED);
+  const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => round + 1))(
     `loses no acknowledged row with its leader, seed ${SEED}, round %i`,

@@ -1,4 +1,7 @@
-import { clustered, losesNothing } from './losses.ts';
+import { clustered, losesNothing, outlastsDeploy } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
-losesNothing(clustered(mariadb));
+const cluster = clustered(mariadb);
+
+outlastsDeploy(cluster);
+losesNothing(cluster);

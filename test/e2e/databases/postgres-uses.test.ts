@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
 import { covey, deploy, destroy, dropSnapshots, eventually, must, NODES, on, through } from '../support.ts';
-import { clustered, MASTER, onForky, outlastsHang } from './losses.ts';
+import { clustered, MASTER, onForky, outlastsDeploy, outlastsHang } from './losses.ts';
 import { postgres } from './postgres.ts';
 
 const GENEROUS = 600_000;
@@ -18,6 +18,7 @@ dpkg-deb --build containerd containerd_99_all.deb`;
 const cluster = clustered(postgres);
 const { app, exec, expectNothingLost, publish, query, removeAll, whole, writing } = cluster;
 
+outlastsDeploy(cluster);
 outlastsHang(cluster);
 
 it('goes on by itself after all nodes were off at once', { timeout: 2 * GENEROUS }, async () => {
