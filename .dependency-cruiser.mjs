@@ -85,6 +85,7 @@ const CHECK = '^src/cli/apps/check-folder[.]ts$';
 /** The files beside the folders, and which of them each may import. Folders may import them all. */
 const shared = {
   'errors.ts': [],
+  'problem.ts': [],
   'node-ports.ts': [],
   'redact.ts': [],
   'logger.ts': ['redact.ts'],

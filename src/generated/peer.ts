@@ -108,6 +108,7 @@ import type { Plan as _covey_v1_Plan, Plan__Output as _covey_v1_Plan__Output } f
 import type { PlanReply as _covey_v1_PlanReply, PlanReply__Output as _covey_v1_PlanReply__Output } from './covey/v1/PlanReply.ts';
 import type { PlanRequest as _covey_v1_PlanRequest, PlanRequest__Output as _covey_v1_PlanRequest__Output } from './covey/v1/PlanRequest.ts';
 import type { PlanStep as _covey_v1_PlanStep, PlanStep__Output as _covey_v1_PlanStep__Output } from './covey/v1/PlanStep.ts';
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from './covey/v1/Problem.ts';
 import type { ProblemTime as _covey_v1_ProblemTime, ProblemTime__Output as _covey_v1_ProblemTime__Output } from './covey/v1/ProblemTime.ts';
 import type { Progress as _covey_v1_Progress, Progress__Output as _covey_v1_Progress__Output } from './covey/v1/Progress.ts';
 import type { ProveBackupRequest as _covey_v1_ProveBackupRequest, ProveBackupRequest__Output as _covey_v1_ProveBackupRequest__Output } from './covey/v1/ProveBackupRequest.ts';
@@ -327,6 +328,7 @@ export interface ProtoGrpcType {
       PlanReply: MessageTypeDefinition<_covey_v1_PlanReply, _covey_v1_PlanReply__Output>
       PlanRequest: MessageTypeDefinition<_covey_v1_PlanRequest, _covey_v1_PlanRequest__Output>
       PlanStep: MessageTypeDefinition<_covey_v1_PlanStep, _covey_v1_PlanStep__Output>
+      Problem: MessageTypeDefinition<_covey_v1_Problem, _covey_v1_Problem__Output>
       ProblemTime: MessageTypeDefinition<_covey_v1_ProblemTime, _covey_v1_ProblemTime__Output>
       Progress: MessageTypeDefinition<_covey_v1_Progress, _covey_v1_Progress__Output>
       ProveBackupRequest: MessageTypeDefinition<_covey_v1_ProveBackupRequest, _covey_v1_ProveBackupRequest__Output>
