@@ -124,8 +124,8 @@ export const notAUser = (name: string): CoveyError =>
   });
 
 const unknownPeople = () =>
-  new CoveyError('unavailable', 'This node does not know yet who may do what.', {
-    hint: 'It does as soon as Consul answers. The command on a node is let in until then.',
+  new CoveyError('unavailable', 'This node has not read the users from Consul yet.', {
+    hint: 'Try again, or run `covey doctor` on the node to check Consul. The CLI on a node always has access.',
   });
 
 /** Returns the users whose name equals `name`, ignoring case. */

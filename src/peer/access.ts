@@ -13,7 +13,7 @@ import type { Kv, KvEntry } from '../consul/kv.ts';
 import { asCoveyError } from '../errors.ts';
 import type { Logger } from '../logger.ts';
 import { sleep } from '../sleep.ts';
-import { openStateFile, written } from '../state-file.ts';
+import { mayBeLost, openStateFile, written } from '../state-file.ts';
 
 /** Who may do what, as a peer asks it for each call. */
 export interface NodeAccess {
@@ -29,7 +29,11 @@ export interface NodeAccess {
 }
 
 const values = z.record(z.string(), z.string());
-const stored = z.object({ users: values, tokens: values });
+const stored = z.object({
+  /** Missing until Consul has returned the users. An empty list makes every operator an admin. */
+  users: values.optional(),
+  tokens: values,
+});
 
 /** So long a peer that starts waits for what has changed while it was off, in milliseconds. */
 const PATIENCE = 3_000;
@@ -38,7 +42,8 @@ const LONGEST = 2 ** 31 - 1;
 
 /**
  * Follows the users and tokens in Consul, and keeps on disk what was last known of them: whoever is
- * blocked stays so on a node that starts without Consul.
+ * blocked stays so on a node that starts without Consul. If no users are stored, only node
+ * certificates are accepted until Consul responds.
  */
 export async function startAccess(deps: {
   state: string;
@@ -48,19 +53,18 @@ export async function startAccess(deps: {
   patience?: number;
 }): Promise<NodeAccess> {
   const { kv, logger, signal, patience = PATIENCE } = deps;
-  let isKnown = true;
   const file = await openStateFile(join(deps.state, 'access.json'), {
     schema: stored,
-    empty: { users: {}, tokens: {} },
-    loss: {
-      unreadable: (error) => {
-        isKnown = false;
-        logger.error(`${error.message}: until Consul answers, only the nodes' own certificates count here`);
-      },
-    },
+    empty: { tokens: {} },
+    loss: mayBeLost(logger, "until Consul answers, only the nodes' own certificates count here"),
     sync: true,
   });
-  let people = readPeople(file.value());
+  const storedPeople = () => {
+    const { users = {}, tokens } = file.value();
+    return readPeople({ users, tokens });
+  };
+  let people = storedPeople();
+  const peopleIfLoaded = () => (file.value().users === undefined ? undefined : people);
   const listeners: (() => void)[] = [];
   let timer: NodeJS.Timeout | undefined;
   signal.addEventListener('abort', () => clearTimeout(timer));
@@ -79,15 +83,14 @@ export async function startAccess(deps: {
     for await (const { entries } of kv.watch(prefix, signal)) {
       const now = valuesOf(prefix, entries);
       // One who is removed leaves his key, so that there is none at all is no work of covey's.
-      const lost = part === 'users' && entries.length === 0 ? Object.keys(file.value().users) : [];
+      const lost = part === 'users' && entries.length === 0 ? Object.keys(file.value().users ?? {}) : [];
       if (lost.length > 0) {
         logger.error(
           `Consul has lost all users. What was last known of them holds here until one is made anew: ${lost.join(', ')}`,
         );
       } else {
         const writing = file.set({ ...file.value(), [part]: now });
-        people = readPeople(file.value());
-        if (part === 'users') isKnown = true;
+        people = storedPeople();
         tell();
         await written(logger, writing);
       }
@@ -119,8 +122,8 @@ export async function startAccess(deps: {
   tell();
 
   return {
-    recognise: (shown) => recognise(isKnown ? people : undefined, shown, Date.now()),
-    named: (person) => recogniseNamed(isKnown ? people : undefined, person),
+    recognise: (shown) => recognise(peopleIfLoaded(), shown, Date.now()),
+    named: (person) => recogniseNamed(peopleIfLoaded(), person),
     takesTokens: () => people.tokens.size > 0,
     onRightsChanged: (again) => listeners.push(again),
     done,

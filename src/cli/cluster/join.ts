@@ -103,7 +103,7 @@ export async function untilWell(
 function notWell({ name, address }: Member, port: number, found: readonly Finding[] | string): CoveyError {
   if (typeof found === 'string') {
     return new CoveyError('timeout', `${name} does not answer at ${address}:${port}: ${found}`, {
-      hint: `Let this machine reach that port. If it does, see what its peer says: docker logs covey-peer on ${name}.`,
+      hint: `Let this machine reach that port. If it does, run \`covey doctor\` and \`docker logs covey-peer\` on ${name}.`,
     });
   }
   const errors = found.map(

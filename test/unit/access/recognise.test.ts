@@ -49,7 +49,7 @@ describe('a certificate', () => {
     expect(recognise(people, shown, now)).toMatchObject({ name: 'bert', role: 'peer' });
     expect(recognise(undefined, shown, now)).toMatchObject({ role: 'peer' });
     expect(() => recognise(undefined, { certificate: { name: 'carl', role: 'operator' } }, now)).toThrow(
-      'does not know yet who may do what',
+      'has not read the users from Consul yet',
     );
   });
 });
