@@ -11,6 +11,7 @@ import type { AcquireLock, Locks } from '../consul/lock.ts';
 import type { Member } from '../consul/members.ts';
 import type { Faults } from '../faults.ts';
 import type { AppImage__Output as AppImage } from '../generated/covey/v1/AppImage.ts';
+import type { ContainerStatus__Output as ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
 import type { ExecInput } from '../generated/covey/v1/ExecInput.ts';
 import type { ExecOutput } from '../generated/covey/v1/ExecOutput.ts';
 import type { FilesEvent } from '../generated/covey/v1/FilesEvent.ts';
@@ -93,6 +94,8 @@ export interface Nodes {
   files(node: string, request: FilesRequest, signal: AbortSignal): AsyncIterable<FilesEvent>;
   /** What a purge would remove there, of one app's volumes, or of all where the name is empty. */
   retention(node: string, app: string, signal: AbortSignal): Promise<Retention[]>;
+  /** The containers of all apps on the node, as its peer reports them. Works without its Consul. */
+  containers(node: string, signal: AbortSignal): Promise<ContainerStatus[]>;
   /** What the node's doctor finds. */
   examine(node: string, signal: AbortSignal): Promise<Finding[]>;
   /** Has the node leave the cluster. */

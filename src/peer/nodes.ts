@@ -76,6 +76,7 @@ export function createNodes(others: Others): Nodes {
     },
     retention: async (node, app, signal) =>
       (await ask(node, peerMethods.Retention, { app }, { signal })).retention,
+    containers: async (node, signal) => (await ask(node, peerMethods.Observe, {}, { signal })).containers,
     examine: async (node, signal) => (await ask(node, peerMethods.Doctor, {}, { signal })).findings,
     leave: async (node, signal) => {
       await ask(node, peerMethods.Leave, {}, { signal, deadline: LEAVE_DEADLINE });

@@ -11,6 +11,7 @@ import type { FenceAction } from '../../plan/actions/coordinator.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
+import { createLostMasterCheck } from '../nodes/lost-master.ts';
 import { operate } from '../operations/operation.ts';
 import { streamed } from '../operations/progress.ts';
 import { askedBy } from '../operations/request.ts';
@@ -30,15 +31,17 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
       const identity = identityFor(call.caller.tenant, request, records);
       const { name: app } = identity;
       assertReadable(records, app);
-      const wantFor = (existing: Existing | undefined, alive: readonly string[]) => {
+      const assertNotRunning = createLostMasterCheck(deps, call.signal);
+      const wantFor = async (existing: Existing | undefined, alive: readonly string[]) => {
         const places = placesOf(request, existing);
         assertMaster(existing, alive, request);
+        if (existing && request.fromReplica) await assertNotRunning(existing, alive);
         // A move or a drain also omits the slave, but only because the app has none.
         const declinesSlave = !request.slave && request.master === existing?.record.master;
         return { ...places, declinesSlave, commit: request.sameCommit ? runningCommit(app, existing) : '' };
       };
       // Looked at again under the lock; here it keeps a refused takeover from giving up anything.
-      wantFor(
+      await wantFor(
         records.readable.find(({ name }) => name === app),
         live,
       );
@@ -51,9 +54,9 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
       const about = { ...asked, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
       await operate(deps, about, async (operation) => {
         if (isUpdate && (await isNewest(deps, operation))) return;
-        await bringToLife(deps, operation, ({ records: now, existing, live: alive }) => ({
+        await bringToLife(deps, operation, async ({ records: now, existing, live: alive }) => ({
           ...{ identity, update, images: null, newest },
-          ...wantFor(existing, alive),
+          ...(await wantFor(existing, alive)),
           trial: request.trial
             ? trialFor(request.trial, { records: now, identity, existing, tenant: call.caller.tenant })
             : undefined,

@@ -5,6 +5,7 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { planDestroy } from '../../plan/destroy.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
+import { createLostMasterCheck } from '../nodes/lost-master.ts';
 import { operate } from '../operations/operation.ts';
 import { streamed } from '../operations/progress.ts';
 import { askedBy } from '../operations/request.ts';
@@ -17,8 +18,11 @@ export function destroy(deps: Deps): StreamHandler<DestroyRequest__Output, Progr
   return (request, call) =>
     streamed(async (emit) => {
       const asked = askedBy(call, request, emit);
-      const { name } = findAppOf(await loadRecords(deps.kv, call.signal), request);
+      const found = findAppOf(await loadRecords(deps.kv, call.signal), request);
+      const { name } = found;
       const isMasterLost = request.lost;
+      const assertNotRunning = createLostMasterCheck(deps, call.signal);
+      if (isMasterLost) await assertNotRunning(found, liveNames(await deps.members()));
       await operate(deps, { ...asked, app: name, kind: 'destroy', isMasterLost }, async (operation) => {
         const records = await loadRecords(deps.kv, operation.signal);
         const existing = findAppOf(records, request);
@@ -27,6 +31,7 @@ export function destroy(deps: Deps): StreamHandler<DestroyRequest__Output, Progr
         const { record } = existing;
         if (request.lost) assertMasterLost(existing, live);
         else assertMasterAlive(existing, live);
+        if (isMasterLost) await assertNotRunning(existing, live);
         const project = projectOf(name);
         const { volumes } = record;
         const survey = request.lost ? null : await lookAt(record.master, { operation, name, volumes });

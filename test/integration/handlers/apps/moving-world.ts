@@ -177,6 +177,7 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
         performer,
         awaitGeneration: async () => '',
         version: async () => '1',
+        containers: (on: string) => Promise.reject(new CoveyError('unavailable', `${on} is off`)),
         architecture: async () => 'amd64',
         snapshots: async (on: string, about: Partial<NodeSnapshotsRequest__Output>) =>
           snapshotsHere(of(on))({ project, volumes: [], images: [], origins: false, ...about }, call),

@@ -74,6 +74,7 @@ async function deployed(
       ['n1', 'n2', 'n3'].map((name) => ({ name, address: '10.0.0.1', state: 'alive', server: true })),
     nodes: {
       snapshots: async () => ({ snapshots: [SNAPSHOT] }),
+      containers: async () => [],
       performer: () => ({
         run: async ({ node, action }: { node: string; action: Action }) => {
           done.push(`${action.kind}@${node}`);
