@@ -91,6 +91,12 @@ describe('snapshotEvery', () => {
     ['never with a slave, as replications make them', { slave: 'b', schedules }, 'plain', 0],
     ["a label's, without a slave", { slave: null, schedules }, 'fast', 30 * SECOND],
     ["a label's, with a slave", { slave: 'b', schedules }, 'fast', 30 * SECOND],
+    [
+      'never with a slave, even if replication is off',
+      { slave: 'b', schedules: [{ volume: 'data', replicate: 'off' }] },
+      'data',
+      0,
+    ],
     ['never by label', { slave: null, schedules }, 'never', 0],
   ])('is %s', (_, record, name, interval) => {
     expect(snapshotEvery(record, name)).toBe(interval);
