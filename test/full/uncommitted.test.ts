@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { allAreBack } from '../e2e/drilling.ts';
 import { arm, disarm } from '../e2e/faulty.ts';
+import { settled } from '../e2e/moves.ts';
 import { expectAt, sign } from '../e2e/placement.ts';
 import {
   composeFile,
@@ -62,4 +63,26 @@ it('a new master that is cut off before the commit stops what it has started, an
     120_000,
   );
   await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
+});
+
+it('restarts the app on a new master that stopped it during a partition and missed the commit', async () => {
+  const point = await arm('node3', 'begin:commit@node3', 'wait');
+  const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
+  await point.reached();
+  await lab.partition('node2');
+  await eventually(
+    () => running('node2'),
+    (count) => count === 0,
+    30_000,
+  );
+  await point.release();
+  expect((await moving).exitCode).toBe(0);
+  await lab.heal('node2');
+  await settled([app]);
+  await eventually(
+    () => running('node2'),
+    (count) => count === 1,
+    60_000,
+  );
+  await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['one'] });
 });

@@ -113,8 +113,13 @@ export function createUncommitted(deps: {
   return {
     step: (app, by, action, undoes) => {
       const { app: becomes } = kindOf(action);
-      if (becomes === 'leaves' || (undoes && becomes === 'starts')) started.delete(app);
       const before = started.get(app);
+      if (before && (becomes === 'leaves' || (undoes && becomes === 'starts'))) {
+        before.isScripted = false;
+        // If this module stopped the app, nothing else restarts it: the entry stays until `tend`
+        // has checked which node is the master.
+        if (!before.isStopped) started.delete(app);
+      }
       // Each operation stops the app first: what is known from before is of another one.
       if (before && action.kind === 'stop') before.isScripted = false;
       const known = viewed(app);
@@ -122,7 +127,7 @@ export function createUncommitted(deps: {
       const isBeside = 'services' in action && action.services !== undefined && masterOf(known) !== node;
       if (undoes || becomes !== 'starts' || isBeside) return;
       const isScripted = action.kind === 'script' || (before?.isScripted ?? false);
-      const isNew = { isStopped: false, isTold: false };
+      const isNew = { isStopped: before?.isStopped ?? false, isTold: false };
       started.set(app, { by, index: known?.index, sureAt: time.now(), ...isNew, isScripted });
     },
     has: (app) => started.has(app),

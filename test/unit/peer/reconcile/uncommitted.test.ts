@@ -149,6 +149,40 @@ describe('what a move has started before its commit', () => {
     ]);
   });
 
+  it.each<[string, [Action, boolean][]]>([
+    ['the cleanup after the commit', [[{ ...clear, everything: false, leftTo: '' }, false]]],
+    [
+      'a later operation that is undone',
+      [
+        [script, false],
+        [script, true],
+      ],
+    ],
+  ])('is restarted after the partition even if %s reaches the node first', async (_, steps) => {
+    uncommitted.step(APP, 'n3', start, false);
+    cut();
+    await time.runTo(20_000);
+    recorded = app(APP, 'n2');
+    [known, isCommitted, isCut, reached] = [recorded, true, false, ['n3']];
+    for (const [action, undoes] of steps) uncommitted.step(APP, 'n3', action, undoes);
+    expect(uncommitted.remakes(APP)).toBe(false);
+    await time.runTo(60_000);
+    expect(done).toEqual(['5 stop shop_m.1 within 2', '21 start shop_m.1']);
+    expect(uncommitted.has(APP)).toBe(false);
+  });
+
+  it('is not restarted after the partition if the move was undone', async () => {
+    uncommitted.step(APP, 'n3', start, false);
+    cut();
+    await time.runTo(20_000);
+    [isCut, reached] = [false, ['n3']];
+    uncommitted.step(APP, 'n3', start, true);
+    isCommitted = true; // has the same effect as a closed journal
+    await time.runTo(60_000);
+    expect(done).toEqual(['5 stop shop_m.1 within 2']);
+    expect(uncommitted.has(APP)).toBe(false);
+  });
+
   it('is stopped in time while the start of another app takes long', async () => {
     uncommitted.step(APP, 'n3', start, false);
     cut();
