@@ -33,3 +33,17 @@ export function problemText({ message, fix }: Pick<Problem, 'message' | 'fix'>):
 export function problemKey({ kind, reason, app, node, volume, subject }: Omit<Problem, 'severity'>): string {
   return JSON.stringify([kind, reason, app, node, volume, subject].map((field) => field ?? ''));
 }
+
+/** Derives the string fields of `StatusReply` from its `details`. */
+export function statusTexts(
+  details: readonly Partial<Record<'kind' | 'severity' | 'message' | 'fix', string>>[],
+): { problems: string[]; kinds: string[]; notices: string[] } {
+  const errors = details.filter(({ severity }) => severity === 'error');
+  const notices = details.filter(({ severity }) => severity === 'notice');
+  const textOf = ({ message = '', fix }: (typeof details)[number]) => problemText({ message, fix });
+  return {
+    problems: errors.map(textOf),
+    kinds: errors.map(({ kind = '' }) => kind),
+    notices: notices.map(textOf),
+  };
+}

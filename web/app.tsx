@@ -7,6 +7,8 @@ import { Timeline } from './app/timeline.tsx';
 import { doing, isLost, keyOf } from './facts.ts';
 import { Files, shortName } from './files.tsx';
 import { Logs } from './logs.tsx';
+import { ProblemFix, ProblemMessage } from './problem-text.tsx';
+import { listProblems } from './problems.ts';
 import { rich, t, word } from './say.ts';
 import { type Cluster, useFollowed } from './state.ts';
 import { type Place, Terminal } from './terminal.tsx';
@@ -74,7 +76,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
     ) : (
       <p class="soft">{t('Asks the cluster for {}.', name)}</p>
     );
-  const { app, problems, containers, volumes, releases, lock } = now;
+  const { app, problems, details, containers, volumes, releases, lock } = now;
   const present = releases.find(({ endedAt }) => endedAt === 0);
   return (
     <>
@@ -152,8 +154,13 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
       {problems.length > 0 && (
         <section class="needs" aria-label={t('What is wrong')}>
           <ul>
-            {problems.map((text) => (
-              <li key={text}>{text}</li>
+            {listProblems(problems, details, 'error').map(({ text, problem }) => (
+              <li key={text}>
+                <span>
+                  <ProblemMessage text={text} problem={problem} />
+                  <ProblemFix problem={problem} />
+                </span>
+              </li>
             ))}
           </ul>
         </section>

@@ -1,3 +1,4 @@
+import type { Problem } from '../../src/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { deploy, expectNotes, type GuestBook, sign } from './deploys.ts';
 import { act, ask, covey, expect, SITE, until, watchGap } from './stage.ts';
@@ -77,8 +78,10 @@ export async function moves(book: GuestBook): Promise<void> {
     const notice = await until(
       'node2 to have left the app',
       async () => {
-        const status = await ask<{ notices?: string[] }>('node3', 'status');
-        return status?.notices?.find((each) => each.includes(`keeps data of ${book.name}_`));
+        const status = await ask<{ details?: Problem[] }>('node3', 'status');
+        return status?.details?.find(
+          ({ reason, app }) => reason === 'diverged-data' && app?.startsWith(`${book.name}_`),
+        )?.message;
       },
       (found) => found !== undefined,
     );

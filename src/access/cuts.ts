@@ -5,10 +5,12 @@ import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { NodesReply } from '../generated/covey/v1/NodesReply.ts';
 import type { Occurrence } from '../generated/covey/v1/Occurrence.ts';
 import type { OutdatedReply } from '../generated/covey/v1/OutdatedReply.ts';
+import type { Problem } from '../generated/covey/v1/Problem.ts';
 import type { ReleasesReply } from '../generated/covey/v1/ReleasesReply.ts';
 import type { RenderReply } from '../generated/covey/v1/RenderReply.ts';
 import type { StatusReply } from '../generated/covey/v1/StatusReply.ts';
 import type { VolumesReply } from '../generated/covey/v1/VolumesReply.ts';
+import { statusTexts } from '../problem.ts';
 import type { Sight } from './sight.ts';
 
 // What a tenant gets of each answer that is about more than its own apps. Each names what stays, so
@@ -31,14 +33,25 @@ export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesRepl
   })),
 });
 
-export const cutStatus = (reply: StatusReply, sight: Sight): StatusReply => ({
-  nodes: reply.nodes?.map((node) => cutNode(node, sight)),
-  problems: sight.lines(reply.problems),
-  kinds: reply.kinds?.filter((_, at) => sight.lines([reply.problems?.[at] ?? '']).length > 0),
-  notices: sight.lines(reply.notices),
-  balanced: own(reply.balanced, sight),
-  times: reply.times?.filter(({ text = '' }) => sight.lines([text]).length > 0),
-});
+export function cutStatus(reply: StatusReply, sight: Sight): StatusReply {
+  const details = own(reply.details, sight);
+  return {
+    nodes: reply.nodes?.map((node) => cutNode(node, sight)),
+    details,
+    ...statusTexts(details),
+    balanced: own(reply.balanced, sight),
+    times: reply.times?.filter(({ problem }) => sight.owns(problem?.app)),
+  };
+}
+
+/** Returns the problems of the tenant's apps, and the same as text. */
+function ownProblems(
+  all: readonly Problem[] | undefined,
+  sight: Sight,
+): { details: Problem[]; problems: string[] } {
+  const details = own(all, sight);
+  return { details, problems: statusTexts(details).problems };
+}
 
 const cutNode = (node: NodeStatus, sight: Sight): NodeStatus => ({
   name: node.name,
@@ -57,9 +70,9 @@ export const cutVolumes = ({ volumes, retention }: VolumesReply, sight: Sight): 
   retention: own(retention, sight),
 });
 
-export const cutOutdated = ({ images, problems }: OutdatedReply, sight: Sight): OutdatedReply => ({
+export const cutOutdated = ({ images, details }: OutdatedReply, sight: Sight): OutdatedReply => ({
   images: own(images, sight),
-  problems: sight.lines(problems),
+  ...ownProblems(details, sight),
 });
 
 /** Who asks for the newest of all gets the newest of his own. */
@@ -67,12 +80,12 @@ export const MOST = 1_000;
 const DEFAULT = 20;
 
 export const cutHistory = (
-  { operations, problems }: HistoryReply,
+  { operations, details }: HistoryReply,
   sight: Sight,
   { limit }: { limit: number },
 ): HistoryReply => ({
   operations: own(operations, sight).slice(-(limit || DEFAULT)),
-  problems: sight.lines(problems),
+  ...ownProblems(details, sight),
 });
 
 export const cutEvents = (

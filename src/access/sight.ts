@@ -27,8 +27,6 @@ export interface Sight {
   isForeign(app: string): boolean;
   /** The text without what names apps of others, and with names of nodes for their addresses. */
   text(text: string): string;
-  /** Those of some lines that are about its apps. */
-  lines(lines: readonly string[] | undefined): string[];
 }
 
 const OTHER = 'another app';
@@ -53,7 +51,6 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, asked 
   for (const { repo } of others) learn(repo, REPOSITORY);
   for (const { name, address } of nodes) learn(address, name);
   const known = wordsIn([...words.keys()]);
-  const about = wordsIn(ownWords);
   const said = `${asked}\n${withoutUsers(asked)}`;
   return {
     apps: own,
@@ -64,8 +61,6 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, asked 
         const instead = words.get(word);
         return instead === undefined || said.includes(found) ? found : instead;
       }),
-    // A global expression remembers where it was.
-    lines: (lines = []) => lines.filter((line) => line.search(about) >= 0),
   };
 }
 

@@ -29,13 +29,3 @@ export function isSplit(host: string, one: App, other: App): boolean {
   const isShared = siteHosts(one).includes(host) && siteHosts(other).includes(host);
   return isShared && one.record.master !== other.record.master && nodesOf(one) !== nodesOf(other);
 }
-
-/** Returns a status problem for each host whose apps run on different nodes. */
-export function splitHostProblems(apps: readonly App[]): string[] {
-  return findSharedHosts(apps)
-    .filter(([host, sharing]) => sharing.some((one) => sharing.some((other) => isSplit(host, one, other))))
-    .map(([host, sharing]) => {
-      const placements = sharing.map(({ name, record }) => `${name} on ${record.master}`).join(', ');
-      return `${host} is split between nodes (${placements}), and only the apps of one node are reachable there; put them on one node with covey move`;
-    });
-}

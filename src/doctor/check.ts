@@ -9,6 +9,17 @@ export interface Finding {
   found: string;
   /** How to mend it, with the exact command where there is one; empty where all is ok. */
   hint: string;
+  /** The parts of this finding that each concern one app. Gossip sends these instead. */
+  apps?: readonly AppFinding[];
+}
+
+/** A finding that mentions one app only, so that the app's tenant may see it. */
+export interface AppFinding extends Omit<Finding, 'apps'> {
+  app: string;
+  /** The reason of the status problem. docs/reference/problems.md lists the values. */
+  reason: 'cron-job-failed' | 'update-failed' | 'bind-address-missing' | 'service-name-ambiguous';
+  /** Distinguishes several findings of one check for the same app. */
+  subject?: string;
 }
 
 /** One look at one thing of a node. It changes nothing. */
@@ -41,6 +52,11 @@ export function together(findings: readonly Finding[]): Finding {
     found: each(told.map(({ found }) => found)),
     hint: each(told.map(({ hint }) => hint)),
   };
+}
+
+/** Combines the findings of a check that reports apps. Returns `healthy` if there are none. */
+export function combineAppFindings(apps: readonly AppFinding[], healthy: string): Finding {
+  return apps.length === 0 ? ok(healthy) : { ...together(apps), apps };
 }
 
 export interface Examined extends Finding {

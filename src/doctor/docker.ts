@@ -1,4 +1,13 @@
-import { type Check, checks, error, type Finding, ok, warning } from './check.ts';
+import {
+  type AppFinding,
+  type Check,
+  checks,
+  combineAppFindings,
+  error,
+  type Finding,
+  ok,
+  warning,
+} from './check.ts';
 import { judgeFree } from './disks.ts';
 
 /** Docker on the node. Each call throws where Docker does not answer. */
@@ -145,15 +154,13 @@ export function serviceNameChecks(look: (signal: AbortSignal) => Promise<readonl
 }
 
 function judgeServiceNames(mistakable: readonly Mistakable[]): Finding {
-  if (mistakable.length === 0) return ok('each app reaches its own services by their names');
   const apps = Map.groupBy(mistakable, ({ app }) => app);
-  const each = [...apps].map(([app, all]) => {
+  const findings = [...apps].map(([app, all]): AppFinding => {
     const names = [...new Set(all.map(({ name }) => name))].join(', ');
     const others = [...new Set(all.map(({ other }) => other))].join(', ');
-    return `${app} may reach containers of ${others} by the name ${names}`;
+    const found = `${app} may reach containers of ${others} by the name ${names}: an older version of covey started the app`;
+    const hint = 'deploy the app again with `covey deploy REPO BRANCH`';
+    return { ...warning(found, hint), app, reason: 'service-name-ambiguous' };
   });
-  return warning(
-    `${each.join('; ')}: an older version has started it`,
-    'deploy it again when it suits: covey deploy REPO BRANCH',
-  );
+  return combineAppFindings(findings, 'each app reaches its own services by their names');
 }

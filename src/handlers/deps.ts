@@ -21,7 +21,6 @@ import type { LogsEvent } from '../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../generated/covey/v1/LogsRequest.ts';
 import type { NodeOutdatedRequest } from '../generated/covey/v1/NodeOutdatedRequest.ts';
 import type { NodeSnapshotsReply } from '../generated/covey/v1/NodeSnapshotsReply.ts';
-import type { ProblemTime__Output as ProblemTime } from '../generated/covey/v1/ProblemTime.ts';
 import type { Progress } from '../generated/covey/v1/Progress.ts';
 import type { RenderReply } from '../generated/covey/v1/RenderReply.ts';
 import type { RenderRequest } from '../generated/covey/v1/RenderRequest.ts';
@@ -29,13 +28,13 @@ import type { Retention } from '../generated/covey/v1/Retention.ts';
 import type { StepsRequest } from '../generated/covey/v1/StepsRequest.ts';
 import type { TrafficReply__Output as TrafficReply } from '../generated/covey/v1/TrafficReply.ts';
 import type { Logger } from '../logger.ts';
-import type { Problem } from '../occurrences/seen.ts';
 import type { Performer } from '../plan/runner.ts';
 import type { Vault } from '../secrets/vault.ts';
 import type { Entry } from '../volumes/look.ts';
 import type { Membership } from './nodes/membership.ts';
 import type { joinObservers } from './operations/log.ts';
 import type { Memory } from './status/memory.ts';
+import type { ProblemTimes } from './status/problem-times.ts';
 
 /** Bounds of what a handler waits for, in milliseconds. */
 interface Bounds {
@@ -144,10 +143,7 @@ export interface Deps {
   membership: Membership;
   nodes: Nodes;
   memory: Memory;
-  /** Since when problems are there. */
-  noteProblems: (problems: readonly string[]) => ProblemTime[];
-  /** Those that are there, and not for a moment alone; absent: nobody looks. */
-  lastingProblems?: () => readonly Problem[];
+  problemTimes: ProblemTimes;
   /** How busy the nodes were. */
   loads: () => LoadsReply;
   /** The secrets of all apps. */

@@ -36,8 +36,8 @@ import { removeSecret, rotateSecrets, secrets, setSecret } from './secrets/secre
 import { app, apps } from './status/apps.ts';
 import { history } from './status/history.ts';
 import { outdated, outdatedHere } from './status/outdated.ts';
-import { datedStatus } from './status/problem-times.ts';
 import { render, renderHere } from './status/render.ts';
+import { status } from './status/status.ts';
 import { traffic, trafficHere } from './status/traffic.ts';
 import { watch } from './status/watch.ts';
 import { files, filesHere } from './volumes/files.ts';
@@ -85,7 +85,7 @@ export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders:
       Tokens: tokens(cluster),
       MakeToken: addToken(cluster),
       RemoveToken: removeToken(cluster),
-      Status: datedStatus(cluster),
+      Status: status(cluster),
       Watch: watch(cluster),
       Volumes: volumes(cluster),
       Snapshots: snapshots(cluster),

@@ -268,6 +268,7 @@ const definitions: readonly Definition[] = [
     name: 'covey_finding',
     help: "1 for each thing that is not well with the node itself, by the doctor's check (store, store space, host disk, certificate dates) and its state (warning, error).",
     labels: ['check', 'state'],
+    // A check may have a finding for each app. They set the same series.
     of: ({ told }) => told.findings.map(({ check, state }): Sample => [1, { check, state }]),
   },
   {

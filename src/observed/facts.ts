@@ -66,13 +66,24 @@ const volumeFact = z.object({
     .default([]),
   /** Why nothing can take its place. */
   trouble: cut.default(''),
+  /** The reason of the resulting problem. An older peer omits it and adds the fix to `trouble`. */
+  troubleReason: z.string().optional(),
 });
 
 /** A release that it should have as the app's slave, and why it has not got it. */
 const lackingFact = z.object({ app: z.string(), error: cut });
 
-/** What is not well with the node itself, by checks of its doctor. */
-const findingFact = z.object({ check: z.string(), state: z.string(), found: cut, hint: cut });
+/** An error or warning of a periodic `covey doctor` check. */
+const findingFact = z.object({
+  check: z.string(),
+  state: z.string(),
+  found: cut,
+  hint: cut,
+  /** Set if the finding concerns one app. An older peer sends one finding for all apps instead. */
+  app: z.string().optional(),
+  reason: z.string().optional(),
+  subject: z.string().optional(),
+});
 
 /** A site certificate that is missing (`expiresAt` is 0) or overdue for renewal. */
 const certificateFact = z.object({ app: z.string(), host: z.string(), expiresAt: z.number() });

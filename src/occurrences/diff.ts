@@ -1,5 +1,6 @@
 import type { ViewedApp } from '../cluster/view.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
+import { type Problem, problemKey, problemText } from '../problem.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 import { hasTold, type Lost, lostNodes, present, replicaKey, type Seen } from './seen.ts';
 
@@ -17,13 +18,23 @@ export function diff(before: Seen, after: Seen): Occurrence[] {
   ];
 }
 
-function problemChanges({ problems: were = [] }: Seen, { at, problems: are = [] }: Seen): Occurrence[] {
-  const newIn = (some: typeof are, others: typeof are) =>
-    some.filter(({ key }) => !others.some((other) => other.key === key));
+function problemChanges({ problems: before = [] }: Seen, { at, problems: after = [] }: Seen): Occurrence[] {
+  const event = (name: 'problem.begun' | 'problem.ended', problem: Problem, text: string) => {
+    const { app, node, kind, reason, volume = '', subject = '' } = problem;
+    const about = { at, ...(app && { app }), ...(node && { node }) };
+    return occurred(name, about, text, { kind, reason, volume, subject });
+  };
   return [
-    ...newIn(are, were).map(({ text }) => occurred('problem.begun', { at }, text, {})),
-    ...newIn(were, are).map(({ text }) => occurred('problem.ended', { at }, `no more: ${text}`, {})),
+    ...without(after, before).map((problem) => event('problem.begun', problem, problemText(problem))),
+    ...without(before, after).map((problem) =>
+      event('problem.ended', problem, `Resolved: ${problem.message}`),
+    ),
   ];
+}
+
+function without(problems: readonly Problem[], others: readonly Problem[]): Problem[] {
+  const keys = new Set(others.map(problemKey));
+  return problems.filter((problem) => !keys.has(problemKey(problem)));
 }
 
 function consulChanges(before: Seen, { at, self: node, consulAnswers }: Seen): Occurrence[] {

@@ -61,6 +61,12 @@ type OfReplica = {
   volume: string;
   slave: string;
 };
+type OfProblem = {
+  kind: string;
+  reason: string;
+  volume: string;
+  subject: string;
+};
 type OfOperation = {
   operation: string;
   id: string;
@@ -99,8 +105,8 @@ interface Details {
   'operation.failed': Ended & { error: string };
   'operation.cancelled': Ended & { error: string };
   'operation.settled': { operation: string; id: string; outcome: string };
-  'problem.begun': Nothing;
-  'problem.ended': Nothing;
+  'problem.begun': OfProblem;
+  'problem.ended': OfProblem;
   'consul.lost': Nothing;
   'consul.back': Nothing;
   'watch.begun': Nothing;

@@ -1,6 +1,7 @@
 import type { View } from '../cluster/view.ts';
 import type { Member } from '../consul/members.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
+import type { Problem } from '../problem.ts';
 import type { Occurrence } from './occurrence.ts';
 
 /** How the replica of a volume is; `unknown` while its master does not tell. */
@@ -24,14 +25,8 @@ export interface Seen {
   view: Pick<View, 'apps' | 'maintenance'> | undefined;
   nodes: readonly NodeStatus[];
   replicas: readonly Replica[];
-  /** What covey status names, and not for a moment alone. */
+  /** The problems of `covey status` that are not transient. */
   problems?: readonly Problem[];
-}
-
-export interface Problem {
-  /** Stays while amounts in the text change. */
-  key: string;
-  text: string;
 }
 
 /** It has told what it has: of one that has just started, nothing can be said to be gone. */

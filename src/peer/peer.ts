@@ -18,7 +18,7 @@ import { createSessions } from '../handlers/access/sessions.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { joinObservers } from '../handlers/operations/log.ts';
 import type { ReleaseDeps } from '../handlers/releases/release.ts';
-import { createProblemTimes, lastingProblems } from '../handlers/status/problem-times.ts';
+import { createProblemTimes } from '../handlers/status/problem-times.ts';
 import { handlers } from '../handlers/table.ts';
 import { stoppingBy } from '../lease/stopping.ts';
 import type { Logger } from '../logger.ts';
@@ -245,10 +245,8 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       return own ? toldBy(own).volumes : [];
     },
   });
-  const noteProblems = createProblemTimes();
-  let problemTimes: ReturnType<typeof noteProblems> = [];
-  const problems = () => lastingProblems(problemTimes);
-  const webhooks = createWebhooks({ node, memory, logger, lastingProblems: problems }, hooks);
+  const problemTimes = createProblemTimes();
+  const webhooks = createWebhooks({ node, memory, logger, problemTimes }, hooks);
   const cluster: Deps = {
     node,
     port,
@@ -260,11 +258,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     membership,
     nodes,
     memory,
-    noteProblems: (problems) => {
-      problemTimes = noteProblems(problems);
-      return problemTimes;
-    },
-    lastingProblems: problems,
+    problemTimes,
     loads: pastLoads.reply,
     ...{ vault, openPlace: nodeConsul.openPlace },
     backups: backups.cluster,

@@ -22,7 +22,7 @@ import { prove } from '../handlers/backups/prove.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { operateByItself } from '../handlers/operations/operation.ts';
 import { recoverAbandoned } from '../handlers/operations/recover.ts';
-import { followProblems } from '../handlers/status/problem-times.ts';
+import { pollProblems } from '../handlers/status/status.ts';
 import type { ActionDeps } from '../plan/actions/action.ts';
 import { answers } from '../rpc/answers.ts';
 import type { Handlers, Recognise } from '../rpc/handler.ts';
@@ -311,7 +311,7 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     follow('gossip', () => deps.gossip.run(signal)),
     follow('automatic takeover', takeovers),
     follow('what is not recorded yet', () => deps.uncommitted.run(loop.start, signal)),
-    follow('problems', () => followProblems(cluster, signal)),
+    follow('problems', () => pollProblems(cluster, signal)),
     follow('webhooks', () => deps.webhooks.run(signal)),
     follow('observing', () => deps.observing.run(signal)),
     follow("the peer's certificate", renewal),

@@ -16,7 +16,3 @@ export function tellSubvolumes(volume: string, paths: readonly string[]): string
   const all = paths.length > shown.length ? `${shown.join(', ')} and others` : shown.join(', ');
   return `${volume} has BTRFS subvolumes inside: ${all}. Each snapshot copies what they hold, file by file, and has folders in their place; so has the volume after a move or a restore. docs/guides/volumes.md says how to turn them into folders for good.`;
 }
-
-/** Describes a replicated volume that Docker mounts from somewhere else than the BTRFS store. */
-export const describeMisplacedVolume = (volume: string): string =>
-  `${volume} is not replicated or backed up: Docker mounts an older volume of that name, which is not on BTRFS. Deploy the app again to copy its data to BTRFS.`;

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import type { Problem } from '../../src/problem.ts';
 import { sign } from './placement.ts';
 import {
   covey,
@@ -29,8 +30,10 @@ async function recordAt(node: NodeName): Promise<Record<string, unknown>> {
 
 /** What stands in the way of a takeover of the app, as a node tells it. */
 async function notices(node: NodeName): Promise<string[]> {
-  const { stdout } = await covey(node, 'status');
-  return stdout.split('\n').filter((line) => line.includes(app.name) && line.includes('take'));
+  const { details } = JSON.parse((await covey(node, 'status', '--json')).stdout) as { details: Problem[] };
+  return details
+    .filter((each) => each.app === app.name && ['failover', 'master'].includes(each.kind))
+    .map(({ message }) => message);
 }
 
 /** The master holds its lease, and the slave has the newest note. */
@@ -127,8 +130,8 @@ describe('automatic takeover', () => {
       ({ stdout }) => stdout.includes('"takeover":true') && stdout.includes('covey: automatic takeover'),
     );
     const { stdout } = await covey('node3', 'status');
-    expect(stdout).toContain(`${app.name} has automatic takeover, but no slave`);
-    expect(stdout).toContain(`${app.name} has had no replica since its takeover`);
+    expect(stdout).toContain(`${app.name} has automatic failover enabled, but no slave`);
+    expect(stdout).toContain(`${app.name} has had no replica since its failover`);
   });
 
   it('is respected by the master that was lost, when it is back', async () => {

@@ -99,7 +99,7 @@ it('the scheduled check finds a damaged repository, and status reports it', asyn
   await must('node2', 'consul', 'kv', 'delete', 'covey/backup-upkeep/check');
   const { stdout } = await eventually(
     () => covey('node1', 'status'),
-    (status) => status.stdout.includes('the check of the backup repository failed: '),
+    (status) => status.stdout.includes('The check of the backup repository failed: '),
   );
   expect(stdout).toContain('does not exist');
 });

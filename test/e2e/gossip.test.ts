@@ -115,7 +115,7 @@ it('a node that is cut off answers from what it knew, and the others say that it
   expect(apps).toContain(app.name);
   await eventually(
     () => covey('node3', 'status'),
-    ({ stdout }) => /(is not alive|does not answer)/.test(stdout) && /^node1 +no answer/m.test(stdout),
+    ({ stdout }) => /(is not alive|is unreachable)/.test(stdout) && /^node1 +no answer/m.test(stdout),
   );
   await lab.heal('node3');
   await allAreBack();

@@ -78,7 +78,7 @@ it('the dead node stays listed after another node restarts', async () => {
 });
 
 it('a lost majority is reported, also after a boot without one', async () => {
-  const problem = 'Consul has no majority: 1 of 3 servers up, 2 needed. Start node1, node2.';
+  const problem = /Consul has no majority: 1 of 3 servers up, 2 needed\..*\n +Start node1, node2\./;
   await lab.kill('node1');
   expect(await untilPrinted('status', problem)).toContain(`${app.name} is down`);
   await powerCycle('node3');

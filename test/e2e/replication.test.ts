@@ -87,7 +87,7 @@ describe('a volume with the label covey.replicate', () => {
     expect(stdout).toMatch(new RegExp(`${volume} .* node1 +node2 .* 2 s$`, 'm'));
     const { exitCode, stderr } = await covey('node1', 'volumes', 'no_such.app');
     expect([exitCode, stderr]).toEqual([66, expect.stringContaining('There is no app no_such.app')]);
-    expect((await covey('node1', 'status')).stdout).not.toContain('replication of');
+    expect((await covey('node1', 'status')).stdout).not.toContain('Replication of');
   });
 
   it('is not snapshotted while nothing changes', async () => {

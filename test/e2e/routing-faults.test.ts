@@ -82,7 +82,7 @@ it('refuses to move one of two apps that share a host, and the hint moves both',
 });
 
 it('status names an app that binds an address which a node does not have', async () => {
-  const { stdout } = await statusEventually(/app addresses/);
+  const { stdout } = await statusEventually(/has no such address/);
   expect(stdout).toContain(`${front.name} is unreachable at ${MISSING_ADDRESS}`);
 });
 

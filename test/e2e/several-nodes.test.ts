@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
+import type { Problem } from '../../src/problem.ts';
 import { expectOn, HOST, publishOn, releases, running, severalApp } from './several.ts';
 import {
   covey,
@@ -51,12 +52,12 @@ describe('a service that asks for all nodes', () => {
     /** "node: state" of each node, what is wrong with the app, and how the command ends. */
     const told = async () => {
       const { stdout, exitCode } = await covey('node2', 'status', '--json');
-      const { balanced, problems } = JSON.parse(stdout) as {
+      const { balanced, details } = JSON.parse(stdout) as {
         balanced: { app: string; node: string; state: string }[];
-        problems: string[];
+        details: Problem[];
       };
       const states = balanced.filter((each) => each.app === app.name);
-      const wrong = problems.filter((each) => each.startsWith(app.name));
+      const wrong = details.filter((each) => each.app === app.name && each.kind === 'service');
       return { states: states.map(({ node, state }) => `${node}: ${state}`), wrong, exitCode };
     };
     const web = `${app.project}-web-1`;
@@ -64,7 +65,10 @@ describe('a service that asks for all nodes', () => {
     expect((await told()).wrong).toEqual([]);
     await must('node3', 'docker', 'stop', web);
     const down = await eventually(told, ({ states }) => states.includes('node3: down'));
-    expect(down).toMatchObject({ wrong: [`${app.name} on node3: web is exited`], exitCode: 1 });
+    expect(down).toMatchObject({
+      wrong: [{ reason: 'service-down', node: 'node3', subject: 'web' }],
+      exitCode: 1,
+    });
     const metrics = await must('node3', 'curl', '--silent', 'http://127.0.0.1:7702/metrics');
     expect(metrics).toContain(`covey_service_running{app="${app.name}",service="web"} 0`);
     const one = await covey('node1', 'app', app.name);

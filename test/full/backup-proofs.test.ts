@@ -80,7 +80,7 @@ it('one that does not come up is a problem, and the app goes on', async () => {
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('covey-proof-web-1 ')]);
   const { stdout } = await eventually(
     () => covey('node3', 'status'),
-    (status) => status.stdout.includes(`backup of ${app.name} can't be proven, the newest proven one is `),
+    (status) => status.stdout.includes(`the backup of ${app.name} failed. The newest verified backup is `),
   );
   expect(stdout).toContain('restored and answering, ');
   expect(await through('node3', { host: HOST, path: '/notes' })).toMatchObject({ body: 'text=one\n' });

@@ -138,7 +138,7 @@ async function well(): Promise<void> {
   await expectAllRoles(apps, GENEROUS);
   await eventually(
     () => covey('node3', 'status'),
-    ({ exitCode, stdout }) => exitCode === 0 && !stdout.includes('take over'),
+    ({ exitCode, stdout }) => exitCode === 0 && !/fail ?over/.test(stdout),
     GENEROUS,
     2_000,
   );

@@ -1,11 +1,13 @@
 import type { ProblemTime__Output as ProblemTime } from '../../src/generated/covey/v1/ProblemTime.ts';
 import { TITLES } from '../act.tsx';
+import { ProblemFix, ProblemMessage } from '../problem-text.tsx';
+import { type ListedProblem, listProblems } from '../problems.ts';
 import { t } from '../say.ts';
 import type { Cluster } from '../state.ts';
 import type { Act } from '../wanted.ts';
-import { length, many, pageOf, titleOf, when } from '../words.ts';
+import { length, many, titleOf, when } from '../words.ts';
 import { More } from './more.tsx';
-import { remediesOf } from './remedies.ts';
+import { remedyOf } from './remedies.ts';
 
 /** So many are shown at once: of a node that is lost there is one for each of its apps. */
 const FIRST = 5;
@@ -15,19 +17,16 @@ interface Props {
   onAct: ((act: Act) => void) | undefined;
 }
 
-/** A sentence of covey's, when it held, and what can be done about it. */
-interface Said extends Partial<ProblemTime> {
-  text: string;
-  remedies?: readonly Act[];
-}
+/** A problem or notice, with its times if they are known. */
+type Entry = ListedProblem & Partial<ProblemTime>;
 
 /** Whether all is well; what is wrong, with what can be done; and what was. */
 export function Needs({ cluster, onAct }: Props) {
-  const { problems, times, kinds = [] } = cluster.status;
+  const { problems, details, times } = cluster.status;
   const dated = new Map(times.flatMap((each) => (each.until === 0 ? [[each.text, each]] : [])));
-  const wrong = problems.map((text, at) => ({
-    ...(dated.get(text) ?? { text }),
-    remedies: onAct ? remediesOf(text, kinds[at] ?? '', cluster) : [],
+  const wrong = listProblems(problems, details, 'error').map((each) => ({
+    ...dated.get(each.text),
+    ...each,
   }));
   const gone = times.filter(({ until }) => until > 0);
   return (
@@ -36,12 +35,12 @@ export function Needs({ cluster, onAct }: Props) {
         <p class="well">{t('All is well.')}</p>
       ) : (
         <section class="needs" aria-label={t('What is wrong')}>
-          <FirstOf said={wrong} cluster={cluster} onAct={onAct} />
+          <FirstOf entries={wrong} cluster={cluster} onAct={onAct} />
         </section>
       )}
       {gone.length > 0 && (
         <section class="gone" aria-label={t('What was wrong')}>
-          <FirstOf said={gone} cluster={cluster} onAct={onAct} />
+          <FirstOf entries={gone} cluster={cluster} onAct={undefined} />
         </section>
       )}
     </>
@@ -50,52 +49,48 @@ export function Needs({ cluster, onAct }: Props) {
 
 /** What somebody should know though nothing is wrong. */
 export const Notices = ({ cluster, onAct }: Props) => {
-  const { notices } = cluster.status;
+  const { notices, details } = cluster.status;
   return notices.length === 0 ? null : (
     <details class="notices">
       <summary>{many(notices.length, 'thing to know', 'things to know')}</summary>
-      <Sentences said={notices.map((text) => ({ text }))} cluster={cluster} onAct={onAct} />
+      <Entries entries={listProblems(notices, details, 'notice')} cluster={cluster} onAct={onAct} />
     </details>
   );
 };
 
-const FirstOf = ({ said, ...props }: Props & { said: readonly Said[] }) => (
+const FirstOf = ({ entries, ...props }: Props & { entries: readonly Entry[] }) => (
   <>
-    <Sentences said={said.slice(0, FIRST)} {...props} />
-    {said.length > FIRST && (
-      <More title={t('{} more', said.length - FIRST)}>
-        {() => <Sentences said={said.slice(FIRST)} {...props} />}
+    <Entries entries={entries.slice(0, FIRST)} {...props} />
+    {entries.length > FIRST && (
+      <More title={t('{} more', entries.length - FIRST)}>
+        {() => <Entries entries={entries.slice(FIRST)} {...props} />}
       </More>
     )}
   </>
 );
 
-/** Names of apps in them lead there. */
-function Sentences({ said, cluster, onAct }: Props & { said: readonly Said[] }) {
+function Entries({ entries, cluster, onAct }: Props & { entries: readonly Entry[] }) {
   const names = new Set(cluster.apps.map(({ name }) => name));
-  const linked = (part: string, at: number) =>
-    names.has(part) ? (
-      <a key={at} href={pageOf(part)}>
-        {part}
-      </a>
-    ) : (
-      part
-    );
   return (
     <ul>
-      {said.map(({ text, remedies = [], ...times }) => (
-        <li key={`${text} ${times.until}`}>
-          <span>
-            {wasSo(times)}
-            {text.split(/([\w.+-]+\.[0-9a-f]{5})/).map(linked)} <span class="soft">{begun(times)}</span>
-          </span>
-          {remedies.map((act) => (
-            <button key={'app' in act ? act.app.name : act.kind} type="button" onClick={() => onAct?.(act)}>
-              {nameOf(act)}
-            </button>
-          ))}
-        </li>
-      ))}
+      {entries.map(({ text, problem = null, ...times }) => {
+        const remedy = onAct && problem && remedyOf(problem, cluster);
+        return (
+          <li key={`${text} ${times.until}`}>
+            <span>
+              {wasSo(times)}
+              <ProblemMessage text={text} problem={problem} linksApp={names.has(problem?.app ?? '')} />{' '}
+              <span class="soft">{begun(times)}</span>
+              {!times.until && <ProblemFix problem={problem} />}
+            </span>
+            {remedy && (
+              <button type="button" onClick={() => onAct(remedy)}>
+                {nameOf(remedy)}
+              </button>
+            )}
+          </li>
+        );
+      })}
     </ul>
   );
 }

@@ -1,51 +1,48 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
-import type { StatusReply__Output as Status } from '../../src/generated/covey/v1/StatusReply.ts';
+import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
+import type { StatusReason } from '../../src/handlers/status/reasons.ts';
 import { isLost } from '../facts.ts';
 import type { Act } from '../wanted.ts';
 
 interface Cluster {
   apps: readonly App[];
   nodes: readonly Node[];
-  status: Pick<Status, 'nodes'>;
 }
 
-/** So many takeovers are offered for one problem; the apps of the node have the others. */
-const MOST = 3;
+/** The checks of `covey doctor` that fail if a node's disk is full. */
+const DISK_CHECKS = ['store space', 'host disk'];
 
-/** Checks of a node that mean that its disk is full; see `covey doctor`. */
-const FULL = /^(store space|.* disk)$/;
-
-/**
- * What somebody can do at once about a problem.
- * @param kind what it is about, as the peer says; an older one says nothing
- */
-export function remediesOf(text: string, kind: string, { apps, nodes, status }: Cluster): Act[] {
-  const said = new Set(text.split(/[^\w.+-]+/).map((word) => word.replace(/\.$/, '')));
-  const named = apps.filter(({ name, volumes }) => said.has(name) || volumes.some((each) => said.has(each)));
-  switch (kind) {
-    case 'master':
-    case 'member': {
-      const away = (app: App) =>
-        isLost(app, nodes) &&
-        (kind === 'master' ? text.startsWith(`${app.name} is `) : said.has(app.master) || said.has(app.name));
-      const alive = new Set(nodes.flatMap(({ name, state }) => (state === 'alive' ? [name] : [])));
-      const takes = apps.filter((app) => away(app) && alive.has(app.slave));
-      return takes.slice(0, MOST).map((app) => ({ kind: 'move', app, isLost: true }));
+/** Returns the action that can fix a problem, or undefined if the web UI has none. */
+export function remedyOf(
+  problem: Pick<Problem, 'reason' | 'app' | 'node' | 'subject'>,
+  { apps, nodes }: Cluster,
+): Act | undefined {
+  // A newer peer may send other reasons. They get no action.
+  const reason = problem.reason as StatusReason;
+  if (reason === 'check-failed' && DISK_CHECKS.includes(problem.subject))
+    return { kind: 'drain', node: problem.node };
+  const app = apps.find(({ name }) => name === problem.app);
+  if (app === undefined) return undefined;
+  switch (reason) {
+    case 'master-down':
+    case 'master-not-member': {
+      const isSlaveAlive = nodes.some(({ name, state }) => name === app.slave && state === 'alive');
+      return isLost(app, nodes) && isSlaveAlive ? { kind: 'move', app, isLost: true } : undefined;
     }
-    case 'finding':
-      return status.nodes
-        .filter(({ name, findings }) =>
-          findings.some(({ check }) => FULL.test(check) && text.startsWith(`${name}: ${check}: `)),
-        )
-        .map(({ name: node }) => ({ kind: 'drain', node }));
-    case 'service':
-      return named.slice(0, 1).map((app) => ({ kind: 'restart', app }));
-    case 'follow':
-      return named.slice(0, 1).map((app) => ({ kind: 'again', app }));
-    case 'backup':
-      return named.slice(0, 1).map((app) => ({ kind: 'back-up', app }));
+    case 'app-not-running':
+    case 'service-down':
+    case 'container-failing':
+      return { kind: 'restart', app };
+    case 'branch-unreadable':
+    case 'commit-not-deployed':
+      return { kind: 'again', app };
+    case 'backup-failing':
+    case 'backup-late':
+    case 'backup-not-scheduled':
+    case 'verification-failed':
+      return { kind: 'back-up', app };
     default:
-      return [];
+      return undefined;
   }
 }

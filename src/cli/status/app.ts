@@ -8,10 +8,11 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
 import { ask } from '../ask.ts';
 import { APP } from '../options.ts';
-import { deployTime, listed, plain, table, time } from '../output.ts';
+import { deployTime, plain, table, time } from '../output.ts';
 import { volumesText } from '../volumes/volumes.ts';
 import { appStateText, containerStateText, stateText } from './apps.ts';
 import { outcomeOf, whatOf } from './history.ts';
+import { problemsText } from './problems.ts';
 
 export function app(): Command {
   return new Command('app')
@@ -44,7 +45,7 @@ export function appText(reply: AppReply): string {
     ...(refused.length === 0 ? [] : [table(['NODE', 'REFUSED', 'ERROR'], refused, '')]),
     // Of a record that cannot be read these are not known.
     ...(about?.error === '' ? [volumesText(volumes), releasesTable(releases, releasesKnown)] : []),
-    reply.problems.length === 0 ? 'All is well.' : listed('Problems:', reply.problems),
+    problemsText(reply),
   ].join('\n\n');
 }
 

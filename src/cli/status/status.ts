@@ -3,8 +3,9 @@ import type { StatusReply__Output as StatusReply } from '../../generated/covey/v
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { proofsText } from '../backups/prove.ts';
-import { listed, table } from '../output.ts';
+import { table } from '../output.ts';
 import { stateText as balancedState, containerStateText } from './apps.ts';
+import { noticesText, problemsText } from './problems.ts';
 
 export function status(): Command {
   return new Command('status')
@@ -54,7 +55,8 @@ export function statusText(reply: StatusReply): string {
   if (balanced.length > 0) parts.push(table(['APP', 'NODE', 'RUNS', 'STATE'], balanced, ''));
   if (reply.proofs.length > 0) parts.push(proofsText(reply.proofs));
   if (quarantines.length > 0) parts.push(table(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
-  if (reply.notices.length > 0) parts.push(listed('Notices:', reply.notices));
-  parts.push(reply.problems.length === 0 ? 'All is well.' : listed('Problems:', reply.problems));
+  const notices = noticesText(reply);
+  if (notices !== undefined) parts.push(notices);
+  parts.push(problemsText(reply));
   return parts.join('\n\n');
 }

@@ -19,7 +19,7 @@ import { assertOwn } from '../apps/ownership.ts';
 import { findApp, findAppOf, loadRecords, noApp, type Records, recordsOf } from '../records/records.ts';
 import { ifHeard } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
-import { seenApp, seenError } from './seen.ts';
+import { redactForTenant, seenApp, seenError } from './seen.ts';
 
 export interface GuardDeps {
   kv: Kv;
@@ -150,7 +150,7 @@ async function admitTenant(
       const lost = who.found.find((app) => sight.isForeign(app.name));
       if (lost) throw noApp(lost.name);
       const seen = rule.cut ? rule.cut(message, sight, request) : message;
-      return seen === undefined ? undefined : withTexts(seen, sight.text);
+      return seen === undefined ? undefined : redactForTenant(seen, sight);
     },
     failed: (thrown) => seenError(thrown, sightOf().text),
   };

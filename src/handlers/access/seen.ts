@@ -1,7 +1,8 @@
-import type { SeenApp } from '../../access/sight.ts';
+import { type SeenApp, type Sight, withTexts } from '../../access/sight.ts';
 import { normaliseRepo, projectOf } from '../../app/identity.ts';
 import type { ViewedApp } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { STATUS_REASONS } from '../status/reasons.ts';
 
 /** An app as `createSight` wants it. Whose an unreadable one is can't be read: the operators'. */
 export function seenApp(app: ViewedApp): SeenApp {
@@ -22,4 +23,16 @@ export function seenError(thrown: unknown, text: (text: string) => string): Cove
   const shown = hint === undefined ? {} : { hint: text(hint) };
   // What a tenant is told where others read which app is in the way.
   return new CoveyError(code, text(message), { cause: thrown, ...shown });
+}
+
+const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set(
+  Object.entries(STATUS_REASONS).flatMap(([reason, { kind, severity }]) => [reason, kind, severity]),
+);
+
+/**
+ * Redacts every string of a reply, except the constants of problems. Otherwise another app's volume
+ * named `backup` would corrupt the reason `backup-late`.
+ */
+export function redactForTenant<T>(reply: T, sight: Sight): T {
+  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : sight.text(text)));
 }

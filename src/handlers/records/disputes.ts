@@ -26,6 +26,7 @@ import { readJournal } from '../../plan/journal.ts';
 import { runningOn } from '../../plan/release-steps.ts';
 import { runStep, warningsOf } from '../../plan/runner.ts';
 import type { Action } from '../../plan/steps.ts';
+import type { Problem } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import { leftBy } from '../apps/ownership.ts';
 import { liveMember, liveNames } from '../apps/targets.ts';
@@ -33,6 +34,7 @@ import type { Deps } from '../deps.ts';
 import { noteOperation } from '../operations/log.ts';
 import { prepareByItself } from '../operations/prepare-by-itself.ts';
 import { releasesOrNew } from '../releases/kept-releases.ts';
+import { statusProblem } from '../status/reasons.ts';
 
 /** Longest wait for this node to go by what was settled, in milliseconds. */
 const SEEN = 5_000;
@@ -191,15 +193,19 @@ function changed(app: string): CoveyError {
 
 const disputesOf = (view: Pick<View, 'disputes'>): readonly Dispute[] => view.disputes ?? [];
 
-/** One line for each app of which Consul says something else than what counts. */
-export function disputeProblems(view: Pick<View, 'disputes'>): string[] {
+/** Returns a problem for each app whose record in Consul is missing or outdated. */
+export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
   return disputesOf(view).map(({ app, known, said }) => {
     const describe = (value: string) => {
       const { master } = summary(app, value);
       return master === undefined ? 'unreadable' : `master ${master}`;
     };
-    const has = said === null ? 'no record' : `an older record (${describe(said)})`;
-    return `Consul has ${has} of ${app}: the last known one counts (${describe(known)}); see covey records`;
+    const stored = said === null ? `no record of ${app}` : `an older record of ${app} (${describe(said)})`;
+    return statusProblem('record-conflict', {
+      app,
+      message: `Consul has ${stored}. The nodes use the last known record (${describe(known)}).`,
+      fix: 'Run `covey records` to compare the records and resolve the conflict.',
+    });
   });
 }
 

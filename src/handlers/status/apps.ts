@@ -10,11 +10,13 @@ import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppI
 import type { AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import { type Problem, problemText } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { noApp, type Records, recordsOf } from '../records/records.ts';
 import { releasesOf } from '../releases/releases.ts';
-import { replicationProblems, volumeRows } from '../volumes/volumes.ts';
+import { replicationProblems } from '../volumes/problems.ts';
+import { volumeRows } from '../volumes/volumes.ts';
 import { followingOf, followProblems } from './following.ts';
 import { ifHeard } from './happen.ts';
 import { operationsOf, told } from './history.ts';
@@ -24,10 +26,12 @@ import {
   clusterHealth,
   deadMasterProblems,
   lostSlaveProblems,
+  unreachableNodeProblem,
 } from './outages.ts';
+import { type StatusReason, statusProblem } from './reasons.ts';
 import { balancedRows, quorumOf } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
-import { wrongWith } from './status.ts';
+import { runtimeProblems } from './status.ts';
 
 interface Row extends App {
   name: string;
@@ -109,11 +113,26 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
       existing ? newerImages(deps, existing, signal) : [],
       // Of a record that cannot be read nothing more is said.
       known(async () => existing && releasesOf(deps, existing, signal)),
-      known(() => holderOf(deps, name, signal), 'whether something is done to it is not known: '),
+      known(() => holderOf(deps, name, signal)),
       known(async () => (await operationsOf(deps.kv, name, signal))?.at(-1)),
     ]);
     const { releases = [], problem } = kept.found ?? {};
-    const described = describeApp(about, records, health.nodes, Date.now());
+    const { problems: running, ...described } = describeApp(about, records, health, Date.now());
+    const dead = deadMasterProblems(records.readable, health);
+    const unknown = (reason: StatusReason, what: string, cause: string | undefined): Problem[] =>
+      cause
+        ? [statusProblem(reason, { app: name, message: `Cannot read the ${what} of ${name}: ${cause}` })]
+        : [];
+    const problems = [
+      ...dead,
+      ...running.filter(({ reason }) => dead.length === 0 || reason !== 'master-unreachable'),
+      ...lostSlaveProblems(records.readable),
+      ...siteCertificateProblems(deps.memory, health.nodes, { now: Date.now(), only: name }),
+      ...followProblems(records.readable, follows),
+      ...unknown('releases-unknown', 'releases', problem || kept.why),
+      ...unknown('lock-unknown', 'lock', lock.why),
+      ...unknown('history-unknown', 'last operation', last.why),
+    ];
     return {
       ...described,
       releases,
@@ -121,15 +140,8 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
       lock: lock.found ?? null,
       lastOperation: last.found ? told(last.found) : null,
       outdated: newer,
-      problems: [
-        ...deadMasterProblems(records.readable, health),
-        ...described.problems,
-        ...lostSlaveProblems(records.readable),
-        ...siteCertificateProblems(deps.memory, health.nodes, { now: Date.now(), only: name }),
-        ...followProblems(records.readable, follows),
-        ...(problem ? [`what is there of its releases is not known: ${problem}`] : []),
-        ...[kept, lock, last].flatMap(({ why }) => why ?? []),
-      ],
+      details: problems.map((each) => ({ ...each, since: deps.problemTimes.since(each) })),
+      problems: problems.map(problemText),
     };
   };
 }
@@ -148,12 +160,12 @@ async function newerImages(
 }
 
 /** What can't be read, or not while Consul is away, hinders nothing else: then it is said why. */
-async function known<T>(look: () => Promise<T>, before = ''): Promise<{ found?: T; why?: string }> {
+async function known<T>(look: () => Promise<T>): Promise<{ found?: T; why?: string }> {
   try {
     return { found: await look() };
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
-    if (['invalid', 'unavailable', 'timeout'].includes(code)) return { why: `${before}${message}` };
+    if (['invalid', 'unavailable', 'timeout'].includes(code)) return { why: message };
     throw thrown;
   }
 }
@@ -172,16 +184,16 @@ async function holderOf({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSig
 function describeApp(
   about: App,
   records: Records,
-  nodes: readonly NodeStatus[],
+  health: ClusterHealth,
   now: number,
 ): Required<Pick<AppReply, 'app' | 'nodes' | 'containers' | 'volumes' | 'quarantines'>> & {
-  problems: string[];
+  problems: Problem[];
 } {
   const { name } = about;
   // What a node that is away told last is not what is.
   const told = <T extends { app?: string }>({ reachable }: NodeStatus, all: readonly T[] = []) =>
     reachable ? all.filter(({ app: of }) => of === name) : [];
-  const own = nodes.map((node) => ({
+  const own = health.nodes.map((node) => ({
     ...node,
     containers: told(node, node.containers),
     quarantines: told(node, node.quarantines),
@@ -196,6 +208,7 @@ function describeApp(
   const volumes = volumeRows(records.readable, own, now);
   const unknown = about.balanced?.filter(({ state }) => state === 'unknown') ?? [];
   const silent = places.filter(({ reachable }) => !reachable).map((place) => place.name);
+  const unreachable = new Set([...silent, ...unknown.map(({ node = '' }) => node)]);
   return {
     app: about,
     nodes: places,
@@ -207,10 +220,10 @@ function describeApp(
       quarantines.map(({ part = '', error = '' }) => ({ node, part, error })),
     ),
     problems: [
-      ...wrongWith(records, own),
+      ...runtimeProblems(records, own),
       ...replicationProblems(volumes, records.readable, own, now),
-      ...[...new Set([...silent, ...unknown.map(({ node = '' }) => node)])].map(
-        (node) => `the peer of ${node} does not answer`,
+      ...records.readable.flatMap((app) =>
+        [...unreachable].map((node) => unreachableNodeProblem(app, node, health)),
       ),
     ],
   };

@@ -2,6 +2,8 @@ import type { Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
+import { statusProblem } from './reasons.ts';
 
 type Follows = ReadonlyMap<string, Follow>;
 
@@ -18,27 +20,50 @@ export function followingOf(follow: Follow | undefined): Following | null {
   };
 }
 
-/** What people have to see to, a line for each app. */
-export function followProblems(apps: readonly Existing[], follows: Follows): string[] {
-  const waiting = waitingIn(apps, follows).flatMap(({ app, branch, waiting: { commit, why, failed } }) => {
+/** Returns a problem for each failed automatic deploy and each failed merge request preview. */
+export function followProblems(apps: readonly Existing[], follows: Follows): Problem[] {
+  const deploys = waitingIn(apps, follows).flatMap(({ app, branch, waiting: { commit, why, failed } }) => {
     if (!failed) return [];
-    const what =
-      commit === '' ? `does not follow ${branch}` : `${short(commit)} of ${branch} is not deployed`;
-    return [`${app}: ${what}: ${why}`];
+    if (commit === '')
+      return statusProblem('branch-unreadable', {
+        app,
+        subject: branch,
+        message: `Cannot check branch ${branch} of ${app} for new commits: ${why}`,
+        fix: "Check that the branch exists and that the app's master can read the repository.",
+      });
+    return statusProblem('commit-not-deployed', {
+      app,
+      subject: commit,
+      message: `Commit ${short(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
+      fix: 'Correct the cause, then push a new commit or deploy the app manually.',
+    });
   });
-  const trials = apps.flatMap(({ name: app }) =>
-    (follows.get(app)?.requests ?? []).flatMap(({ number, branch, isOpen, why }) =>
-      isOpen && why ? [`${app}: the try-out of merge request ${number} (${branch}): ${why}`] : [],
-    ),
+  const previews = apps.flatMap(({ name: app }) =>
+    (follows.get(app)?.requests ?? [])
+      .filter(({ isOpen, why }) => isOpen && why)
+      .map(({ number, branch, why }) =>
+        statusProblem('preview-failed', {
+          app,
+          subject: String(number),
+          message: `The preview of merge request ${number} (branch ${branch}) of ${app} failed: ${why}`,
+          fix: 'Correct the cause, then push a new commit to the merge request.',
+        }),
+      ),
   );
-  return [...waiting, ...trials];
+  return [...deploys, ...previews];
 }
 
-/** The newer commits that wait for something which is meant so. */
-export function followNotices(apps: readonly Existing[], follows: Follows): string[] {
-  return waitingIn(apps, follows).flatMap(({ app, branch, waiting: { commit, why, failed } }) =>
-    failed ? [] : [`${app}: ${short(commit)} of ${branch} waits: ${why}`],
-  );
+/** Returns a notice for each new commit whose automatic deploy is delayed on purpose. */
+export function followNotices(apps: readonly Existing[], follows: Follows): Problem[] {
+  return waitingIn(apps, follows)
+    .filter(({ waiting }) => !waiting.failed)
+    .map(({ app, branch, waiting: { commit, why } }) =>
+      statusProblem('commit-waiting', {
+        app,
+        subject: commit,
+        message: `Commit ${short(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
+      }),
+    );
 }
 
 const short = (commit: string): string => commit.slice(0, 10);

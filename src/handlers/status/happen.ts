@@ -3,9 +3,11 @@ import { recordedIn, type View } from '../../cluster/view.ts';
 import { asCoveyError } from '../../errors.ts';
 import { diff } from '../../occurrences/diff.ts';
 import type { Occurrence } from '../../occurrences/occurrence.ts';
-import { carriedOver, hasTold, type Problem, type Replica, type Seen } from '../../occurrences/seen.ts';
-import { replicationTroubles, volumeRows } from '../volumes/volumes.ts';
+import { carriedOver, hasTold, type Replica, type Seen } from '../../occurrences/seen.ts';
+import { replicationProblems } from '../volumes/problems.ts';
+import { volumeRows } from '../volumes/volumes.ts';
 import type { Memory } from './memory.ts';
+import type { ProblemTimes } from './problem-times.ts';
 
 /** At least that often is looked, in milliseconds: that a replica is late comes by no change. */
 const AGAIN = 5_000;
@@ -61,17 +63,17 @@ export type SeeingDeps = {
   /** This node. */
   node: string;
   memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'consulAnswers' | 'changes'>;
-  /** Of covey status, but for those that were there when this peer began. */
-  lastingProblems?: () => readonly Problem[];
+  /** If absent, there are no `problem.*` events. */
+  problemTimes?: Pick<ProblemTimes, 'lasting'>;
 };
 
 /** The cluster as this node's memory has it now. */
-function see({ node: self, memory, lastingProblems }: SeeingDeps, at: number): Seen {
+function see({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen {
   const nodes = ifHeard(() => memory.nodes()) ?? [];
   const view = ifHeard(() => memory.view());
   return {
     ...{ at, self, nodes, view },
-    problems: lastingProblems?.() ?? [],
+    problems: problemTimes?.lasting() ?? [],
     consulAnswers: memory.consulAnswers(),
     members: ifHeard(() => memory.members()),
     replicas: view === undefined ? [] : replicasOf(view, nodes, at),
@@ -96,13 +98,12 @@ function replicasOf(view: View, nodes: Seen['nodes'], at: number): Replica[] {
   const rows = volumeRows(records, telling, at).filter(
     ({ slave, intervalMs }) => slave !== '' && intervalMs > 0,
   );
-  const troubles = new Map(
-    replicationTroubles(rows, records, telling, at).map(({ row, ...trouble }) => [row, trouble]),
+  const problems = new Map(
+    replicationProblems(rows, records, telling, at).map((each) => [`${each.app} ${each.volume}`, each]),
   );
-  return rows.map((row) => {
-    const { app, volume, master, slave } = row;
-    const { isLate, text = '' } = troubles.get(row) ?? {};
-    const found = isLate === undefined ? 'well' : isLate ? 'late' : 'failed';
+  return rows.map(({ app, volume, master, slave }) => {
+    const { reason, message: text = '' } = problems.get(`${app} ${volume}`) ?? {};
+    const found = reason === undefined ? 'well' : reason === 'replica-late' ? 'late' : 'failed';
     return { app, volume, master, slave, text, state: names.has(master) ? found : 'unknown' };
   });
 }

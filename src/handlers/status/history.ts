@@ -3,8 +3,10 @@ import { APP_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { PastOperation as PastOperationMessage } from '../../generated/covey/v1/PastOperation.ts';
+import { type Problem, problemText } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
+import { statusProblem } from './reasons.ts';
 
 const DEFAULT = 20;
 const MOST = 1_000;
@@ -19,7 +21,11 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
       });
     }
     const { operations, problems } = app === '' ? await all() : { operations: await of(app), problems: [] };
-    return { operations: newestOperations(operations, limit || DEFAULT).map(told), problems };
+    return {
+      operations: newestOperations(operations, limit || DEFAULT).map(told),
+      details: problems,
+      problems: problems.map(problemText),
+    };
 
     async function of(name: string): Promise<Named[]> {
       const found = await operationsOf(kv, name, signal);
@@ -31,15 +37,17 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
     }
 
     /** A history that cannot be read hinders no other. */
-    async function all(): Promise<{ operations: Named[]; problems: string[] }> {
+    async function all(): Promise<{ operations: Named[]; problems: Problem[] }> {
       const operations: Named[] = [];
-      const problems: string[] = [];
+      const problems: Problem[] = [];
       for (const { key, value } of await kv.list(OPERATIONS_PREFIX, { signal })) {
         const name = key.slice(OPERATIONS_PREFIX.length);
         try {
           operations.push(...parseOperations(key, value).map((each) => ({ ...each, app: name })));
         } catch (thrown) {
-          problems.push(asCoveyError(thrown).message);
+          const { message } = asCoveyError(thrown);
+          const fix = `Delete the key \`${key}\` in Consul. The next operation starts a new history.`;
+          problems.push(statusProblem('history-unknown', { app: name, message, fix }));
         }
       }
       return { operations, problems };

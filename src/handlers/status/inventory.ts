@@ -5,7 +5,6 @@ import type { Fact } from '../../observed/facts.ts';
 import type { Replicas, Replication } from '../../volumes/replicas.ts';
 import { DIVERGED, isOnlyCopy, newestOf } from '../../volumes/snapshot-name.ts';
 import type { Snapshot, Store } from '../../volumes/store.ts';
-import { describeMisplacedVolume, tellTrouble } from '../../volumes/tell.ts';
 import type { Pins } from '../../volumes/transfer/pins.ts';
 
 /**
@@ -74,8 +73,16 @@ export function inventory(given: {
           replicationError: state?.failure?.error ?? '',
           clockDoubt,
           subvolumes: given.subvolumes.get(volume) ?? [],
-          trouble: trouble ? tellTrouble(trouble) : '',
-          ...(isMisplaced && { live: false, trouble: describeMisplacedVolume(volume) }),
+          trouble: '',
+          ...(trouble && {
+            trouble: `${trouble.path} is in the way of volume ${volume}: ${trouble.error}`,
+            troubleReason: 'volume-blocked',
+          }),
+          ...(isMisplaced && {
+            live: false,
+            trouble: `Volume ${volume} is not replicated or backed up: Docker mounts an older volume of that name, which is not on BTRFS.`,
+            troubleReason: 'volume-not-on-btrfs',
+          }),
         },
       ];
     });

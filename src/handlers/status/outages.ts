@@ -3,9 +3,11 @@ import { quoted } from '../../command.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
 import { redactText } from '../../redact.ts';
 import { ifHeard } from './happen.ts';
 import type { Memory } from './memory.ts';
+import { statusProblem } from './reasons.ts';
 import { balancedRows, hasFaults, runsOnMaster } from './services.ts';
 
 /** One consistent reading of the nodes and of Consul, as this peer sees them. */
@@ -50,25 +52,50 @@ function isDead(health: ClusterHealth, node: string): boolean {
 }
 
 /** Returns the problem of the local Consul agent or of the Consul cluster, if there is one. */
-export function consulProblems(node: string, health: ClusterHealth): string[] {
+export function consulProblems(node: string, health: ClusterHealth): Problem[] {
   const { members, consulAnswers, hasLeader } = health;
-  if (hasLeader !== false)
-    return consulAnswers
-      ? []
-      : [`Consul does not answer ${node}: members and records are shown as it last told them`];
+  if (hasLeader !== false) {
+    if (consulAnswers) return [];
+    const message = `Consul is unreachable from ${node}. The members and records shown may be out of date.`;
+    const fix = `Run \`covey doctor ${node}\` to check its Consul agent.`;
+    return [statusProblem('consul-unreachable', { node, message, fix })];
+  }
   const servers = members.filter(({ server, state }) => server && state !== 'left').map(({ name }) => name);
   const isUp = consulAnswers ? isAlive : isReachable;
   const down = servers.filter((name) => name !== node && !isUp(health, name));
   const [up, needed] = [servers.length - down.length, majorityOf(servers.length)];
   if (up < needed && down.length > 0)
     return [
-      `Consul has no majority: ${up} of ${servers.length} servers up, ${needed} needed. Start ${down.join(', ')}. ` +
-        'Until then, deploys, moves and takeovers are not possible.',
+      statusProblem('consul-no-majority', {
+        message:
+          `Consul has no majority: ${up} of ${servers.length} servers up, ${needed} needed. ` +
+          'Deploys, moves and failovers are not possible.',
+        fix: `Start ${down.join(', ')}.`,
+      }),
     ];
   return [
-    `Consul has no leader, although ${up} of ${servers.length} servers are up. If this lasts, check port 8300 ` +
-      'between the nodes and run: docker exec covey-consul consul operator raft list-peers -stale',
+    statusProblem('consul-no-leader', {
+      message: `Consul has no leader, although ${up} of ${servers.length} servers are up.`,
+      fix:
+        'If this lasts, check port 8300 between the nodes and run ' +
+        '`docker exec covey-consul consul operator raft list-peers -stale`.',
+    }),
   ];
+}
+
+/** Returns a problem for each node that has no current report. */
+export function nodeProblems(health: ClusterHealth): Problem[] {
+  return health.nodes.flatMap(({ name: node = '', error }) => {
+    if (!error) return [];
+    const reason = isDead(health, node) ? 'node-down' : 'peer-unreachable';
+    return statusProblem(reason, { node, message: error, fix: unreachableFix(health, node) });
+  });
+}
+
+function unreachableFix(health: ClusterHealth, node: string): string {
+  return isDead(health, node)
+    ? `Start ${node}, or check its network connection.`
+    : `If this lasts, check that the containers covey-peer and covey-consul are running on ${node}.`;
 }
 
 export function appState(app: Existing, health: ClusterHealth): AppState {
@@ -86,36 +113,45 @@ export function appState(app: Existing, health: ClusterHealth): AppState {
   return lacksNode || hasFaults(app, health.nodes) ? 'degraded' : 'live';
 }
 
-/** Returns one line for each app whose master is dead, with the way to bring the app back. */
-export function deadMasterProblems(apps: readonly Existing[], health: ClusterHealth): string[] {
+/** Returns a problem for each app whose master is dead, with the way to bring the app back. */
+export function deadMasterProblems(apps: readonly Existing[], health: ClusterHealth): Problem[] {
   return apps
     .filter(({ record }) => isDead(health, record.master))
     .map((app) => {
+      const { master } = app.record;
       // Without a majority, this node may be the one that is cut off.
       const doubt = health.hasLeader === false ? ' or cut off from this node' : '';
-      const state = `${app.name} is ${appState(app, health)}${doubt}`;
-      return `${state}: its master ${app.record.master} is not alive. ${recovery(app, health)}`;
+      return statusProblem('master-down', {
+        app: app.name,
+        node: master,
+        message: `${app.name} is ${appState(app, health)}${doubt}: its master ${master} is not alive.`,
+        fix: recovery(app, health),
+      });
     });
 }
 
 function recovery(app: Existing, health: ClusterHealth): string {
   const { master, slave } = app.record;
-  if (slave === null) return `Start ${master}: the app has no slave that could take over.`;
-  if (!isAlive(health, slave)) return `Start ${master}: its slave ${slave} is not alive either.`;
-  if (health.hasLeader === false) return `Start ${master}: a takeover needs a Consul majority.`;
-  return `Start ${master}, or make sure that it is off and fail over: ${deployCommand(app)} --master ${slave} --from-replica`;
+  if (slave === null) return `Start ${master}. A failover is not possible without a slave.`;
+  if (!isAlive(health, slave))
+    return `Start ${master}. A failover is not possible, because the slave ${slave} is not alive either.`;
+  if (health.hasLeader === false) return `Start ${master}. A failover needs a Consul majority.`;
+  return `Start ${master}, or make sure that it is off and fail over with \`${deployCommand(app)} --master ${slave} --from-replica\`.`;
 }
 
-/** Returns one line for each app that a takeover has left without the slave that it had. */
-export function lostSlaveProblems(apps: readonly Existing[]): string[] {
+/** Returns a problem for each app that a failover has left without the slave that it had. */
+export function lostSlaveProblems(apps: readonly Existing[]): Problem[] {
   return apps
     .filter(({ record }) => hasLostSlave(record))
     .map((app) => {
       const deploy = `${deployCommand(app)} --same-commit`;
-      return (
-        `${app.name} has had no replica since its takeover. Add one: ${deploy} --slave NODE. ` +
-        `To run without one: ${deploy} --master ${app.record.master}`
-      );
+      return statusProblem('slave-lost', {
+        app: app.name,
+        message: `${app.name} has had no replica since its failover.`,
+        fix:
+          `Add a slave with \`${deploy} --slave NODE\`. ` +
+          `To continue without one, run \`${deploy} --master ${app.record.master}\`.`,
+      });
     });
 }
 
@@ -128,18 +164,38 @@ const deployCommand = ({ record }: Existing): string =>
   `covey deploy ${quoted(redactText(record.repo_url))} ${quoted(record.branch)}`;
 
 /**
- * Names the apps that depend on each unreachable node. A tenant sees only the problems that name
- * one of their apps, so the node's own problem is not enough.
+ * Returns a problem for each app whose master or slave is unreachable. A tenant sees only the
+ * problems of their apps, so the node's own problem is not enough.
  */
-export function unreachableNodeProblems(apps: readonly Existing[], health: ClusterHealth): string[] {
+export function unreachableNodeProblems(apps: readonly Existing[], health: ClusterHealth): Problem[] {
   return health.nodes.flatMap(({ name: node = '', reachable }) => {
     if (reachable) return [];
-    const named = (role: 'master' | 'slave') =>
-      apps.flatMap(({ name, record }) => (record[role] === node ? [name] : [])).join(', ');
-    const [mastered, replicated] = [isDead(health, node) ? '' : named('master'), named('slave')];
-    return [
-      mastered && `The state of ${mastered} is unknown: there is no current report from the master ${node}.`,
-      replicated && `No failover is possible for ${replicated}: the slave ${node} is unreachable.`,
-    ].filter((line) => line !== '');
+    const isNodeDead = isDead(health, node);
+    return apps
+      .filter(({ record }) => (record.master === node ? !isNodeDead : record.slave === node))
+      .map((app) => unreachableNodeProblem(app, node, health));
+  });
+}
+
+/** Describes the effect on an app of one of its nodes being unreachable. */
+export function unreachableNodeProblem(
+  { name: app, record }: Existing,
+  node: string,
+  health: ClusterHealth,
+): Problem {
+  const fields = { app, node, fix: unreachableFix(health, node) };
+  if (node === record.master)
+    return statusProblem('master-unreachable', {
+      ...fields,
+      message: `The state of ${app} is unknown: there is no current report from the master ${node}.`,
+    });
+  if (node === record.slave)
+    return statusProblem('slave-unreachable', {
+      ...fields,
+      message: `No failover is possible for ${app}: the slave ${node} is unreachable.`,
+    });
+  return statusProblem('app-node-unreachable', {
+    ...fields,
+    message: `The state of ${app} on ${node} is unknown: there is no current report from that node.`,
   });
 }

@@ -1,9 +1,11 @@
 import { asCoveyError } from '../../errors.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
+import { type Problem, problemText } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { findApp, recordsOf } from '../records/records.ts';
+import { statusProblem } from './reasons.ts';
 
 /** What an app of this master runs, and what registries have by now. */
 export type OutdatedHere = (request: NodeOutdatedRequest__Output, signal: AbortSignal) => Promise<AppImage[]>;
@@ -19,18 +21,20 @@ export function outdated({ memory, nodes }: Pick<Deps, 'memory' | 'nodes'>): Han
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
     const asked = app === '' ? records.readable : [findApp(records, app)];
-    const problems: string[] = [];
+    const problems: Problem[] = [];
     const told = asked.map(async ({ name, record: { master } }) => {
       try {
         return await nodes.outdated(master, { app: name, now: false, withinMs: PATIENCE }, signal);
       } catch (thrown) {
         signal.throwIfAborted();
-        problems.push(`${name} on ${master}: ${asCoveyError(thrown).message}`);
+        const message = `Cannot check the images of ${name} on ${master}: ${asCoveyError(thrown).message}`;
+        problems.push(statusProblem('images-unknown', { app: name, node: master, message }));
         return [];
       }
     });
     const images = (await Promise.all(told)).flat();
-    return { images: images.toSorted(byService), problems: problems.toSorted() };
+    const details = problems.toSorted(({ app: a = '' }, { app: b = '' }) => (a < b ? -1 : 1));
+    return { images: images.toSorted(byService), details, problems: details.map(problemText) };
   };
 }
 

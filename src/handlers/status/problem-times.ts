@@ -1,83 +1,86 @@
-import type { ProblemTime__Output as ProblemTime } from '../../generated/covey/v1/ProblemTime.ts';
-import type { Problem } from '../../occurrences/seen.ts';
-import type { Handlers } from '../../rpc/handler.ts';
-import { sleep } from '../../sleep.ts';
-import type { Deps } from '../deps.ts';
-import { status } from './status.ts';
+import { type Problem, problemKey } from '../../problem.ts';
 
-/** In milliseconds: between two looks, and for how long a problem is told that is gone. */
-const [PAUSE, TOLD] = [30_000, 60 * 60_000];
+/** How long a resolved problem stays listed. */
+const RESOLVED_RETENTION_MS = 60 * 60_000;
 
 /**
- * What was gone sooner is not told then: each deploy has such moments. What comes back within this
- * time was never gone.
+ * A problem that lasts less than this is transient, as in every deploy, and is not listed as
+ * resolved. A problem that returns within this time is treated as uninterrupted.
  */
-const MOMENT = 60_000;
+const TRANSIENT_MS = 60_000;
 
-/** Problems that are gone and told, at most: of a node that was lost there is one for each app. */
-const MOST = 50;
+/** A lost node causes a problem for each of its apps. */
+const MAX_RESOLVED = 50;
 
-/** What changes in the text of a problem while it lasts: "last 12 min ago", "3.1 GB free". */
-const AMOUNT = /\d+([.,]\d+)? ?(s|min|h|d|%|[KMGT]i?B|bytes)(?!\w)/g;
+/** A problem with its latest message. Times are Unix milliseconds. */
+interface TimedProblem {
+  problem: Problem;
+  since: number;
+  /** 0 while the problem lasts. */
+  until: number;
+  /** The problem already existed when this peer started, so it may be older than `since`. */
+  orEarlier: boolean;
+}
 
-const keyOf = (text: string): string => text.replace(AMOUNT, '#');
+/** Records when problems and notices start and end. It identifies them by `problemKey`. */
+export interface ProblemTimes {
+  /**
+   * Records the complete list of current problems and notices. Returns the current problems,
+   * followed by the recently resolved ones, newest first. The result contains no notices.
+   */
+  update(current: readonly Problem[]): TimedProblem[];
+  /** Returns when a current problem or notice started, or 0 if `update` has not received it. */
+  since(problem: Problem): number;
+  /**
+   * Returns the problems to send as cluster events: those that started after this peer did and are
+   * not transient. A resolved problem is included until it can no longer return as the same one.
+   */
+  lasting(): Problem[];
+}
 
-/** Remembers since when problems are there; takes all that there are now, and tells the times. */
-export function createProblemTimes(now: () => number = Date.now): Deps['noteProblems'] {
-  const known = new Map<string, ProblemTime>();
+export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
+  const known = new Map<string, TimedProblem>();
   let isFirst = true;
-  return (problems) => {
-    const at = now();
-    const present = new Map(problems.map((text) => [keyOf(text), text]));
-    for (const [key, text] of present) {
-      const before = known.get(key);
-      const isSame = before && (before.until === 0 || at - before.until < MOMENT);
-      const fresh = { since: at, orEarlier: isFirst };
-      known.set(key, { ...(isSame ? before : fresh), text, until: 0 });
-    }
-    isFirst = false;
-    for (const [key, each] of known) {
-      const { since, until } = each;
-      if (until === 0 && !present.has(key)) known.set(key, { ...each, until: at });
-      else if (until > 0 && at - until > (until - since < MOMENT ? MOMENT : TOLD)) known.delete(key);
-    }
-    const all = [...known.values()];
-    const gone = all.filter(({ since, until }) => until - since >= MOMENT);
+
+  function listed(): TimedProblem[] {
+    const errors = [...known.values()].filter(({ problem }) => problem.severity === 'error');
+    const resolved = errors.filter(({ since, until }) => until - since >= TRANSIENT_MS);
     return [
-      ...all.filter(({ until }) => until === 0),
-      ...gone.toSorted((a, b) => b.until - a.until).slice(0, MOST),
+      ...errors.filter(({ until }) => until === 0),
+      ...resolved.toSorted((a, b) => b.until - a.until).slice(0, MAX_RESOLVED),
     ];
-  };
-}
-
-/** Those that have come since this peer began, and neither they nor their end are such a moment. */
-export function lastingProblems(times: readonly ProblemTime[], now = Date.now()): Problem[] {
-  const isThere = (until: number) => until === 0 || now - until < MOMENT;
-  return times
-    .filter(({ since, until, orEarlier }) => isThere(until) && !orEarlier && now - since >= MOMENT)
-    .map(({ text }) => ({ key: keyOf(text), text }));
-}
-
-/** `status`, with the times of its problems. */
-export function datedStatus(
-  deps: Pick<Deps, 'node' | 'memory' | 'noteProblems'>,
-): Handlers['Cluster']['Status'] {
-  const ask = status(deps);
-  return async (request, context) => {
-    const reply = await ask(request, context);
-    return { ...reply, times: deps.noteProblems(reply.problems ?? []) };
-  };
-}
-
-/** Looks for problems also while nobody asks, until the signal. */
-export async function followProblems(
-  deps: Pick<Deps, 'node' | 'memory' | 'noteProblems'>,
-  signal: AbortSignal,
-): Promise<void> {
-  const ask = datedStatus(deps);
-  const caller = { name: deps.node, role: 'peer' } as const;
-  while (!signal.aborted) {
-    await sleep(PAUSE, signal);
-    await ask({}, { signal, caller }).catch(() => undefined); // nothing is known of the cluster yet
   }
+
+  return {
+    update: (current) => {
+      const at = now();
+      const present = new Map(current.map((problem) => [problemKey(problem), problem]));
+      for (const [key, problem] of present) {
+        const before = known.get(key);
+        const start = before && mayContinue(before, at) ? before : { since: at, orEarlier: isFirst };
+        known.set(key, { ...start, problem, until: 0 });
+      }
+      isFirst = false;
+      for (const [key, timed] of known) {
+        const { since, until } = timed;
+        const retention = until - since < TRANSIENT_MS ? TRANSIENT_MS : RESOLVED_RETENTION_MS;
+        if (until === 0 && !present.has(key)) known.set(key, { ...timed, until: at });
+        else if (until > 0 && at - until > retention) known.delete(key);
+      }
+      return listed();
+    },
+    since: (problem) => {
+      const timed = known.get(problemKey(problem));
+      return timed?.until === 0 ? timed.since : 0;
+    },
+    lasting: () => {
+      const at = now();
+      return listed()
+        .filter((timed) => mayContinue(timed, at) && !timed.orEarlier && at - timed.since >= TRANSIENT_MS)
+        .map(({ problem }) => problem);
+    },
+  };
 }
+
+const mayContinue = ({ until }: TimedProblem, now: number): boolean =>
+  until === 0 || now - until < TRANSIENT_MS;

@@ -9,6 +9,8 @@ import type { Member } from '../../generated/covey/v1/Member.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Quorum__Output as Quorum } from '../../generated/covey/v1/Quorum.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
+import { type StatusReason, statusProblem } from './reasons.ts';
 
 interface Soundness {
   state: 'up' | 'starting' | 'down';
@@ -31,7 +33,7 @@ export interface ServiceHere {
 export const isCompleted = ({ state, down }: ContainerStatus): boolean => state === 'exited' && down !== true;
 
 /** Whether a container is a problem by itself, whatever it is part of. */
-export function isUnwell(container: ContainerStatus): boolean {
+function isUnwell(container: ContainerStatus): boolean {
   const { state, health } = container;
   return state === 'restarting' || state === 'dead' || (health === 'unhealthy' && !isCompleted(container));
 }
@@ -65,19 +67,46 @@ export function servicesHere(
   });
 }
 
-/** What is wrong with an app's services, a line each; others tell of unwell containers. */
-export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): string[] {
+/** Returns a problem for each container that is restarting, dead or unhealthy. */
+export function containerProblems(nodes: readonly NodeStatus[]): Problem[] {
+  return nodes.flatMap(({ name: node, containers = [] }) =>
+    containers.filter(isUnwell).map(({ app, name, state, health }) =>
+      statusProblem('container-failing', {
+        app,
+        node,
+        subject: name,
+        message: `Container ${name} of ${app} on ${node} is ${state === 'running' ? health : state}.`,
+        fix: `Run \`covey logs ${app} --node ${node}\` to find the cause.`,
+      }),
+    ),
+  );
+}
+
+/** Returns the problems of an app's services, except those that `containerProblems` covers. */
+export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Problem[] {
   const { name, record } = app;
   return [record.master, ...furtherNodes(record)].flatMap((node) => {
     const status = nodes.find((each) => each.name === node);
     if (status?.reachable !== true) return [];
     const its = containersOf(name, status.containers);
+    const fix = `Run \`covey logs ${name} --node ${node}\` to find the cause, then deploy the app again.`;
+    const fields = { app: name, node, fix };
     if (node === record.master && !runsOnMaster(app, nodes))
-      return [`${name} does not run on its master ${node}`];
+      return statusProblem('app-not-running', {
+        ...fields,
+        message: `${name} is not running on its master ${node}.`,
+      });
     return wantedOn(node, record).flatMap((service) => {
-      const { state, fault } = soundness(record, service, its);
-      const isTold = its.some((each) => each.service === service && isUnwell(each));
-      return state === 'down' && !isTold ? [`${name} on ${node}: ${fault}`] : [];
+      const containers = its.filter((each) => each.service === service);
+      if (soundness(record, service, its).state !== 'down' || containers.some(isUnwell)) return [];
+      const cause = containers[0]
+        ? `its container's state is "${containers[0].state}"`
+        : 'it has no container';
+      return statusProblem('service-down', {
+        ...fields,
+        subject: service,
+        message: `Service ${service} of ${name} is down on ${node}: ${cause}.`,
+      });
     });
   });
 }
@@ -115,18 +144,29 @@ export function assertMasterSpared(app: Existing, nodes: readonly NodeStatus[] |
   );
 }
 
-/** What it means that some of these are not well, a line each. */
-export function quorumProblems(app: Existing, nodes: readonly NodeStatus[]): string[] {
+/** Returns the problems of the app's quorum services: too few healthy members, or no leader. */
+export function quorumProblems(app: Existing, nodes: readonly NodeStatus[]): Problem[] {
   const { name } = app;
   const rows = balancedRows(app, nodes);
   return quorumOf(app, rows).flatMap(({ service, members, well, needed }) => {
+    const fix = `Run \`covey app ${name}\` to see the state of each member.`;
+    const problem = (reason: StatusReason, message: string) =>
+      statusProblem(reason, {
+        app: name,
+        subject: service,
+        message: `Service ${service} of ${name} ${message}`,
+        fix,
+      });
     const missing = rows.filter((row) => rolesOn(row, service).length === 0).map(({ node }) => node);
-    const count = `${name}: ${well} of ${members} members of ${service} are well, not that of ${missing.join(', ')}`;
-    if (well < needed) return [`${count}. It takes ${needed}: nothing is written`];
+    const unhealthy = missing.length > 0 ? ` (unhealthy: ${missing.join(', ')})` : '';
+    const count = `has ${well} of ${members} healthy members${unhealthy}.`;
+    if (well < needed) return [problem('quorum-lost', `${count} It needs ${needed} to accept writes.`)];
     const leads = rows.some((row) => rolesOn(row, service).includes('leader'));
     return [
-      ...(leads ? [] : [`${name}: no member of ${service} leads`]),
-      ...(well === needed ? [`${count}. If one more is lost, nothing is written`] : []),
+      ...(leads ? [] : [problem('quorum-no-leader', 'has no leader.')]),
+      ...(well === needed
+        ? [problem('quorum-at-risk', `${count} If one more fails, it stops accepting writes.`)]
+        : []),
     ];
   });
 }

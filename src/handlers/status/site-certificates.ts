@@ -1,13 +1,15 @@
 import { recordOf } from '../../cluster/view.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { Problem } from '../../problem.ts';
 import type { Memory } from './memory.ts';
+import { statusProblem } from './reasons.ts';
 
-/** Returns one line for each site certificate that its master reports as missing or overdue. */
+/** Returns a problem for each site certificate that its master reports as missing or overdue. */
 export function siteCertificateProblems(
   memory: Pick<Memory, 'view' | 'faultyCertificates'>,
   nodes: readonly NodeStatus[],
   { now, only }: { now: number; only?: string },
-): string[] {
+): Problem[] {
   return nodes.flatMap(({ name: node = '', reachable }) =>
     (reachable ? memory.faultyCertificates(node) : [])
       // The report lags behind a move or a destroy by up to a minute.
@@ -15,8 +17,14 @@ export function siteCertificateProblems(
       .map(({ app, host, expiresAt }) => {
         const date = `${new Date(expiresAt).toISOString().slice(0, 19)}Z`;
         const expiry = `${expiresAt <= now ? 'expired' : 'expires'} at ${date} and has not been renewed`;
-        const fault = expiresAt === 0 ? 'is missing' : expiry;
-        return `${app}: the TLS certificate of ${host} ${fault}. On ${node}, see: docker logs covey-caddy`;
+        const isMissing = expiresAt === 0;
+        return statusProblem(isMissing ? 'certificate-missing' : 'certificate-not-renewed', {
+          app,
+          node,
+          subject: host,
+          message: `The TLS certificate of ${host} (${app}) ${isMissing ? 'is missing' : expiry}.`,
+          fix: `Run \`docker logs covey-caddy\` on ${node} to find the cause.`,
+        });
       }),
   );
 }

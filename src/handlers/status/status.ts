@@ -1,10 +1,13 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
-import { splitHostProblems } from '../../app/shared-hosts.ts';
+import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import { formatDuration } from '../../durations.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { StatusReply } from '../../generated/covey/v1/StatusReply.ts';
+import { type Problem, problemText, statusTexts } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
+import { sleep } from '../../sleep.ts';
 import { proofRows } from '../backups/backups.ts';
 import { backupProblems, proofProblems } from '../backups/problems.ts';
 import type { Deps } from '../deps.ts';
@@ -13,12 +16,13 @@ import { type Records, recordsOf } from '../records/records.ts';
 import {
   clockProblems,
   divergedNotices,
-  keptNotices,
   replicationProblems,
+  safetySnapshotNotices,
   subvolumeNotices,
-  troubles,
-  volumeRows,
-} from '../volumes/volumes.ts';
+  volumeProblems,
+} from '../volumes/problems.ts';
+import { volumeRows } from '../volumes/volumes.ts';
+import { findingProblems } from './findings.ts';
 import { followNotices, followProblems } from './following.ts';
 import { ifHeard } from './happen.ts';
 import {
@@ -26,152 +30,195 @@ import {
   consulProblems,
   deadMasterProblems,
   lostSlaveProblems,
+  nodeProblems,
   unreachableNodeProblems,
 } from './outages.ts';
-import { balancedRows, isUnwell, quorumProblems, serviceProblems } from './services.ts';
+import { statusProblem } from './reasons.ts';
+import { balancedRows, containerProblems, quorumProblems, serviceProblems } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
+import { splitHostProblems } from './split-hosts.ts';
 import { lackingNotices, takeoverNotices } from './takeover-readiness.ts';
 
-export function status({ node, memory }: Pick<Deps, 'node' | 'memory'>): Handlers['Cluster']['Status'] {
-  return async () => {
-    const health = clusterHealth(memory);
-    const { nodes } = health;
-    const view = memory.view();
-    const records = recordsOf(view.apps);
-    const now = Date.now();
-    const rows = volumeRows(records.readable, nodes, now);
-    const away = nodes.flatMap(({ error }) => (error ? [error] : []));
-    const late = replicationProblems(rows, records.readable, nodes, now);
-    const follows = memory.follows();
-    const wrong = {
-      consul: consulProblems(node, health),
-      records: disputeProblems(view),
-      node: [...away, ...unreachableNodeProblems(records.readable, health)],
-      master: deadMasterProblems(records.readable, health),
-      finding: findings(nodes, 'error'),
-      member: missing(records, nodes, health.members),
-      reach: cutOff(nodes, now),
-      service: wrongWith(records, nodes),
-      route: splitHostProblems(records.readable),
-      certificate: siteCertificateProblems(memory, nodes, { now }),
-      clock: clockProblems(nodes),
-      volume: troubles(nodes),
-      replica: [...late, ...lostSlaveProblems(records.readable)],
-      follow: followProblems(records.readable, follows),
-      backup: [
-        ...backupProblems(memory.backups(), records.readable, now),
-        ...proofProblems(memory.backups(), records.readable, now),
-      ],
-    };
-    return {
-      nodes,
-      problems: Object.values(wrong).flat(),
-      kinds: Object.entries(wrong).flatMap(([kind, texts]) => texts.map(() => kind)),
-      notices: [
-        ...findings(nodes, 'warning'),
-        ...maintenanceNotices(view),
-        ...divergedNotices(nodes),
-        ...subvolumeNotices(nodes),
-        ...keptNotices(records.readable, nodes),
-        ...(ifHeard(() => takeoverNotices(memory, records.readable, now)) ?? []),
-        ...lackingNotices(nodes),
-        ...followNotices(records.readable, follows),
-      ],
-      balanced: records.readable.flatMap((app) => balancedRows(app, nodes)),
-      proofs: proofRows(memory.backups()).filter(({ app }) => view.apps.some(({ name }) => name === app)),
-      owners: Object.fromEntries(
-        records.readable.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : [])),
-      ),
-    };
+const POLL_INTERVAL_MS = 30_000;
+
+type StatusDeps = Pick<Deps, 'node' | 'memory' | 'problemTimes'>;
+
+export function status(deps: StatusDeps): Handlers['Cluster']['Status'] {
+  return async () => statusReply(deps);
+}
+
+/** Keeps the times of problems up to date while no client calls Status, until the signal aborts. */
+export async function pollProblems(deps: StatusDeps, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    await sleep(POLL_INTERVAL_MS, signal);
+    ifHeard(() => statusReply(deps));
+  }
+}
+
+function statusReply({ node, memory, problemTimes }: StatusDeps): StatusReply {
+  const health = clusterHealth(memory);
+  const { nodes } = health;
+  const view = memory.view();
+  const records = recordsOf(view.apps);
+  const apps = records.readable;
+  const now = Date.now();
+  const follows = memory.follows();
+  const problems = [
+    ...consulProblems(node, health),
+    ...disputeProblems(view),
+    ...nodeProblems(health),
+    ...unreachableNodeProblems(apps, health),
+    ...deadMasterProblems(apps, health),
+    ...findingProblems(nodes),
+    ...membershipProblems(records, nodes, health.members),
+    ...linkProblems(nodes, now),
+    ...runtimeProblems(records, nodes),
+    ...splitHostProblems(apps),
+    ...siteCertificateProblems(memory, nodes, { now }),
+    ...clockProblems(nodes),
+    ...volumeProblems(nodes),
+    ...replicationProblems(volumeRows(apps, nodes, now), apps, nodes, now),
+    ...lostSlaveProblems(apps),
+    ...followProblems(apps, follows),
+    ...backupProblems(memory.backups(), apps, now),
+    ...proofProblems(memory.backups(), apps, now),
+    ...maintenanceNotices(view),
+    ...divergedNotices(nodes),
+    ...subvolumeNotices(nodes),
+    ...safetySnapshotNotices(apps, nodes),
+    ...(ifHeard(() => takeoverNotices(memory, apps, now)) ?? []),
+    ...lackingNotices(nodes),
+    ...followNotices(apps, follows),
+  ];
+  const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
+    ...time,
+    text: problemText(problem),
+    problem: { ...problem, since: time.since },
+  }));
+  return {
+    nodes,
+    details: problems.map((problem) => ({ ...problem, since: problemTimes.since(problem) })),
+    ...statusTexts(problems),
+    times,
+    balanced: apps.flatMap((app) => balancedRows(app, nodes)),
+    proofs: proofRows(memory.backups()).filter(({ app }) => view.apps.some(({ name }) => name === app)),
+    owners: Object.fromEntries(apps.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : []))),
   };
 }
 
-/** What was written back after an older backup of Consul, until somebody changes it. */
-function maintenanceNotices({ apps, kept = [], maintenance }: View): string[] {
+/** Returns a notice for each app whose maintenance state was written back after Consul lost it. */
+function maintenanceNotices({ apps, kept = [], maintenance }: View): Problem[] {
   return apps
     .filter(({ name }) => kept.includes(name))
-    .map(({ name }) =>
-      maintenance.has(name)
-        ? `${name} is in maintenance still: Consul had forgotten it; covey maintenance off ${name} ends it`
-        : `${name} is not in maintenance: Consul had forgotten the end; covey maintenance on ${name} begins it`,
-    );
+    .map(({ name: app }) => {
+      const [state, opposite] = maintenance.has(app) ? ['on', 'off'] : ['off', 'on'];
+      return statusProblem('maintenance-restored', {
+        app,
+        message: `Consul lost the last change to the maintenance mode of ${app}, so covey turned it ${state} again.`,
+        fix: `To turn it ${opposite}, run \`covey maintenance ${opposite} ${app}\`.`,
+      });
+    });
 }
 
 /**
- * Nodes that records name and that are no members: Consul forgets one that has been lost for three
- * days. A further node that has left on purpose is not missed as long as Consul knows that.
+ * Returns a problem for each role that a record assigns to a node outside the cluster. Consul
+ * forgets a node that has been down for three days. An additional node that left on purpose is not
+ * reported while Consul still lists it.
  */
-function missing({ readable }: Records, nodes: readonly NodeStatus[], all: readonly Member[]): string[] {
+function membershipProblems(
+  { readable }: Records,
+  nodes: readonly NodeStatus[],
+  all: readonly Member[],
+): Problem[] {
   const members = new Set(nodes.map(({ name }) => name));
   const isForgotten = (node: string) => !all.some(({ name }) => name === node);
-  const parts = readable.flatMap(({ name, record }) => {
+  return readable.flatMap(({ name: app, record }) => {
     const { master, slave } = record;
-    return [
-      { node: master, part: `${name} does not run` },
-      ...(slave ? [{ node: slave, part: `${name} has no replica` }] : []),
-      ...furtherNodes(record)
-        .filter(isForgotten)
-        .map((node) => ({
-          node,
-          part: `${name} has a node less until its next deploy`,
-        })),
-    ].filter(({ node }) => !members.has(node));
-  });
-  return [...Map.groupBy(parts, ({ node }) => node)].map(
-    ([node, its]) => `${node} is no member any more: ${its.map(({ part }) => part).join(', ')}`,
-  );
-}
-
-/** What is not well with the nodes themselves, as far as that. */
-function findings(nodes: readonly NodeStatus[], wanted: 'warning' | 'error'): string[] {
-  return nodes
-    .filter(({ reachable }) => reachable)
-    .flatMap(({ name, findings: all = [] }) =>
-      all
-        .filter(({ state }) => state === wanted)
-        .map(({ check, found }) => `${name}: ${check}: ${found}; covey doctor ${name} says how to mend it`),
+    const roles = [
+      { reason: 'master-not-member', nodes: [master], effect: 'is not running: its master' },
+      { reason: 'slave-not-member', nodes: slave ? [slave] : [], effect: 'has no replica: its slave' },
+      {
+        reason: 'node-not-member',
+        nodes: furtherNodes(record).filter(isForgotten),
+        effect: 'runs on fewer nodes until its next deploy:',
+      },
+    ] as const;
+    return roles.flatMap(({ reason, nodes: assigned, effect }) =>
+      assigned
+        .filter((node) => !members.has(node))
+        .map((node) =>
+          statusProblem(reason, {
+            app,
+            node,
+            message: `${app} ${effect} ${node} is no longer a member of the cluster.`,
+            fix: `Start ${node}, or see docs/guides/nodes.md, "Remove a lost node".`,
+          }),
+        ),
     );
+  });
 }
 
-/** Nodes that do not reach each other though others reach both. */
-function cutOff(nodes: readonly NodeStatus[], now: number): string[] {
+/** Returns a problem for each node that cannot reach a peer which other nodes can reach. */
+function linkProblems(nodes: readonly NodeStatus[], now: number): Problem[] {
   const present = nodes.filter(({ reachable }) => reachable);
   const names = new Set(present.map(({ name }) => name));
   return present.flatMap(({ name, reach = [] }) =>
     reach
       .filter(({ node, reached }) => !reached && names.has(node))
-      .map(
-        ({ node, since }) =>
-          `${name} does not reach the peer of ${node}, for ${formatDuration(Math.max(0, now - Number(since)))}`,
+      .map(({ node: target, since }) =>
+        statusProblem('peer-link-down', {
+          node: name,
+          subject: target,
+          message: `${name} has been unable to reach the peer of ${target} for ${formatDuration(now - Number(since))}.`,
+          fix: `Run \`covey doctor ${name}\`, and check the network and the firewall between the nodes.`,
+        }),
       ),
   );
 }
 
-export function wrongWith({ readable, unreadable }: Records, nodes: readonly NodeStatus[]): string[] {
+/** Returns the problems of records, proxy configurations, containers and services. */
+export function runtimeProblems({ readable, unreadable }: Records, nodes: readonly NodeStatus[]): Problem[] {
   const reached = nodes.filter(({ reachable }) => reachable);
-  const quarantines = reached.flatMap(({ name, quarantines = [] }) =>
-    // A record that cannot be read is one problem, not one of each node.
-    quarantines
-      .filter(({ part }) => part !== 'record' && part !== 'swarm')
-      .map(({ app, part, error }) => `${app} on ${name}: ${part}: ${error}`),
-  );
-  // Neither is what a swarm key says.
-  const swarm = new Set(
-    reached.flatMap(({ quarantines = [] }) =>
-      quarantines.filter(({ part }) => part === 'swarm').map(({ error = '' }) => error),
+  return [
+    ...unreadable.map(({ name: app, error }) =>
+      statusProblem('record-unreadable', {
+        app,
+        message: error,
+        fix: `Correct the key \`app/${app}\` in Consul.`,
+      }),
     ),
+    ...quarantineProblems(reached),
+    ...containerProblems(reached),
+    ...readable.flatMap((app) => [...serviceProblems(app, reached), ...quorumProblems(app, nodes)]),
+  ];
+}
+
+/** Every node reports the same invalid records and swarm keys, so those are not listed per node. */
+function quarantineProblems(nodes: readonly NodeStatus[]): Problem[] {
+  const all = nodes.flatMap(({ name: node, quarantines = [] }) =>
+    quarantines.map(({ app = '', part = '', error = '' }) => ({ node, name: app, part, error })),
   );
-  const containers = reached.flatMap(({ name, containers = [] }) =>
-    containers
-      .filter(isUnwell)
-      .map(
-        (container) =>
-          `${container.app} on ${name}: ${container.name} is ${container.health || container.state}`,
-      ),
+  const keyFix = (key: string) => `Correct the key \`${key}\` in Consul.`;
+  const rejected = all
+    .filter(({ part }) => part !== 'record' && part !== 'swarm')
+    .map(({ node, name, part, error }) =>
+      statusProblem('proxy-config-rejected', {
+        node,
+        message: `The ${part === 'caddy' ? 'Caddy' : 'HAProxy'} configuration of ${name} on ${node} is in quarantine: ${error}`,
+        ...(name.startsWith(SWARM_PREFIX)
+          ? { subject: name, fix: keyFix(name) }
+          : { app: name, subject: part, fix: 'Correct the cause, and deploy again if you changed the app.' }),
+      }),
+    );
+  const swarmErrors = new Map(
+    all.flatMap(({ name, part, error }) => (part === 'swarm' ? [[name, error]] : [])),
   );
-  const services = readable.flatMap((app) => [
-    ...serviceProblems(app, reached),
-    ...quorumProblems(app, nodes),
-  ]);
-  return [...unreadable.map(({ error }) => error), ...quarantines, ...swarm, ...containers, ...services];
+  const invalid = [...swarmErrors].map(([key, error]) =>
+    statusProblem('swarm-key-invalid', {
+      subject: key,
+      message: `The swarm key ${key} cannot be served: ${error}`,
+      fix: keyFix(key),
+    }),
+  );
+  return [...rejected, ...invalid];
 }

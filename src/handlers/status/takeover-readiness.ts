@@ -4,7 +4,9 @@ import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { hindrance, type Situation } from '../../lease/decision.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
 import type { Memory } from './memory.ts';
+import { statusProblem } from './reasons.ts';
 
 /** With fewer servers the loss of one leaves no majority, and without one nobody takes over. */
 const ENOUGH_SERVERS = 3;
@@ -94,32 +96,56 @@ function ageOf(
   return at === 0 || at > now + SLACK ? 'unknown' : Math.max(0, now - at);
 }
 
-/** Apps that nobody takes over by himself though that was asked for, and why. */
-export function takeoverNotices(memory: Memory, records: readonly Existing[], now: number): string[] {
-  const asked = records.filter(({ record }) => record.takeover);
-  const majority = asked[0] ? majorityCaveats(asked[0].record, memory.members()) : [];
-  const each = asked.flatMap(({ name, record }) => {
+/** Returns a notice for everything that would prevent a configured automatic failover. */
+export function takeoverNotices(memory: Memory, records: readonly Existing[], now: number): Problem[] {
+  const automatic = records.filter(({ record }) => record.takeover);
+  const perApp = automatic.flatMap(({ name: app, record }) => {
     const { master, slave } = record;
     if (slave === null)
-      return [`${name} has automatic takeover, but no slave that could take over: deploy it with --slave`];
-    const situation = situationOf(memory, { name, record }, now);
-    const why = situation && hindrance(situation);
-    if (situation === undefined || why === undefined) return [];
-    const when = situation.state === 'alive' ? 'would not take over' : 'does not take over';
-    return [`${slave} ${when} ${name} from ${master} by itself: ${why}`];
+      return statusProblem('failover-no-slave', {
+        app,
+        message: `${app} has automatic failover enabled, but no slave.`,
+        fix: 'Deploy the app with `--slave NODE`.',
+      });
+    const situation = situationOf(memory, { name: app, record }, now);
+    const cause = situation && hindrance(situation);
+    if (situation === undefined || cause === undefined) return [];
+    const verb = situation.state === 'alive' ? 'would not' : 'will not';
+    return statusProblem('failover-blocked', {
+      app,
+      node: slave,
+      message: `${app} ${verb} fail over automatically from ${master} to ${slave}: ${cause}`,
+      fix: 'See docs/guides/failover.md, "Check that automatic failover is ready".',
+    });
   });
-  return [...majority, ...each];
+  return automatic.length === 0 ? [] : [...majorityNotices(memory.members()), ...perApp];
+}
+
+function majorityNotices(members: readonly Member[]): Problem[] {
+  const servers = members.filter(({ server, state }) => server && state !== 'left').length;
+  if (servers >= ENOUGH_SERVERS) return [];
+  return [
+    statusProblem('failover-no-majority', {
+      message:
+        `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: ` +
+        'losing one leaves no majority.',
+      fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
+    }),
+  ];
 }
 
 /**
- * Slaves that could take over, but not on their own. A master that is to be upgraded gives no
- * images yet, so it is no problem: upgrades go on once there is none.
+ * Returns a notice for each slave that does not have its app's release. This is not a problem,
+ * because an older master sends no images and an upgrade continues only if there are no problems.
  */
-export function lackingNotices(nodes: readonly NodeStatus[]): string[] {
-  return nodes.flatMap(({ name, reachable, lacking = [] }) =>
-    (reachable ? lacking : []).map(
-      ({ app, error }) =>
-        `${name} would need git or a registry to take over ${app}, whose release it lacks: ${error}`,
+export function lackingNotices(nodes: readonly NodeStatus[]): Problem[] {
+  return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>
+    (reachable ? lacking : []).map(({ app, error }) =>
+      statusProblem('release-missing', {
+        app,
+        node,
+        message: `The slave ${node} does not have the release of ${app}, so a failover would need git or a registry: ${error}`,
+      }),
     ),
   );
 }

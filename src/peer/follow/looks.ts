@@ -132,7 +132,7 @@ export function looks(deps: LooksDeps): Kind {
     if (commit === record.commit) return settle(app, undefined, signal, renew);
     if (follow.passed.includes(commit)) {
       const isTold = follow.waiting?.commit === commit && follow.waiting.failed;
-      const why = 'an operator went back from it';
+      const why = 'the app was rolled back from this commit';
       return settle(app, isTold ? follow.waiting : { commit, why, failed: false }, signal);
     }
     const before = verdict(await triesIn(app, (each) => each.commit === commit, signal));
@@ -142,7 +142,8 @@ export function looks(deps: LooksDeps): Kind {
     }
     const wait = (why: string, isFailed = false) => settle(app, { commit, why, failed: isFailed }, signal);
     const { hours } = follow;
-    if (hours && isWithin(hours, Date.now())) return wait(`nothing is deployed in ${formatHours(hours)}`);
+    if (hours && isWithin(hours, Date.now()))
+      return wait(`automatic deploys are blocked during ${formatHours(hours)}`);
     if (await isMaintained(kv, app, signal)) return wait('the app is in maintenance');
     if (isStopped(record, await engine.containers({ project: projectOf(app), signal })))
       return wait('the app is stopped');

@@ -35,13 +35,14 @@ export function createMemory(deps: {
 
   /** Why nothing that the member tells may be taken for the present state; empty where it may. */
   function errorOf({ name, state }: Pick<Member, 'name' | 'state'>): string {
-    if (state !== 'alive' && gossip.consulAnswers()) return `${name} is not alive: Consul says "${state}"`;
+    if (state !== 'alive' && gossip.consulAnswers())
+      return `${name} is not alive: Consul reports it as "${state}"`;
     const contact = gossip.contacts().get(name);
     if (contact && !contact.reached && reachedBy(name).length === 0)
-      return `the peer of ${name} does not answer: ${asCoveyError(contact.error).message}`;
+      return `The peer of ${name} is unreachable: ${asCoveyError(contact.error).message}`;
     if (!told(name) && !gossip.members())
       return `${name} has not been reached since the peer of ${node} started`;
-    if (!told(name)?.serving) return `the peer of ${name} has told nothing of its apps yet`;
+    if (!told(name)?.serving) return `The peer of ${name} has not reported its apps yet`;
     return '';
   }
 

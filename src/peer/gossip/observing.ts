@@ -5,7 +5,7 @@ import type { AppRecord } from '../../app/record.ts';
 import type { Served } from '../../cluster/served.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
-import { type Check, examine } from '../../doctor/check.ts';
+import { type Check, type Examined, examine } from '../../doctor/check.ts';
 import { asCoveyError } from '../../errors.ts';
 import { inventory } from '../../handlers/status/inventory.ts';
 import type { Logger } from '../../logger.ts';
@@ -184,7 +184,7 @@ export function createObserving(deps: ObservingDeps): Observing {
 
   async function check(signal: AbortSignal): Promise<void> {
     const wrong = (await examine(deps.checks, signal)).filter(({ state }) => state !== 'ok');
-    tell('finding', new Map(wrong.map((finding) => [finding.check, finding])));
+    tell('finding', new Map(wrong.flatMap(findingFacts)));
     tell('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }
 
@@ -224,6 +224,16 @@ export function createObserving(deps: ObservingDeps): Observing {
       }
     },
   };
+}
+
+/**
+ * Returns a check's gossip entries by name. Each app gets its own entry, because a tenant may see
+ * only the findings of their apps. An older peer shows each entry as a separate line.
+ */
+function findingFacts({ apps, ...finding }: Examined): [string, Fact<'finding'>][] {
+  const { check } = finding;
+  if (apps === undefined) return [[check, finding]];
+  return apps.map((each) => [`${check}/${each.app}/${each.subject ?? ''}`, { check, ...each }]);
 }
 
 /** Returns the volumes that containers mount from outside the store at `root`. */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, isIP } from 'node:net';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import { type Check, checks, error, ok, together } from '../../doctor/check.ts';
+import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
 import { asCoveyError } from '../../errors.ts';
 import { hasCode } from '../../files.ts';
 import { specificHosts } from '../../render/haproxy/binds.ts';
@@ -10,8 +10,8 @@ import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { bindsOf, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
 
 const HINT =
-  'restore the address (ip address lists those of the node), or change "bind" in HAPROXY and deploy. ' +
-  "For the address of Docker's bridge write ipv4@host.docker.internal:PORT";
+  'restore the address (`ip address` lists those of the node), or change `bind` in HAPROXY and deploy. ' +
+  "For the address of Docker's bridge, write `ipv4@host.docker.internal:PORT`";
 
 /**
  * Reports apps that bind an IP address which this node does not have. HAProxy accepts such a bind,
@@ -20,15 +20,16 @@ const HINT =
 export function bindAddressChecks(view: () => View | undefined): Check[] {
   return checks(HINT, {
     'app addresses': async () => {
-      const findings = [];
+      const findings: AppFinding[] = [];
       for (const [name, definition] of definitionsIn(view())) {
         const binds = Object.values(definition).flatMap(({ frontend = {} }) => bindsOf(frontend));
         for (const address of new Set(binds.flatMap(specificHosts).filter((host) => isIP(host) !== 0))) {
           if (await isAssigned(address)) continue;
-          findings.push(error(`${name} is unreachable at ${address}: this node has no such address`, HINT));
+          const finding = error(`${name} is unreachable at ${address}: this node has no such address`, HINT);
+          findings.push({ ...finding, app: name, reason: 'bind-address-missing', subject: address });
         }
       }
-      return findings.length > 0 ? together(findings) : ok('this node has every address that apps bind');
+      return combineAppFindings(findings, 'this node has every address that apps bind');
     },
   });
 }

@@ -9,7 +9,7 @@ import { recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
-import { type Check, checks, error, type Finding, ok, together } from '../../doctor/check.ts';
+import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
 import { asCoveyError } from '../../errors.ts';
 import { noteOperation } from '../../handlers/operations/log.ts';
 import { readJson } from '../../json.ts';
@@ -69,7 +69,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
   /** Of the apps whose master this node is. */
   let known = new Map<string, Runs>();
   /** What these have to run now. */
-  let declared: { app: string; isTenantApp: boolean; command: Clocked | CronCommand }[] = [];
+  let declared: { app: string; command: Clocked | CronCommand }[] = [];
 
   async function load(app: string): Promise<Runs> {
     const key = `${CRON_PREFIX}${app}`;
@@ -196,11 +196,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       known = new Map(await Promise.all(found));
       declared = own.flatMap(({ name: app, record }) =>
         [...(record.cron ?? []), ...(record.update ? [{ ...record.update, name: UPDATE_JOB }] : [])].map(
-          (command) => ({
-            app,
-            isTenantApp: record.owner !== undefined,
-            command,
-          }),
+          (command) => ({ app, command }),
         ),
       );
       const deployed = new Map(own.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
@@ -219,26 +215,25 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     },
     checks: checks('see the log of covey-peer', {
       'commands by the clock': async () =>
-        failedJobsFinding(
-          declared.flatMap(({ app, isTenantApp, command }) => {
-            const failure = known.get(app)?.runs[command.name]?.error;
-            return failure === undefined ? [] : { app, isTenantApp, failure };
+        combineAppFindings(
+          declared.flatMap(({ app, command: { name } }) => {
+            const failure = known.get(app)?.runs[name]?.error;
+            return failure === undefined ? [] : jobFinding(app, name, failure);
           }),
+          'none has failed',
         ),
     }),
   };
 }
 
-/** A tenant sees each status line that names its app, so that line quotes no other app's error. */
-function failedJobsFinding(
-  failed: readonly { app: string; isTenantApp: boolean; failure: string }[],
-): Finding {
-  const apps = new Set(failed.map(({ app }) => app));
-  const hidesErrors = apps.size > 1 && failed.some(({ isTenantApp }) => isTenantApp);
-  return together([
-    ok('none has failed'),
-    ...failed.map(({ app, failure }) =>
-      error(`${app}: ${hidesErrors ? 'a scheduled job failed' : failure}`, `see covey history ${app}`),
-    ),
-  ]);
+function jobFinding(app: string, job: string, failure: string): AppFinding {
+  const hint = `run \`covey history ${app}\` for details`;
+  return job === UPDATE_JOB
+    ? { app, reason: 'update-failed', ...error(`a scheduled job of ${app} failed: ${failure}`, hint) }
+    : {
+        app,
+        reason: 'cron-job-failed',
+        subject: job,
+        ...error(`cron job ${job} of ${app} failed: ${failure}`, hint),
+      };
 }

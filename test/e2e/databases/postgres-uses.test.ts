@@ -86,11 +86,11 @@ it('while a member is away nothing is done that would end the majority', { timeo
   try {
     const said = await eventually(
       () => covey(leader, 'status'),
-      ({ stdout }) => stdout.includes('If one more is lost, nothing is written'),
+      ({ stdout }) => stdout.includes('If one more fails, it stops accepting writes'),
       GENEROUS,
       1_000,
     );
-    expect(said.stdout).toContain(`2 of 3 members of db are well, not that of ${away}`);
+    expect(said.stdout).toContain(`has 2 of 3 healthy members (unhealthy: ${away})`);
     const refused = [
       [['snapshot', app().name, '--stop'], `This stops the member of db on ${MASTER}`],
       [['drain', leader, '--yes'], 'has one of the last 2 members of db'],

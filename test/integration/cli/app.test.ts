@@ -129,7 +129,11 @@ describe('app', () => {
       containers: [],
       quarantines: [{ node: 'node1', part: 'caddy', error: 'no such directive' }],
       releasesKnown: false,
-      problems: ['shop_master.ddb14 does not run on its master node1', 'the peer of node2 does not answer'],
+      problems: ['It is not running. Deploy it.', 'node2 is unreachable.'],
+      details: [
+        { reason: 'app-not-running', severity: 'error', message: 'It is not running.', fix: 'Deploy it.' },
+        { reason: 'slave-unreachable', severity: 'error', message: 'node2 is unreachable.' },
+      ],
     });
     const { stdout, exitCode } = await covey(['app', name, ...at(served)]);
     expect(exitCode).toBe(1);
@@ -138,8 +142,9 @@ describe('app', () => {
     expect(stdout).toContain('\nNODE   REFUSED  ERROR\nnode1  caddy    no such directive\n');
     expect(stdout.split('\n\n').at(-1)?.split('\n')).toEqual([
       'Problems:',
-      '  shop_master.ddb14 does not run on its master node1',
-      '  the peer of node2 does not answer',
+      '  It is not running.',
+      '    Deploy it.',
+      '  node2 is unreachable.',
     ]);
     const json = await covey(['app', name, '--json', ...at(served)]);
     expect(json.exitCode).toBe(1);
@@ -155,6 +160,10 @@ describe('app', () => {
       releasesKnown: false,
       lock: null,
       lastOperation,
+      details: [
+        { reason: 'app-not-running', fix: 'Deploy it.' },
+        { reason: 'slave-unreachable', fix: '' },
+      ],
     });
   });
 

@@ -101,7 +101,7 @@ export const asking: Record<string, Case> = {
   status: {
     args: [],
     answers: { Status: async () => ({}) },
-    last: { nodes: [], problems: [], notices: [], balanced: [] },
+    last: { nodes: [], problems: [], notices: [], details: [], balanced: [] },
   },
   watch: {
     args: ['shop', '--kind', 'node'],

@@ -33,6 +33,10 @@ it('reports each app that binds an address which the node does not have', async 
     found:
       'db is unreachable at 198.51.100.55: this node has no such address; ' +
       'mail is unreachable at 2001:db8::55: this node has no such address',
+    apps: [
+      { app: 'db', reason: 'bind-address-missing', subject: '198.51.100.55' },
+      { app: 'mail', reason: 'bind-address-missing', subject: '2001:db8::55' },
+    ],
   });
 });
 

@@ -1,32 +1,47 @@
 import { expect, test } from 'vitest';
+import { problemText } from '../../../src/problem.ts';
 import { barriers, opened, useBrowser } from './browser.ts';
 
 useBrowser();
+
+const problem = (reason: string, app: string, message: string, fix = '') => ({
+  ...{ severity: 'error', kind: '', node: '', volume: '', subject: '', since: 0 },
+  ...{ reason, app, message, fix },
+});
 
 test('the first page says since when something is wrong, and until when it was', async () => {
   const { page, told, says, errors } = await opened();
   const status = told.Status?.({});
   const day = 24 * 60 * 60_000;
   const today = new Date().setHours(0, 1, 0, 0);
-  const late = 'replication of shop_main.41111 is late: last 12 min ago';
+  const late = problem(
+    'replica-late',
+    'shop_main.41111',
+    'The replica of shop_main.41111 is late.',
+    'Run `df`.',
+  );
+  const down = problem('node-down', '', 'node3 is down.');
+  const resolved = problem('consul-unreachable', '', 'Consul is unreachable.', 'Start it.');
   told.Status = () => ({
     ...status,
-    problems: [late, 'node3 does not answer'],
+    problems: [late, down].map(problemText),
+    details: [late, down],
     times: [
-      { text: late, since: today, until: 0, orEarlier: false },
-      { text: 'node3 does not answer', since: today, until: 0, orEarlier: true },
-      { text: 'Consul was away', since: today - 9 * day, until: today, orEarlier: false },
-    ],
+      { problem: late, since: today, until: 0, orEarlier: false },
+      { problem: down, since: today, until: 0, orEarlier: true },
+      { problem: resolved, since: today - 9 * day, until: today, orEarlier: false },
+    ].map((time) => ({ ...time, text: problemText(time.problem) })),
   });
   await page.reload();
   await says('since 00:01 or before');
   const texts = (selector: string) =>
     page.$$eval(`${selector} li`, (all) => all.map((each) => (each as unknown as Node).textContent));
   expect(await texts('.needs')).toEqual([
-    `${late} since 00:01`,
-    'node3 does not answer since 00:01 or before',
+    `${late.message} since 00:01Run df.`,
+    'node3 is down. since 00:01 or before',
   ]);
-  expect(await texts('.gone')).toEqual(['Was so for 9 days, until 00:01: Consul was away ']);
+  expect(await texts('.gone')).toEqual(['Was so for 9 days, until 00:01: Consul is unreachable. ']);
+  await page.locator('.needs .fix code').wait();
   await page.locator('.needs a').wait();
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
@@ -35,11 +50,12 @@ test('the first page says since when something is wrong, and until when it was',
 test('what can be done about a problem is a button beside it', async () => {
   const { page, told, named, says, errors } = await opened();
   const status = told.Status?.({});
-  told.Status = () => ({
-    ...status,
-    problems: ['backup of mail_stable.41111 is late', 'shop_main.41111 on node1: web is unhealthy', 'odd'],
-    kinds: ['backup', 'service', 'what nobody knows'],
-  });
+  const details = [
+    problem('backup-late', 'mail_stable.41111', 'The backup is late.'),
+    problem('container-failing', 'shop_main.41111', 'web is unhealthy.'),
+    problem('from-a-newer-peer', 'shop_main.41111', 'Something else is wrong.'),
+  ];
+  told.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
   await named('button', 'Start it anew: shop.example.com').click();
   await says('covey deploy https://git.example.com/shop.git main --same-commit');
@@ -49,6 +65,23 @@ test('what can be done about a problem is a button beside it', async () => {
   await named('button', 'Back up now').wait(); // nothing is to be planned first
   expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(2);
   expect(await barriers(page)).toEqual([]);
+  expect(errors).toEqual([]);
+});
+
+test('the problems of an older peer are shown as text, without buttons', async () => {
+  const { page, told, says, errors } = await opened();
+  const status = told.Status?.({});
+  const text = 'backup of mail_stable.41111 is late';
+  told.Status = () => ({
+    ...status,
+    problems: [text],
+    kinds: ['backup'],
+    times: [{ text: 'Consul was away', since: 1, until: 100_000, orEarlier: false }],
+  });
+  await page.reload();
+  await says(text);
+  await says('Consul was away');
+  expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(0);
   expect(errors).toEqual([]);
 });
 

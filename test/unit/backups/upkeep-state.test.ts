@@ -14,14 +14,16 @@ function kvWithStore() {
 }
 
 const problemsIn = (kv: ReturnType<typeof plainKv>, afterMs = 0) =>
-  backupProblems(knownBackups([...kv.entries.values()]), [], Date.now() + afterMs);
+  backupProblems(knownBackups([...kv.entries.values()]), [], Date.now() + afterMs).map(
+    ({ message }) => message,
+  );
 
 it('reports a failed repository check until a check succeeds', async () => {
   const kv = kvWithStore();
   kv.write('covey/backup-upkeep/check', 'not JSON');
   expect(problemsIn(kv)).toEqual([]);
   await recordUpkeep(kv, 'check', { error: 'a pack is missing' });
-  expect(problemsIn(kv)).toEqual(['the check of the backup repository failed: a pack is missing']);
+  expect(problemsIn(kv)).toEqual(['The check of the backup repository failed: a pack is missing.']);
   await recordUpkeep(kv, 'check', { at: Date.now(), node: 'n1' });
   expect(problemsIn(kv)).toEqual([]);
 });
@@ -31,7 +33,7 @@ it('reports a failing prune three days after its first failure', async () => {
   await recordUpkeep(kv, 'prune', { error: 'first error' });
   await recordUpkeep(kv, 'prune', { error: 'second error' });
   expect(problemsIn(kv, 2 * DAY_MS)).toEqual([]);
-  expect(problemsIn(kv, 3 * DAY_MS)).toEqual(['old backups cannot be removed: second error']);
+  expect(problemsIn(kv, 3 * DAY_MS)).toEqual(['Old backups cannot be removed: second error.']);
 });
 
 it('reports nothing about a store that is no longer configured', async () => {

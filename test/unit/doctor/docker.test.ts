@@ -138,7 +138,9 @@ it('an app that an older version has started is named where it may take containe
   const apps = [...two('shop'), sealed('blog', 'api')];
   expect(await look(apps)).toMatchObject({
     state: 'warning',
-    found: 'shop_master.12345 may reach containers of blog by the name api: an older version has started it',
+    found:
+      'shop_master.12345 may reach containers of blog by the name api: an older version of covey started the app',
+    apps: [expect.objectContaining({ app: 'shop_master.12345', reason: 'service-name-ambiguous' })],
     hint: expect.stringContaining('covey deploy'),
   });
   expect(mistakableNames(apps).map(({ other }) => other)).toEqual(['blog']);

@@ -1,17 +1,21 @@
 import { expect, it } from 'vitest';
+import { statusProblem } from '../../../src/handlers/status/reasons.ts';
 import { diff } from '../../../src/occurrences/diff.ts';
 import { picture } from './pictures.ts';
 
-const late = { key: 'late for #', text: 'late for 3 min' };
+const late = (message: string) =>
+  statusProblem('replica-late', { app: 'shop', node: 'n2', volume: 'db', message, fix: 'Check n2.' });
 
-it('a problem of covey status is told when it begins and when it has ended, whatever amounts change', () => {
-  const pictures = [[], [late], [{ ...late, text: 'late for 9 min' }], []].map((problems) =>
+it('sends one event when a problem starts and one when it ends, although its message changes', () => {
+  const pictures = [[], [late('Late.')], [late('Late: no space.')], []].map((problems) =>
     picture({ problems }),
   );
-  const told = pictures.slice(1).map((now, at) => diff(pictures[at] ?? now, now));
-  expect(told.map((all) => all.map(({ kind, text }) => `${kind}: ${text}`))).toEqual([
-    ['problem.begun: late for 3 min'],
+  const events = pictures.slice(1).map((now, at) => diff(pictures[at] ?? now, now));
+  const details = { kind: 'replica', reason: 'replica-late', volume: 'db', subject: '' };
+  const fields = { at: expect.any(Number), app: 'shop', node: 'n2', details };
+  expect(events).toEqual([
+    [{ ...fields, kind: 'problem.begun', text: 'Late. Check n2.' }],
     [],
-    ['problem.ended: no more: late for 9 min'],
+    [{ ...fields, kind: 'problem.ended', text: 'Resolved: Late: no space.' }],
   ]);
 });

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { formatDeployDate } from '../../../src/app/record.ts';
 import { CoveyError } from '../../../src/errors.ts';
-import { status } from '../../../src/handlers/status/status.ts';
 import { createLogger } from '../../../src/logger.ts';
 import type { Validity } from '../../../src/peer/certificates/served.ts';
 import { createSiteMonitor } from '../../../src/peer/certificates/site-monitor.ts';
 import { memoryOf } from '../../support/memory.ts';
+import { statusFrom } from '../../support/status.ts';
 
 const { signal } = new AbortController();
 const MINUTE = 60_000;
@@ -109,15 +109,20 @@ it("status lists the faulty certificates that an app's master reports", async ()
     records: { shop: record() },
     faultyCertificates: { n1: facts, n2: facts },
   });
-  const caller = { name: 'n1', role: 'peer' } as const;
-  const { problems } = await status({ node: 'n2', memory })({}, { signal, caller });
+  const { problems, details } = await statusFrom(memory, 'n2');
+  expect(details?.map(({ reason }) => reason)).toEqual([
+    'certificate-missing',
+    'certificate-not-renewed',
+    'certificate-not-renewed',
+  ]);
   expect(problems).toEqual(
     [
       'is missing',
       'expired at 2020-01-01T00:00:00Z and has not been renewed',
       'expires at 2120-01-01T00:00:00Z and has not been renewed',
     ].map(
-      (fault) => `shop: the TLS certificate of shop.example ${fault}. On n1, see: docker logs covey-caddy`,
+      (fault) =>
+        `The TLS certificate of shop.example (shop) ${fault}. Run \`docker logs covey-caddy\` on n1 to find the cause.`,
     ),
   );
 });

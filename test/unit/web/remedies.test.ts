@@ -1,53 +1,47 @@
 import { expect, test } from 'vitest';
-import { remediesOf } from '../../../web/cluster/remedies.ts';
+import type { Problem__Output as Problem } from '../../../src/generated/covey/v1/Problem.ts';
+import type { StatusReason } from '../../../src/handlers/status/reasons.ts';
+import { remedyOf } from '../../../web/cluster/remedies.ts';
+import { listProblems } from '../../../web/problems.ts';
 
-type Cluster = Parameters<typeof remediesOf>[2];
-const app = (name: string, master: string, slave: string) => ({ name, master, slave, volumes: [`${name}v`] });
+const app = (name: string, master: string, slave: string) => ({ name, master, slave });
 const cluster = {
-  apps: [
-    ...[app('shop', 'n1', 'n2'), app('blog', 'n3', 'n1'), app('wiki', 'n3', 'n2'), app('mail', 'n3', 'n4')],
-  ],
+  apps: [app('shop', 'n1', 'n2'), app('blog', 'n3', 'n1'), app('wiki', 'n3', 'n2'), app('mail', 'n3', 'n4')],
   nodes: [
     { name: 'n1', state: 'alive' },
     { name: 'n2', state: 'alive' },
     { name: 'n3', state: 'failed' },
     { name: 'n4', state: 'failed' },
   ],
-  status: {
-    nodes: [
-      {
-        name: 'n1',
-        findings: [
-          { check: 'store space', state: 'error' },
-          { check: 'certificate', state: 'error' },
-        ],
-      },
-    ],
-  },
-} as unknown as Cluster;
+} as unknown as Parameters<typeof remedyOf>[1];
 
-test.each([
-  // The takeover is offered once, next to the problem of the app.
-  ['node', 'the peer of n3 does not answer', []],
-  [
-    'master',
-    'wiki is down: its master n3 is not alive. Start n3, or … covey deploy https://h/blog main',
-    ['move wiki'],
-  ],
-  ['master', 'mail is down: its master n3 is not alive. Start n3: its slave n4 is not alive either.', []],
-  ['member', 'n3 is no member any more: wiki does not run', ['move blog', 'move wiki']],
-  ['node', 'the peer of n2 does not answer', []],
-  ['finding', 'n1: store space: 1 of 500 GiB are free; covey doctor n1 says how to mend it', ['drain n1']],
-  ['finding', 'n1: certificate: it ends tomorrow', []],
-  ['service', 'shop on n1: web is unhealthy', ['restart shop']],
-  ['service', 'shops on n1: web is unhealthy', []],
-  ['backup', 'backup of shop is late, there is none yet', ['back-up shop']],
-  ['follow', 'shop: does not follow main: no such branch', ['again shop']],
-  ['replica', 'replication of shopv to n2 is late', []],
-  ['', 'shop on n1: web is unhealthy', []],
-])('of a problem about %s: %s', (kind, text, expected) => {
-  const acts = remediesOf(text, kind, cluster);
-  expect(
-    acts.map((act) => `${act.kind} ${'app' in act ? act.app.name : 'node' in act ? act.node : ''}`),
-  ).toEqual(expected);
+test.each<[StatusReason | 'from-a-newer-peer', Partial<Problem>, string | undefined]>([
+  ['node-down', { node: 'n3' }, undefined],
+  ['master-down', { app: 'wiki', node: 'n3', message: 'blog is down.' }, 'move wiki'],
+  ['master-down', { app: 'mail', node: 'n3' }, undefined],
+  ['master-down', { app: 'shop', node: 'n1' }, undefined],
+  ['master-not-member', { app: 'blog', node: 'n3' }, 'move blog'],
+  ['slave-not-member', { app: 'blog', node: 'n1' }, undefined],
+  ['check-failed', { node: 'n1', subject: 'store space' }, 'drain n1'],
+  ['check-failed', { node: 'n1', subject: 'host disk' }, 'drain n1'],
+  ['check-failed', { node: 'n1', subject: 'certificate dates' }, undefined],
+  ['container-failing', { app: 'shop' }, 'restart shop'],
+  ['container-failing', { app: 'shops' }, undefined],
+  ['backup-late', { app: 'shop' }, 'back-up shop'],
+  ['backup-late', { subject: 'consul' }, undefined],
+  ['branch-unreadable', { app: 'shop' }, 'again shop'],
+  ['replica-late', { app: 'shop' }, undefined],
+  ['from-a-newer-peer', { app: 'shop' }, undefined],
+])('the remedy for %s with %j is %s', (reason, fields, expected) => {
+  const act = remedyOf({ app: '', node: '', subject: '', ...fields, reason }, cluster);
+  expect(act && `${act.kind} ${'app' in act ? act.app.name : 'node' in act ? act.node : ''}`).toBe(expected);
+});
+
+test('pairs each text with the details of the same severity', () => {
+  const details = [{ severity: 'notice' }, { severity: 'error' }] as Problem[];
+  expect(listProblems(['a'], details, 'error')).toEqual([{ text: 'a', problem: details[1] }]);
+});
+
+test.each([[[]], [undefined]])('lists the texts of an older peer whose details are %j', (details) => {
+  expect(listProblems(['a'], details, 'error')).toEqual([{ text: 'a', problem: null }]);
 });

@@ -9,6 +9,7 @@ import type { AppQuarantine as _covey_v1_AppQuarantine, AppQuarantine__Output as
 import type { LockHolder as _covey_v1_LockHolder, LockHolder__Output as _covey_v1_LockHolder__Output } from '../../covey/v1/LockHolder.ts';
 import type { PastOperation as _covey_v1_PastOperation, PastOperation__Output as _covey_v1_PastOperation__Output } from '../../covey/v1/PastOperation.ts';
 import type { AppImage as _covey_v1_AppImage, AppImage__Output as _covey_v1_AppImage__Output } from '../../covey/v1/AppImage.ts';
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 export interface AppReply {
   /**
@@ -36,7 +37,7 @@ export interface AppReply {
    */
   'releasesKnown'?: (boolean);
   /**
-   * What is wrong with it, or not known of it, one line each; empty when all is well.
+   * Each entry of `details` as one line of text. Empty if the app is healthy.
    */
   'problems'?: (string)[];
   /**
@@ -55,6 +56,11 @@ export interface AppReply {
    * Those of its images of which registries are known to have newer ones.
    */
   'outdated'?: (_covey_v1_AppImage)[];
+  /**
+   * The app's problems, including information that could not be read. An older peer sends only
+   * `problems`.
+   */
+  'details'?: (_covey_v1_Problem)[];
 }
 
 export interface AppReply__Output {
@@ -83,7 +89,7 @@ export interface AppReply__Output {
    */
   'releasesKnown': (boolean);
   /**
-   * What is wrong with it, or not known of it, one line each; empty when all is well.
+   * Each entry of `details` as one line of text. Empty if the app is healthy.
    */
   'problems': (string)[];
   /**
@@ -102,4 +108,9 @@ export interface AppReply__Output {
    * Those of its images of which registries are known to have newer ones.
    */
   'outdated': (_covey_v1_AppImage__Output)[];
+  /**
+   * The app's problems, including information that could not be read. An older peer sends only
+   * `problems`.
+   */
+  'details': (_covey_v1_Problem__Output)[];
 }

@@ -25,6 +25,19 @@ export interface Finding {
    * How to mend it, on that node; empty where all is ok.
    */
   'hint'?: (string);
+  /**
+   * The affected app. `NodeStatus.findings` has a separate entry for each app that a check reports.
+   * Empty for the node itself, in DoctorReply, and if the node runs an older version.
+   */
+  'app'?: (string);
+  /**
+   * If `app` is set: the `reason` of the resulting Problem, for example "cron-job-failed".
+   */
+  'reason'?: (string);
+  /**
+   * If `app` is set: the affected part of the app, for example a cron job. May be empty.
+   */
+  'subject'?: (string);
 }
 
 /**
@@ -51,4 +64,17 @@ export interface Finding__Output {
    * How to mend it, on that node; empty where all is ok.
    */
   'hint': (string);
+  /**
+   * The affected app. `NodeStatus.findings` has a separate entry for each app that a check reports.
+   * Empty for the node itself, in DoctorReply, and if the node runs an older version.
+   */
+  'app': (string);
+  /**
+   * If `app` is set: the `reason` of the resulting Problem, for example "cron-job-failed".
+   */
+  'reason': (string);
+  /**
+   * If `app` is set: the affected part of the app, for example a cron job. May be empty.
+   */
+  'subject': (string);
 }

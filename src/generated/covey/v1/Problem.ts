@@ -38,7 +38,8 @@ export interface Problem {
    */
   'subject'?: (string);
   /**
-   * When this peer first saw the problem, in Unix milliseconds. 0 for a warning of an operation.
+   * When this peer first saw the problem, in Unix milliseconds. 0 for a warning of an operation,
+   * and for a problem that Status has not reported.
    */
   'since'?: (number | string | Long);
   /**
@@ -87,7 +88,8 @@ export interface Problem__Output {
    */
   'subject': (string);
   /**
-   * When this peer first saw the problem, in Unix milliseconds. 0 for a warning of an operation.
+   * When this peer first saw the problem, in Unix milliseconds. 0 for a warning of an operation,
+   * and for a problem that Status has not reported.
    */
   'since': (number);
   /**

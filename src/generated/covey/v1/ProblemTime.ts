@@ -1,47 +1,56 @@
 // Original file: proto/covey/v1/cluster.proto
 
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * When a problem was there, as the peer that is asked has seen it, every half a minute.
+ * The start and end of a problem, as observed by the responding peer. It checks every 30 seconds.
  */
 export interface ProblemTime {
   /**
-   * As it stands, or stood last, in `problems`.
+   * The problem's latest text in `StatusReply.problems`.
    */
   'text'?: (string);
   /**
-   * Unix milliseconds.
+   * When the problem started, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
   /**
-   * The same; 0: it lasts.
+   * When the problem was resolved, in Unix milliseconds. 0 while it lasts.
    */
   'until'?: (number | string | Long);
   /**
-   * It was there when the peer started, and may be older.
+   * The problem already existed when the peer started, so it may be older than `since`.
    */
   'orEarlier'?: (boolean);
+  /**
+   * The problem's latest fields. Not set by an older peer.
+   */
+  'problem'?: (_covey_v1_Problem | null);
 }
 
 /**
- * When a problem was there, as the peer that is asked has seen it, every half a minute.
+ * The start and end of a problem, as observed by the responding peer. It checks every 30 seconds.
  */
 export interface ProblemTime__Output {
   /**
-   * As it stands, or stood last, in `problems`.
+   * The problem's latest text in `StatusReply.problems`.
    */
   'text': (string);
   /**
-   * Unix milliseconds.
+   * When the problem started, in Unix milliseconds.
    */
   'since': (number);
   /**
-   * The same; 0: it lasts.
+   * When the problem was resolved, in Unix milliseconds. 0 while it lasts.
    */
   'until': (number);
   /**
-   * It was there when the peer started, and may be older.
+   * The problem already existed when the peer started, so it may be older than `since`.
    */
   'orEarlier': (boolean);
+  /**
+   * The problem's latest fields. Not set by an older peer.
+   */
+  'problem': (_covey_v1_Problem__Output | null);
 }

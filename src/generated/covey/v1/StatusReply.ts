@@ -4,6 +4,7 @@ import type { NodeStatus as _covey_v1_NodeStatus, NodeStatus__Output as _covey_v
 import type { BalancedNode as _covey_v1_BalancedNode, BalancedNode__Output as _covey_v1_BalancedNode__Output } from '../../covey/v1/BalancedNode.ts';
 import type { ProblemTime as _covey_v1_ProblemTime, ProblemTime__Output as _covey_v1_ProblemTime__Output } from '../../covey/v1/ProblemTime.ts';
 import type { BackupProof as _covey_v1_BackupProof, BackupProof__Output as _covey_v1_BackupProof__Output } from '../../covey/v1/BackupProof.ts';
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 export interface StatusReply {
   /**
@@ -11,11 +12,12 @@ export interface StatusReply {
    */
   'nodes'?: (_covey_v1_NodeStatus)[];
   /**
-   * Everything that is wrong anywhere, one line each; empty when all is well.
+   * Each entry of `details` with severity "error" as one line of text, in the same order. Empty if
+   * the cluster is healthy.
    */
   'problems'?: (string)[];
   /**
-   * What somebody should know though nothing is wrong, one line each.
+   * Each entry of `details` with severity "notice" as one line of text, in the same order.
    */
   'notices'?: (string)[];
   /**
@@ -27,21 +29,22 @@ export interface StatusReply {
    */
   'owners'?: ({[key: string]: string});
   /**
-   * Since when each of the problems is there, and those of the last hour that are gone, the newest
-   * first.
+   * The current problems, followed by those that were resolved in the last hour, newest first.
    */
   'times'?: (_covey_v1_ProblemTime)[];
   /**
-   * What each of `problems` is about, in their order: "consul", "records", "node" (it does not
-   * answer), "finding" (of a node's own look), "member", "reach", "service", "clock", "volume",
-   * "replica", "follow", "backup", "route", "certificate" (of a site) or "master" (the master of an
-   * app is dead).
+   * The `kind` of each entry of `problems`, in the same order.
    */
   'kinds'?: (string)[];
   /**
    * How it went to prove backups, by the name of the app. Empty for tenants.
    */
   'proofs'?: (_covey_v1_BackupProof)[];
+  /**
+   * All problems and notices. A tenant receives those whose `app` it owns. An older peer sends only
+   * `problems` and `notices`.
+   */
+  'details'?: (_covey_v1_Problem)[];
 }
 
 export interface StatusReply__Output {
@@ -50,11 +53,12 @@ export interface StatusReply__Output {
    */
   'nodes': (_covey_v1_NodeStatus__Output)[];
   /**
-   * Everything that is wrong anywhere, one line each; empty when all is well.
+   * Each entry of `details` with severity "error" as one line of text, in the same order. Empty if
+   * the cluster is healthy.
    */
   'problems': (string)[];
   /**
-   * What somebody should know though nothing is wrong, one line each.
+   * Each entry of `details` with severity "notice" as one line of text, in the same order.
    */
   'notices': (string)[];
   /**
@@ -66,19 +70,20 @@ export interface StatusReply__Output {
    */
   'owners': ({[key: string]: string});
   /**
-   * Since when each of the problems is there, and those of the last hour that are gone, the newest
-   * first.
+   * The current problems, followed by those that were resolved in the last hour, newest first.
    */
   'times': (_covey_v1_ProblemTime__Output)[];
   /**
-   * What each of `problems` is about, in their order: "consul", "records", "node" (it does not
-   * answer), "finding" (of a node's own look), "member", "reach", "service", "clock", "volume",
-   * "replica", "follow", "backup", "route", "certificate" (of a site) or "master" (the master of an
-   * app is dead).
+   * The `kind` of each entry of `problems`, in the same order.
    */
   'kinds': (string)[];
   /**
    * How it went to prove backups, by the name of the app. Empty for tenants.
    */
   'proofs': (_covey_v1_BackupProof__Output)[];
+  /**
+   * All problems and notices. A tenant receives those whose `app` it owns. An older peer sends only
+   * `problems` and `notices`.
+   */
+  'details': (_covey_v1_Problem__Output)[];
 }

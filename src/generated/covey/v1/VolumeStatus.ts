@@ -62,7 +62,7 @@ export interface VolumeStatus {
    */
   'subvolumes'?: (string)[];
   /**
-   * Why nothing can take the volume's place, and what to do; empty where all is well.
+   * Why the volume cannot be replaced or replicated. Empty if it can.
    */
   'trouble'?: (string);
   /**
@@ -71,6 +71,11 @@ export interface VolumeStatus {
    * first.
    */
   'kept'?: (string)[];
+  /**
+   * The cause of `trouble`: "volume-blocked" or "volume-not-on-btrfs". Empty if the node runs an
+   * older version.
+   */
+  'troubleReason'?: (string);
 }
 
 /**
@@ -133,7 +138,7 @@ export interface VolumeStatus__Output {
    */
   'subvolumes': (string)[];
   /**
-   * Why nothing can take the volume's place, and what to do; empty where all is well.
+   * Why the volume cannot be replaced or replicated. Empty if it can.
    */
   'trouble': (string);
   /**
@@ -142,4 +147,9 @@ export interface VolumeStatus__Output {
    * first.
    */
   'kept': (string)[];
+  /**
+   * The cause of `trouble`: "volume-blocked" or "volume-not-on-btrfs". Empty if the node runs an
+   * older version.
+   */
+  'troubleReason': (string);
 }

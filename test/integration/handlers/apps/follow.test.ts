@@ -132,7 +132,7 @@ it('who goes back to an earlier release has it until there is a new commit', asy
   await app.look();
   await isDeployed(first);
   expect((await app.kept()).waiting).toEqual({
-    ...{ commit: second, failed: false, why: 'an operator went back from it' },
+    ...{ commit: second, failed: false, why: 'the app was rolled back from this commit' },
   });
   const third = await app.push('third');
   await app.look();
@@ -157,7 +157,7 @@ describe('an app is left alone', () => {
       end: () => app.containers.splice(0, 1, web),
     },
     {
-      why: `nothing is deployed in ${now} UTC`,
+      why: `automatic deploys are blocked during ${now} UTC`,
       begin: () => app.follow({ notBetween: now }),
       end: () => app.follow({ notBetween: 'none' }),
     },

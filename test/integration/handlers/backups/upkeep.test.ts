@@ -71,8 +71,8 @@ it('reports a missing pack as a problem, and clears it when the repository is in
   const [pack = ''] = await Array.fromAsync(glob('data/*/*', { cwd: cluster.url }));
   await run('mv', [join(cluster.url, pack), join(cluster.url, 'aside')]);
   await expect(upkeep('check')).rejects.toMatchObject({ code: 'failed' });
-  expect(backupProblems(known(), [], Date.now())).toEqual([
-    expect.stringMatching(/^the check of the backup repository failed: .*pack \w+: does not exist/),
+  expect(backupProblems(known(), [], Date.now())).toMatchObject([
+    { reason: 'backup-check-failed', message: expect.stringMatching(/pack \w+: does not exist/) },
   ]);
   await run('mv', [join(cluster.url, 'aside'), join(cluster.url, pack)]);
   expect(await upkeep('check')).toBe(false);

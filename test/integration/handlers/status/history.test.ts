@@ -78,7 +78,10 @@ describe('what a peer tells of it', () => {
     ]);
     const all = await ask('', 2);
     expect(all.operations?.map(({ id }) => id)).toEqual(['b', 'c']);
-    expect(all.problems).toEqual(['The history in covey/history/bad cannot be read.']);
+    expect(all.details).toMatchObject([{ reason: 'history-unknown', app: 'bad' }]);
+    expect(all.problems).toEqual([
+      expect.stringContaining('The history in covey/history/bad cannot be read.'),
+    ]);
     await expect(ask('bad')).rejects.toMatchObject({ code: 'invalid' });
   });
 

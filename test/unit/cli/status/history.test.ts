@@ -14,7 +14,7 @@ const unchanged = { ...row, toMaster: '', commit: '' };
 
 /** Of a row all but when and of which app. */
 const told = (operation: PastOperation) => {
-  const [, line = ''] = historyText({ operations: [operation], problems: [] }).split('\n');
+  const [, line = ''] = historyText({ operations: [operation], problems: [], details: [] }).split('\n');
   return line.split(/ {2,}/).slice(2);
 };
 
@@ -24,7 +24,9 @@ test('a history is a table, with the error below what failed, and what cannot be
     outcome: 'failed',
     errorMessage: 'health: web\nexited. Everything is as it was.',
   };
-  expect(historyText({ operations: [row, failed], problems: ['The history in x cannot be read.'] })).toBe(
+  expect(
+    historyText({ operations: [row, failed], problems: ['The history in x cannot be read.'], details: [] }),
+  ).toBe(
     [
       'ENDED                 APP   WHAT    NODES                       COMMIT      BY     TOOK  OUTCOME',
       '2026-03-01T09:00:00Z  shop  deploy  node1                       0123456789  alice  12 s  done',
@@ -33,7 +35,9 @@ test('a history is a table, with the error below what failed, and what cannot be
       'not known: The history in x cannot be read.',
     ].join('\n'),
   );
-  expect(historyText({ operations: [], problems: [] })).toBe('Nothing is known to have been done.');
+  expect(historyText({ operations: [], problems: [], details: [] })).toBe(
+    'Nothing is known to have been done.',
+  );
 });
 
 test.each<[string, PastOperation, string, string]>([
@@ -62,7 +66,7 @@ test.each<[string, Partial<PastOperation>]>([
 test('a slave that went without another one is told below what did it', () => {
   const forgotten = { ...row, fromMaster: 'node1', fromSlave: 'node2' };
   const lines = (operation: PastOperation) =>
-    historyText({ operations: [operation], problems: [] })
+    historyText({ operations: [operation], problems: [], details: [] })
       .split('\n')
       .slice(2);
   expect(lines(forgotten)).toEqual(['  It has had no slave since: node2 was, and none was named.']);

@@ -23,7 +23,7 @@ it('shows what runs beside what registries have, and how to take what is newer',
     { ...image, service: 'pinned', pinned: true },
     { ...image, service: 'index', newest: digest('c') },
   ];
-  expect(outdatedText({ images, problems: ['n2: away'] })).toBe(
+  expect(outdatedText({ images, problems: ['n2: away'], details: [] })).toBe(
     `
 APP   SERVICE  IMAGE               RUNS          REGISTRY
 shop  web      node:24             aaaaaaaaaaaa  the same

@@ -27,7 +27,15 @@ const shop = app({ owner: 'agency', cpus: 1.5, memoryBytes: 768 * 1024 ** 2 });
 const wiki = app({ name: 'wiki' });
 
 test('of an app: whose it is, and what it may take', () => {
-  const nothing = { nodes: [], containers: [], volumes: [], releases: [], releasesKnown: true, problems: [] };
+  const nothing = {
+    nodes: [],
+    containers: [],
+    volumes: [],
+    releases: [],
+    releasesKnown: true,
+    problems: [],
+    details: [],
+  };
   const text = (about: App) =>
     appText({ app: about, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
   expect(text(shop)).toContain(
@@ -83,7 +91,7 @@ test('in the status, where tenants have any', () => {
   };
   const reply = {
     nodes: [{ ...node, containers: [container('shop'), container('wiki')] }],
-    ...{ problems: [], kinds: [], notices: [], balanced: [], times: [], proofs: [] },
+    ...{ problems: [], details: [], kinds: [], notices: [], balanced: [], times: [], proofs: [] },
   };
   expect(statusText({ ...reply, owners: { shop: 'agency' } }).split('\n')).toEqual(
     expect.arrayContaining([
@@ -113,7 +121,15 @@ test('of an app that follows its branch: what waits, and why', () => {
     ...['FOLLOWS', '-', 'yes', 'd75f3884f7 waits', 'failed'],
   ]);
   expect(appsText({ apps: [wiki] })).not.toContain('FOLLOWS');
-  const nothing = { nodes: [], containers: [], volumes: [], releases: [], releasesKnown: true, problems: [] };
+  const nothing = {
+    nodes: [],
+    containers: [],
+    volumes: [],
+    releases: [],
+    releasesKnown: true,
+    problems: [],
+    details: [],
+  };
   const about = (one: App) =>
     appText({ app: one, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
   expect(about(waits)).toContain('for alice; d75f3884f7 waits: the app is in maintenance');

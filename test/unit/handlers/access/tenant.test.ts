@@ -46,15 +46,7 @@ describe('a tenant sees', () => {
           lacking: each({ error: 'no registry' }),
         },
       ],
-      problems: [
-        `${own} on n1: shopmaster11111-web-1 is unhealthy`,
-        'replication of shopmaster11111_data to n2 is late',
-        `${bank} on n1: bankmaster22222-web-1 is exited`,
-        `n3 is no member any more: ${bank} does not run, ${own} has no replica`,
-        'n1 does not reach the peer of n2',
-      ],
-      kinds: ['service', 'replica', 'service', 'member', 'reach'],
-      notices: [`n1 keeps data of ${blog}`],
+      details: each({ kind: 'service', severity: 'error', message: 'It is down.' }),
       balanced: each({ node: 'n1' }),
     };
     const one = (part: object) => [{ app: own, ...part }];
@@ -69,12 +61,9 @@ describe('a tenant sees', () => {
             lacking: one({ error: 'no registry' }),
           },
         ],
-        problems: [
-          `${own} on n1: shopmaster11111-web-1 is unhealthy`,
-          'replication of shopmaster11111_data to n2 is late',
-          `n3 is no member any more: another app does not run, ${own} has no replica`,
-        ],
-        kinds: ['service', 'replica', 'member'],
+        details: one({ kind: 'service', severity: 'error', message: 'It is down.' }),
+        problems: ['It is down.'],
+        kinds: ['service'],
         notices: [],
         balanced: one({ node: 'n1' }),
       },

@@ -11,13 +11,13 @@ import {
 } from '../../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { apps } from '../../../../src/handlers/status/apps.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
 import { createLogger } from '../../../../src/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { newKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
+import { statusFrom } from '../../../support/status.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,
@@ -145,25 +145,28 @@ it('the status and the list of apps tell what waits, and what has failed', async
     parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', waiting }));
   const told = async (waiting?: object) => {
     const memory = memoryOf({ records: { shop: record }, follows: { shop: of(waiting) } });
-    const { problems, notices } = await status({ node: 'n1', memory })({}, call);
+    const { details = [] } = await statusFrom(memory);
     const [app] = (await apps({ memory })({}, call)).apps ?? [];
-    const about = (lines: readonly string[] = []) => lines.filter((line) => line.startsWith('shop: '));
-    return { problems: about(problems), notices: about(notices), following: app?.following };
+    const messages = (severity: string) =>
+      details
+        .filter((each) => each.kind === 'follow' && each.severity === severity)
+        .map(({ message }) => message);
+    return { problems: messages('error'), notices: messages('notice'), following: app?.following };
   };
   const none = { problems: [], notices: [] };
   expect(await told()).toEqual({ ...none, following: { by: 'alice', notBetween: '', trials: '' } });
   const waits = { commit, why: 'the app is in maintenance' };
   expect(await told(waits)).toEqual({
     problems: [],
-    notices: ['shop: d75f3884f7 of main waits: the app is in maintenance'],
+    notices: ['Commit d75f3884f7 of branch main is not deployed to shop yet: the app is in maintenance.'],
     following: { by: 'alice', notBetween: '', trials: '', failed: false, ...waits },
   });
   expect(await told({ commit, why: 'web exited with 3', failed: true })).toMatchObject({
-    problems: ['shop: d75f3884f7 of main is not deployed: web exited with 3'],
+    problems: ['Commit d75f3884f7 of branch main was not deployed to shop: web exited with 3.'],
     notices: [],
   });
   expect((await told({ commit: '', why: 'no answer', failed: true })).problems).toEqual([
-    'shop: does not follow main: no answer',
+    'Cannot check branch main of shop for new commits: no answer.',
   ]);
 });
 
@@ -172,9 +175,14 @@ it('the status tells of open merge requests whose try-out has failed', async () 
   const requests = [{ ...one, why: 'web exited with 3' }, one, { ...one, isOpen: false, why: 'gone' }];
   const follow = parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', requests }));
   const memory = memoryOf({ records: { shop: record }, follows: { shop: follow } });
-  const { problems } = await status({ node: 'n1', memory })({}, call);
-  expect(problems?.filter((line) => line.startsWith('shop: '))).toEqual([
-    'shop: the try-out of merge request 7 (cart): web exited with 3',
+  const { details } = await statusFrom(memory);
+  expect(details?.filter(({ kind }) => kind === 'follow')).toMatchObject([
+    {
+      reason: 'preview-failed',
+      app: 'shop',
+      subject: '7',
+      message: expect.stringContaining('web exited with 3'),
+    },
   ]);
 });
 

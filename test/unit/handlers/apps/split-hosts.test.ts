@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { MAINTENANCE_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { splitHostProblems } from '../../../../src/app/shared-hosts.ts';
 import { refuseSplitHosts } from '../../../../src/handlers/apps/split-hosts.ts';
+import { splitHostProblems } from '../../../../src/handlers/status/split-hosts.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 
@@ -73,9 +73,10 @@ it('a move that joins the other app, or shares no host, has no warning', async (
   expect(await runOnN2({ before: app('api', 'n1'), others })).toEqual([]);
 });
 
-it('status names a split host with its apps and nodes', () => {
-  expect(splitHostProblems([app('api', 'n2'), app('front', 'n1')])).toEqual([
-    expect.stringContaining(`${HOST} is split between nodes (api on n2, front on n1)`),
+it('status reports a split host once for each app, without naming the other app', () => {
+  expect(splitHostProblems([app('api', 'n2'), app('front', 'n1')])).toMatchObject([
+    { app: 'api', node: 'n2', subject: HOST, message: expect.not.stringContaining('front') },
+    { app: 'front', node: 'n1', subject: HOST, message: expect.not.stringContaining('api') },
   ]);
 });
 

@@ -3,6 +3,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import type { LastBackups } from '../../../../src/backups/last.ts';
 import type { Proofs } from '../../../../src/backups/proofs.ts';
 import { backupProblems, proofProblems } from '../../../../src/handlers/backups/problems.ts';
+import type { Problem } from '../../../../src/problem.ts';
 
 const DAY = 86_400_000;
 const NOW = Date.parse('2026-03-10T00:00:00Z');
@@ -10,6 +11,7 @@ const record = parseRecord(
   'shop',
   JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n', deploy_date: '2026-03-01T000000.000000' }),
 );
+const messages = (problems: Problem[]) => problems.map(({ message }) => message);
 const none = { every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() };
 const failed = (tries: number) => ({ tries, at: NOW, error: 'it is full' });
 const good = (days: number) => ({ at: NOW - days * DAY, node: 'n' });
@@ -20,10 +22,10 @@ it.each<[string, LastBackups | undefined, string[]]>([
   [
     'one that has failed twice',
     { good: good(1), failed: failed(2) },
-    ['backup of shop fails, the newest good one is 1 d old: it is full'],
+    ['The backup of shop is failing. The last successful backup is 1 d old. Last error: it is full.'],
   ],
-  ['a late one', { good: good(3) }, ['backup of shop is late, the newest good one is 3 d old']],
-  ['none for long', undefined, ['backup of shop is late, there is none yet']],
+  ['a late one', { good: good(3) }, ['The backup of shop is late. The last successful backup is 3 d old.']],
+  ['none for long', undefined, ['The backup of shop is late. There is no successful backup yet.']],
 ])('%s', (_, last, problems) => {
   const known = {
     every: DAY,
@@ -33,7 +35,7 @@ it.each<[string, LastBackups | undefined, string[]]>([
     last: new Map(last ? [['shop', last]] : []),
   };
   const apps = [{ name: 'shop', index: 1, record }];
-  expect(backupProblems(known, apps, NOW)).toEqual(problems);
+  expect(messages(backupProblems(known, apps, NOW))).toEqual(problems);
   expect(backupProblems({ ...known, every: 0 }, apps, NOW)).toEqual([]);
   // Who has just asked for backups is given time for the first.
   if (last === undefined) expect(backupProblems({ ...known, since: NOW }, apps, NOW)).toEqual([]);
@@ -45,11 +47,11 @@ it('an app goes by what it says of itself', () => {
   expect(backupProblems(known, app('2d'), NOW)).toEqual([]);
   expect(backupProblems(known, app('off'), NOW)).toEqual([]);
   expect(backupProblems(known, app('1d'), NOW)).toHaveLength(1);
-  expect(backupProblems({ ...known, every: 0 }, app('1d'), NOW)).toEqual([
-    'shop wants a backup every 1d, and none is made by the clock: covey backup-store --every 1d',
+  expect(backupProblems({ ...known, every: 0 }, app('1d'), NOW)).toMatchObject([
+    { reason: 'backup-not-scheduled', app: 'shop', fix: 'Run `covey backup-store --every 1d`.' },
   ]);
-  expect(backupProblems({ ...known, every: 0, since: 0 }, app('1d'), NOW)).toEqual([
-    expect.stringContaining('covey backup-store URL --every 1d'),
+  expect(backupProblems({ ...known, every: 0, since: 0 }, app('1d'), NOW)).toMatchObject([
+    { fix: 'Run `covey backup-store URL --every 1d`.' },
   ]);
 });
 
@@ -66,10 +68,10 @@ it("Consul's data has to be safe too", () => {
   const problemsOf = (own: LastBackups) =>
     backupProblems({ ...none, every: DAY, since: 1, last: new Map([['covey', own]]) }, [], NOW);
   expect(problemsOf({ good: good(1) })).toEqual([]);
-  expect(problemsOf({ failed: failed(2) })).toEqual([
-    "backup of Consul's data fails, there is none yet: it is full",
+  expect(problemsOf({ failed: failed(2) })).toMatchObject([
+    { reason: 'backup-failing', subject: 'consul', message: expect.stringContaining('it is full') },
   ]);
-  expect(problemsOf({ good: good(3) })).toEqual([expect.stringContaining('is late')]);
+  expect(problemsOf({ good: good(3) })).toMatchObject([{ reason: 'backup-late', subject: 'consul' }]);
 });
 
 const proven = (days: number) => ({ ...good(days), when: NOW - days * DAY, took: 1, found: '' });
@@ -80,27 +82,33 @@ it.each<[string, Proofs | undefined, string[]]>([
   [
     'one that did not come up',
     { good: proven(9), failed: unproven },
-    ["backup of shop can't be proven, the newest proven one is 9 d old: it ended"],
+    [
+      'The verification of the backup of shop failed. The newest verified backup is 9 d old. Last error: it ended.',
+    ],
   ],
   [
     'one that never did',
     { failed: unproven },
-    ["backup of shop can't be proven, none was proven yet: it ended"],
+    ['The verification of the backup of shop failed. No backup has been verified yet. Last error: it ended.'],
   ],
   [
     'one that nobody has tried for long',
     { good: proven(9) },
-    ['backup of shop was not proven in time, the newest proven one is 9 d old'],
+    ['The verification of the backup of shop is late. The newest verified backup is 9 d old.'],
   ],
-  ['none for long', undefined, ['backup of shop was not proven in time, none was proven yet']],
+  [
+    'none for long',
+    undefined,
+    ['The verification of the backup of shop is late. No backup has been verified yet.'],
+  ],
 ])('the proof of %s', (_, proofs, problems) => {
   const last = new Map([['shop', { good: good(1) }]]);
   const about = { every: 0, since: NOW - 8 * DAY, last };
   const known = { ...about, prove: 3 * DAY, proofs: new Map(proofs ? [['shop', proofs]] : []) };
   const apps = [{ name: 'shop', index: 1, record }];
-  expect(proofProblems(known, apps, NOW)).toEqual(problems);
+  expect(messages(proofProblems(known, apps, NOW))).toEqual(problems);
   // By hand alone nothing is late.
   const isLate = problems.length > 0 && !proofs?.failed;
-  expect(proofProblems({ ...known, prove: 0 }, apps, NOW)).toEqual(isLate ? [] : problems);
-  expect(proofProblems({ ...known, last: new Map() }, apps, NOW)).toEqual(isLate ? [] : problems);
+  expect(messages(proofProblems({ ...known, prove: 0 }, apps, NOW))).toEqual(isLate ? [] : problems);
+  expect(messages(proofProblems({ ...known, last: new Map() }, apps, NOW))).toEqual(isLate ? [] : problems);
 });

@@ -13,12 +13,12 @@ import {
   settleRecords,
   writeBack,
 } from '../../../../src/handlers/records/disputes.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
 import { createLogger } from '../../../../src/logger.ts';
 import { newEntry } from '../../../../src/plan/journal.ts';
 import type { Performer } from '../../../../src/plan/runner.ts';
 import type { Action, Plan, Step } from '../../../../src/plan/steps.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
+import { statusFrom } from '../../../support/status.ts';
 
 const logger = createLogger({ level: 'silent' });
 const { signal } = new AbortController();
@@ -133,11 +133,15 @@ it('tells of each what counts and what Consul has, in covey status too', async (
       { app: 'shop', known: n2, consul: n1, volumes: [] },
     ],
   });
-  const { problems } = await status(deps)({}, call);
+  const { problems } = await statusFrom(deps.memory);
   expect(problems).toEqual(
     expect.arrayContaining([
-      'Consul has no record of blog: the last known one counts (master n2); see covey records',
-      'Consul has an older record (master n1) of shop: the last known one counts (master n2); see covey records',
+      expect.stringContaining(
+        'Consul has no record of blog. The nodes use the last known record (master n2).',
+      ),
+      expect.stringContaining(
+        'Consul has an older record of shop (master n1). The nodes use the last known record (master n2).',
+      ),
     ]),
   );
 });

@@ -10,7 +10,9 @@ import { CoveyError } from '../../../../src/errors.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { app } from '../../../../src/handlers/status/apps.ts';
+import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { identities } from '../../../support/status.ts';
 
 const NAME = 'shop_master.ddb14';
 const VOLUME = 'shopmasterddb14_data';
@@ -68,6 +70,7 @@ async function asked(told: Told, name = NAME) {
     kv: { get: async (key: string) => find(key) },
     memory: { ...memoryOf({ nodes }), view: () => view },
     nodes: { snapshots, outdated },
+    problemTimes: createProblemTimes(),
     bounds: { observe: 1_000 },
   } as unknown as Deps;
   const { signal } = new AbortController();
@@ -116,14 +119,21 @@ describe('an app', () => {
       quarantines: [{ node: 'n1', part: 'caddy', error: 'no' }],
       releasesKnown: false,
       lastOperation: null,
-      problems: [
-        `${NAME} on n1: caddy: no`,
-        `${NAME} does not run on its master n1`,
-        'the peer of n2 does not answer',
-        'what is there of its releases is not known: n1: too slow',
-        `The history in ${OPERATIONS_PREFIX}${NAME} cannot be read.`,
-      ],
     });
+    expect(identities(reply.details)).toEqual([
+      `proxy-config-rejected ${NAME} n1 caddy`,
+      `app-not-running ${NAME} n1`,
+      `slave-unreachable ${NAME} n2`,
+      `releases-unknown ${NAME}`,
+      `history-unknown ${NAME}`,
+    ]);
+    expect(reply.problems).toHaveLength(5);
+    expect(reply.problems?.[3]).toBe(`Cannot read the releases of ${NAME}: n1: too slow.`);
+  });
+
+  it('whose master is dead has one problem for that, not also an unreachable master', async () => {
+    const { details } = await asked({ nodes: [n2] });
+    expect(identities(details?.filter(({ node }) => node === 'n1'))).toEqual([`master-down ${NAME} n1`]);
   });
 
   it('names the images of which there are newer ones, and waits for no master that does not tell', async () => {
@@ -142,9 +152,9 @@ describe('an app', () => {
     });
     expect(reply).toMatchObject({
       releases: [],
-      problems: [
-        expect.stringContaining(`replication of ${VOLUME} to n2 is late: last 3 h`),
-        `The releases in ${RELEASES_PREFIX}${NAME} cannot be read.`,
+      details: [
+        { reason: 'replica-late', volume: VOLUME, message: expect.stringContaining('3 h old') },
+        { reason: 'releases-unknown', message: expect.stringContaining(`${RELEASES_PREFIX}${NAME}`) },
       ],
     });
   });

@@ -6,9 +6,11 @@ import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.t
 import { assertStoppable } from '../../../../src/handlers/apps/on-master.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { app, apps } from '../../../../src/handlers/status/apps.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
+import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import type { Plan } from '../../../../src/plan/steps.ts';
+import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { identities, statusFrom } from '../../../support/status.ts';
 
 const record = (nodes: string[], services = ['web']) =>
   JSON.stringify({
@@ -32,11 +34,11 @@ const away: NodeStatus = {
   reachable: false,
   error: 'the peer of n3 does not answer: refused',
 };
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
+const call = { signal: new AbortController().signal } as CallContext;
 
 /** What a peer that knows these nodes tells of the whole cluster. */
 const told = (nodes: NodeStatus[], shop = record(['n1', 'n2', 'n3'])) =>
-  status({ node: 'n1', memory: memoryOf({ nodes, records: { shop } }) })({}, call);
+  statusFrom(memoryOf({ nodes, records: { shop } }));
 /** "node: state" of each, with what is wrong there. */
 const states = async (...given: Parameters<typeof told>) =>
   ((await told(...given)).balanced ?? []).map(({ node, state, faults = [] }) =>
@@ -63,31 +65,31 @@ describe('an app on several nodes', () => {
   });
 
   it.each<[string, ContainerStatus[], string, string[]]>([
-    ['nothing there', [], 'n3: down, web does not run', ['shop on n3: web does not run']],
+    ['nothing there', [], 'n3: down, web does not run', ['service-down shop n3 web']],
     [
       'a container of another app alone',
       [{ ...web, app: 'blog' }],
       'n3: down, web does not run',
-      ['shop on n3: web does not run'],
+      ['service-down shop n3 web'],
     ],
     [
       'one that has ended, whatever its health was',
       [{ ...web, state: 'exited' }],
       'n3: down, web is exited',
-      ['shop on n3: web is exited'],
+      ['service-down shop n3 web'],
     ],
     // These are problems by themselves, and are told once.
     [
       'one that starts again and again',
       [{ ...web, state: 'restarting' }],
       'n3: down, web is restarting',
-      ['shop on n3: shop-web-1 is restarting'],
+      ['container-failing shop n3 shop-web-1'],
     ],
     [
       'one that is unhealthy',
       [{ ...web, health: 'unhealthy' }],
       'n3: down, web is unhealthy',
-      ['shop on n3: shop-web-1 is unhealthy'],
+      ['container-failing shop n3 shop-web-1'],
     ],
     // A deploy waits for it; it is no problem yet.
     ['one that is not healthy yet', [{ ...web, health: 'starting' }], 'n3: starting, web is starting', []],
@@ -101,7 +103,7 @@ describe('an app on several nodes', () => {
   ])('with %s on one of them', async (_, containers, state, problems) => {
     const nodes = [node('n1'), node('n2'), node('n3', containers)];
     expect(await states(nodes)).toEqual(['n1: up', 'n2: up', state]);
-    expect((await told(nodes)).problems).toEqual(problems);
+    expect(identities((await told(nodes)).details)).toEqual(problems);
   });
 
   it('has each of its services looked at', async () => {
@@ -114,20 +116,22 @@ describe('an app on several nodes', () => {
 
   it('of whose node nobody knows, or that has left, has no further problem there', async () => {
     expect(await states([node('n1'), node('n2'), away])).toEqual(['n1: up', 'n2: up', 'n3: unknown']);
-    expect((await told([node('n1'), node('n2'), away])).problems).toEqual([away.error]);
+    expect(identities((await told([node('n1'), node('n2'), away])).details)).toEqual(['peer-unreachable n3']);
     expect(await states([node('n1'), node('n2')])).toEqual(['n1: up', 'n2: up', 'n3: left']);
     const members = [{ name: 'n3', address: '10.0.0.3', state: 'left', server: true } as const];
     const records = { shop: record(['n1', 'n2', 'n3']) };
     const memory = memoryOf({ nodes: [node('n1'), node('n2')], members, records });
-    expect((await status({ node: 'n1', memory })({}, call)).problems).toEqual([]);
+    expect((await statusFrom(memory)).problems).toEqual([]);
   });
 
   it('of which nothing runs on its master has that said once, and what runs there in part too', async () => {
     const others = [node('n2'), node('n3')];
-    expect((await told([node('n1', []), ...others])).problems).toEqual([
-      'shop does not run on its master n1',
+    expect(identities((await told([node('n1', []), ...others])).details)).toEqual([
+      'app-not-running shop n1',
     ]);
-    expect((await told([node('n1', [db]), ...others])).problems).toEqual(['shop on n1: web does not run']);
+    expect(identities((await told([node('n1', [db]), ...others])).details)).toEqual([
+      'service-down shop n1 web',
+    ]);
   });
 
   it('says the same by the other calls', async () => {
@@ -137,10 +141,11 @@ describe('an app on several nodes', () => {
     expect((await apps({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
     const kv = { get: async () => undefined };
     const peers = { snapshots: async () => ({}), outdated: async () => [] };
-    const deps = { memory, kv, nodes: peers, bounds: { observe: 1_000 } } as unknown as Deps;
+    const problemTimes = createProblemTimes();
+    const deps = { memory, problemTimes, kv, nodes: peers, bounds: { observe: 1_000 } } as unknown as Deps;
     const one = await app(deps)({ app: 'shop' }, call);
     expect(one.app?.balanced).toEqual(balanced);
-    expect(one.problems).toEqual(['shop on n2: web does not run', 'the peer of n3 does not answer']);
+    expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);
   });
 
   it('is listed too by a peer that has heard of nobody yet', async () => {
@@ -213,20 +218,25 @@ describe('a database whose members decide by majority', () => {
     [
       'one more loss would hurt',
       [member('leader'), member('replica'), member('replica', 'starting')],
-      ['shop: 2 of 3 members of db are well, not that of n3. If one more is lost, nothing is written'],
+      [
+        'quorum-at-risk: Service db of shop has 2 of 3 healthy members (unhealthy: n3). If one more fails, it stops accepting writes.',
+      ],
     ],
     [
       'too few are left',
       [member('replica'), member('replica', 'starting'), member('replica', 'starting')],
-      ['shop: 1 of 3 members of db are well, not that of n2, n3. It takes 2: nothing is written'],
+      [
+        'quorum-lost: Service db of shop has 1 of 3 healthy members (unhealthy: n2, n3). It needs 2 to accept writes.',
+      ],
     ],
     [
       'nobody leads',
       [member('replica'), member('replica'), member('replica')],
-      ['shop: no member of db leads'],
+      ['quorum-no-leader: Service db of shop has no leader.'],
     ],
   ])('says that %s', async (_, containers, problems) => {
     const nodes = containers.map((each, at) => node(`n${at + 1}`, each));
-    expect((await told(nodes, postgres)).problems).toEqual(problems);
+    const { details = [] } = await told(nodes, postgres);
+    expect(details.map(({ reason, message }) => `${reason}: ${message}`)).toEqual(problems);
   });
 });

@@ -87,7 +87,8 @@ describe('the inventory', () => {
     const [found] = look({}, { troubles, node: 'node3' });
     expect(found).toEqual({
       ...base,
-      trouble: expect.stringMatching(/^\/s\/\.old@db is in the way of db: busy\. /),
+      trouble: '/s/.old@db is in the way of volume db: busy',
+      troubleReason: 'volume-blocked',
     });
   });
 

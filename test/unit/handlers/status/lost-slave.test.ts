@@ -3,10 +3,9 @@ import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { identify } from '../../../../src/app/identity.ts';
 import { type AppRecord, formatRecord } from '../../../../src/app/record.ts';
 import { nextRecord } from '../../../../src/handlers/apps/next-record.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { statusFrom } from '../../../support/status.ts';
 
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
 const identity = identify('https://h/shop', 'main');
 const { name, project } = identity;
 const config = { services: { web: {} } };
@@ -30,7 +29,7 @@ async function problemsAfter(...deploys: Deploy[]) {
   const containers = [{ app: name, service: 'web', state: 'running' }];
   const nodes = ['n1', 'n2', 'n3'].map((node) => ({ name: node, reachable: true, containers }));
   const memory = memoryOf({ nodes, records: { [name]: formatRecord(record as AppRecord) } });
-  return (await status({ node: 'n1', memory })({}, call)).problems;
+  return (await statusFrom(memory)).problems;
 }
 
 const replicated = { master: 'n1', slave: 'n2' };
@@ -39,8 +38,8 @@ const takeover = { master: 'n2', isTakeover: true };
 it('a takeover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
   const deploy = 'covey deploy https://h/shop main --same-commit';
   expect(await problemsAfter(replicated, takeover)).toEqual([
-    `${name} has had no replica since its takeover. Add one: ${deploy} --slave NODE. ` +
-      `To run without one: ${deploy} --master n2`,
+    `${name} has had no replica since its failover. Add a slave with \`${deploy} --slave NODE\`. ` +
+      `To continue without one, run \`${deploy} --master n2\`.`,
   ]);
 });
 

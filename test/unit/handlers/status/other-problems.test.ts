@@ -1,20 +1,36 @@
 import { expect, it } from 'vitest';
+import { cutStatus } from '../../../../src/access/cuts.ts';
+import { createSight } from '../../../../src/access/sight.ts';
 import { examine } from '../../../../src/doctor/check.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
+import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
+import { seenApp } from '../../../../src/handlers/access/seen.ts';
 import { createLogger } from '../../../../src/logger.ts';
 import { commands } from '../../../../src/peer/schedule/commands.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
+import { identities, statusFrom } from '../../../support/status.ts';
 
 const { signal } = new AbortController();
-const call = { signal, caller: { name: 'n1', role: 'peer' } } as const;
 const record = (fields: object) => JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', ...fields });
 const containers = ['shop', 'api'].map((app) => ({ app, state: 'running' }));
 
-it('an update check that the registry rejected is a problem', async () => {
-  const records = { shop: record({ update: { schedule: '0 4 * * 1', timezone: 'UTC' } }) };
+const times = { schedule: '0 4 * * 1', timezone: 'UTC' };
+const cron = [{ ...times, name: 'mail', service: 'web', command: ['true'] }];
+const records = { shop: record({ owner: 'anna', cron, update: times }), api: record({ owner: 'bob', cron }) };
+
+/** Returns the status of a node with these findings: in full, and as the tenant anna sees it. */
+async function statusWith(findings: Finding[]) {
+  const memory = memoryOf({ records, nodes: [{ name: 'n1', reachable: true, containers, findings }] });
+  const full = await statusFrom(memory);
+  const sight = createSight('anna', { apps: memory.view().apps.map(seenApp), nodes: [] });
+  return { full, anna: cutStatus(full, sight) };
+}
+
+it('each failed cron job and update is a problem, and a tenant sees only those of their apps', async () => {
   const kv = plainKv();
-  kv.write('covey/cron/shop', JSON.stringify({ ':update': { schedule: '', at: 1, error: 'update: 429' } }));
+  const failed = (error: string) => ({ schedule: '', at: 1, error });
+  kv.write('covey/cron/shop', JSON.stringify({ mail: failed('no route'), ':update': failed('update: 429') }));
+  kv.write('covey/cron/api', JSON.stringify({ mail: failed('shop rejected the password hunter2') }));
   const scheduler = commands({
     node: 'n1',
     kv,
@@ -23,21 +39,44 @@ it('an update check that the registry rejected is a problem', async () => {
     update: () => expect.unreachable(),
   });
   await scheduler.jobs(memoryOf({ records }).view());
-  const findings = await examine(scheduler.checks, signal);
-  const memory = memoryOf({ records, nodes: [{ name: 'n1', reachable: true, containers, findings }] });
-  expect((await status({ node: 'n1', memory })({}, call)).problems).toEqual([
-    expect.stringContaining('shop: update: 429'),
+  const [finding] = await examine(scheduler.checks, signal);
+  const { full, anna } = await statusWith([...(finding?.apps ?? [])]);
+  expect(identities(full.details)).toEqual([
+    'cron-job-failed shop n1 mail',
+    'update-failed shop n1',
+    'cron-job-failed api n1 mail',
   ]);
+  expect(anna.problems).toEqual([
+    'On n1, cron job mail of shop failed: no route. Run `covey history shop` for details.',
+    expect.stringContaining('update: 429'),
+  ]);
+  expect(JSON.stringify(anna)).not.toContain('hunter2');
 });
 
-it('a host whose apps run on different nodes is a problem', async () => {
+it("an older peer's finding about several apps is a problem that no tenant sees", async () => {
+  const found = 'shop: no route; api: hunter2';
+  const { full, anna } = await statusWith([{ check: 'commands by the clock', state: 'error', found }]);
+  expect(full.details).toMatchObject([{ reason: 'check-failed', message: expect.stringContaining(found) }]);
+  expect(anna).toMatchObject({ details: [], problems: [], times: [] });
+});
+
+it("a newer peer's finding with an unknown reason is still a problem of its app", async () => {
+  const { anna } = await statusWith([{ check: 'new', state: 'error', app: 'shop', reason: 'unheard-of' }]);
+  expect(identities(anna.details)).toEqual(['check-failed shop n1 new']);
+});
+
+it('a finding about a swarm key has no app', async () => {
+  const finding = { state: 'error', app: 'swarm/a', reason: 'bind-address-missing', subject: '::2' };
+  expect((await statusWith([finding])).full.details?.[0]).not.toHaveProperty('app');
+});
+
+it('a host whose apps run on different nodes is a problem of each app', async () => {
   const domains = ['shop.example'];
   const memory = memoryOf({
     records: { shop: record({ domains }), api: record({ domains, master: 'n2' }) },
     nodes: ['n1', 'n2'].map((name) => ({ name, reachable: true, containers })),
   });
-  expect(await status({ node: 'n1', memory })({}, call)).toMatchObject({
-    problems: [expect.stringMatching(/^shop\.example is split between nodes/)],
-    kinds: ['route'],
-  });
+  const { details, kinds } = await statusFrom(memory);
+  expect(identities(details)).toEqual(['host-split shop n1 shop.example', 'host-split api n2 shop.example']);
+  expect(kinds).toEqual(['route', 'route']);
 });

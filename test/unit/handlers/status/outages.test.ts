@@ -4,11 +4,12 @@ import { createSight } from '../../../../src/access/sight.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { seenApp } from '../../../../src/handlers/access/seen.ts';
 import { apps } from '../../../../src/handlers/status/apps.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
+import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { identities, statusFrom } from '../../../support/status.ts';
 
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
-const statusOf = (cluster: Remembered) => status({ node: 'n2', memory: memoryOf(cluster) })({}, call);
+const call = { signal: new AbortController().signal } as CallContext;
+const statusOf = (cluster: Remembered) => statusFrom(memoryOf(cluster), 'n2');
 const problemsOf = async (cluster: Remembered) => (await statusOf(cluster)).problems;
 const statesOf = async (cluster: Remembered) =>
   (await apps({ memory: memoryOf(cluster) })({}, call)).apps?.map(({ state }) => state);
@@ -36,30 +37,34 @@ describe('an app whose master is dead', () => {
     const given = cluster(['n1'], { shop: record({ slave: 'n2' }) });
     expect(await statusOf(given)).toMatchObject({
       problems: [
-        'n1 is not alive',
-        'shop is down: its master n1 is not alive. Start n1, or make sure that it is off and fail over: ' +
-          `covey deploy ${REPO} main --master n2 --from-replica`,
+        'n1 is not alive. Start n1, or check its network connection.',
+        'shop is down: its master n1 is not alive. Start n1, or make sure that it is off and fail over with ' +
+          `\`covey deploy ${REPO} main --master n2 --from-replica\`.`,
       ],
       kinds: ['node', 'master'],
+      details: [
+        { reason: 'node-down', node: 'n1' },
+        { reason: 'master-down', app: 'shop', node: 'n1' },
+      ],
     });
     expect(await statesOf(given)).toEqual(['down']);
   });
 
   it.each([
-    ['it has no slave', ['n1'], {}, {}, 'Start n1: the app has no slave that could take over.'],
+    ['it has no slave', ['n1'], {}, {}, 'Start n1. A failover is not possible without a slave.'],
     [
       'its slave is dead too',
       ['n1', 'n3'],
       { slave: 'n3' },
       {},
-      'Start n1: its slave n3 is not alive either.',
+      'Start n1. A failover is not possible, because the slave n3 is not alive either.',
     ],
     [
       'Consul has no leader',
       ['n1', 'n3'],
       { slave: 'n2' },
       { consulHasLeader: false },
-      'Start n1: a takeover needs a Consul majority.',
+      'Start n1. A failover needs a Consul majority.',
     ],
   ])('gets no takeover command if %s', async (_, dead, fields, consul, advice) => {
     const problems = await problemsOf({ ...cluster(dead, { shop: record(fields) }), ...consul });
@@ -96,19 +101,19 @@ describe('an app whose master is dead', () => {
 });
 
 describe('the state of an app is unknown, and no takeover is suggested,', () => {
-  const unknown = 'The state of shop is unknown: there is no current report from the master n1.';
+  const unknown = ['peer-unreachable n1', 'master-unreachable shop n1'];
   const dead = cluster(['n1'], { shop: record({ slave: 'n2' }) });
 
   it('if only the peer of its master is unreachable', async () => {
     const given = { ...dead, members: cluster([], {}).members };
-    expect(await problemsOf(given)).toEqual(['n1 is not alive', unknown]);
+    expect(identities((await statusOf(given)).details)).toEqual(unknown);
     expect(await statesOf(given)).toEqual(['unknown']);
   });
 
   it('if only the Consul agent of its master has failed', async () => {
     const reach = [{ node: 'n1', reached: true, since: 1 }];
     const given = { ...dead, nodes: dead.nodes.map((node) => ({ ...node, reach })) };
-    expect(await problemsOf(given)).toEqual(['n1 is not alive', unknown]);
+    expect(identities((await statusOf(given)).details)).toEqual(unknown);
     expect(await statesOf(given)).toEqual(['unknown']);
   });
 });
@@ -146,18 +151,15 @@ it('an app is down if its master is no longer a member', async () => {
 
 it('the apps of a dead slave are reported as unprotected', async () => {
   const given = cluster(['n3'], { shop: record({ slave: 'n3' }) });
-  expect(await problemsOf(given)).toEqual([
-    'n3 is not alive',
-    'No failover is possible for shop: the slave n3 is unreachable.',
-  ]);
+  expect(identities((await statusOf(given)).details)).toEqual(['node-down n3', 'slave-unreachable shop n3']);
   expect(await statesOf(given)).toEqual(['live']);
 });
 
 describe('Consul without a leader', () => {
   it('is reported with the servers to start', async () => {
     expect((await problemsOf({ ...cluster(['n1', 'n3'], {}), consulHasLeader: false }))?.[0]).toBe(
-      'Consul has no majority: 1 of 3 servers up, 2 needed. Start n1, n3. ' +
-        'Until then, deploys, moves and takeovers are not possible.',
+      'Consul has no majority: 1 of 3 servers up, 2 needed. ' +
+        'Deploys, moves and failovers are not possible. Start n1, n3.',
     );
   });
 

@@ -1,70 +1,99 @@
 import { expect, test } from 'vitest';
-import { createProblemTimes, lastingProblems } from '../../../../src/handlers/status/problem-times.ts';
+import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
+import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
+import type { Problem } from '../../../../src/problem.ts';
+import { memoryOf } from '../../../support/memory.ts';
+import { statusFrom } from '../../../support/status.ts';
 
 const MINUTE = 60_000;
 
-function noting() {
-  const now = { minute: 100 };
-  const note = createProblemTimes(() => now.minute * MINUTE);
-  const at = (minute: number, ...problems: string[]) => {
-    now.minute = minute;
-    return note(problems).map(({ text, since, until, orEarlier }) => {
-      const lasted = `${since / MINUTE}-${until === 0 ? '' : until / MINUTE}`;
-      return `${text}: ${orEarlier ? '<' : ''}${lasted}`;
+const down = (app: string, message = 'Down.') => statusProblem('app-not-running', { app, message });
+const shop = down('shop');
+
+function tracking() {
+  const clock = { minute: 100 };
+  const times = createProblemTimes(() => clock.minute * MINUTE);
+  /** Returns "APP: SINCE-UNTIL" for each listed problem, in minutes. "<" means "or earlier". */
+  const at = (minute: number, ...problems: Problem[]) => {
+    clock.minute = minute;
+    return times.update(problems).map(({ problem, since, until, orEarlier }) => {
+      return `${problem.app}: ${orEarlier ? '<' : ''}${since / MINUTE}-${until === 0 ? '' : until / MINUTE}`;
     });
   };
-  return { at };
+  const lastingAt = (minute: number) => {
+    clock.minute = minute;
+    return times.lasting();
+  };
+  return { at, lastingAt, times, clock };
 }
 
-test('a problem has its beginning, whatever amounts its text tells meanwhile', () => {
-  const { at } = noting();
-  expect(at(100, 'a is down')).toEqual(['a is down: <100-']);
-  expect(at(101, 'a is down', 'node1 does not reach node2, for 35 s')).toEqual([
-    'a is down: <100-',
-    'node1 does not reach node2, for 35 s: 101-',
-  ]);
-  const all = ['node1 does not reach node3, for 2 min', 'node1 does not reach node2, for 12 min'];
-  expect(at(113, ...all)).toEqual([
-    'node1 does not reach node2, for 12 min: 101-',
-    'node1 does not reach node3, for 2 min: 113-',
-    'a is down: <100-113',
-  ]);
+test('a problem keeps its start time while its message changes, and has the latest message', () => {
+  const { at, lastingAt } = tracking();
+  expect(at(100, down('wiki'))).toEqual(['wiki: <100-']);
+  expect(at(101, down('wiki'), shop)).toEqual(['wiki: <100-', 'shop: 101-']);
+  const reworded = down('shop', 'Entirely different words.');
+  expect(at(113, down('blog'), reworded)).toEqual(['shop: 101-', 'blog: 113-', 'wiki: <100-113']);
+  expect(lastingAt(113)).toEqual([reworded]);
 });
 
-test('one that is gone is told for an hour, but not one that was there for a moment', () => {
-  const { at } = noting();
+test('a resolved problem is listed for an hour, unless it was transient', () => {
+  const { at } = tracking();
   at(100);
-  at(101, 'late', 'deploy');
-  expect(at(101.5, 'late')).toEqual(['late: 101-']);
-  expect(at(110)).toEqual(['late: 101-110']);
-  expect(at(170)).toEqual(['late: 101-110']);
+  at(101, shop, down('blog'));
+  expect(at(101.5, shop)).toEqual(['shop: 101-']);
+  expect(at(110)).toEqual(['shop: 101-110']);
+  expect(at(170)).toEqual(['shop: 101-110']);
   expect(at(170.1)).toEqual([]);
 });
 
-test('one that is back at once was never gone, and one that is back later begins anew', () => {
-  const { at } = noting();
+test('a problem that returns within a minute keeps its start time, and a later one does not', () => {
+  const { at } = tracking();
   at(100);
-  at(101, 'late');
+  at(101, shop);
   at(103);
-  expect(at(103.5, 'late')).toEqual(['late: 101-']);
+  expect(at(103.5, shop)).toEqual(['shop: 101-']);
   at(105);
-  expect(at(107, 'late')).toEqual(['late: 107-']);
+  expect(at(107, shop)).toEqual(['shop: 107-']);
 });
 
-test('of many that are gone together some are told', () => {
-  const { at } = noting();
-  at(100, ...Array.from({ length: 2_000 }, (_, index) => `app${index} does not run`));
+test('at most 50 resolved problems are listed', () => {
+  const { at } = tracking();
+  at(100, ...Array.from({ length: 2_000 }, (_, index) => down(`app${index}`)));
   expect(at(110)).toHaveLength(50);
 });
 
-test('one that lasts is told of once it has for a minute, and until it is gone for one', () => {
-  const time = { text: 'late for 3 min', since: 10 * MINUTE, until: 0, orEarlier: false };
-  const lasting = (minute: number, more = {}) =>
-    lastingProblems([{ ...time, ...more }], minute * MINUTE).map(({ text }) => text);
-  expect([lasting(10.5), lasting(11)]).toEqual([[], [time.text]]);
-  const gone = { until: 20 * MINUTE };
-  expect([lasting(20.5, gone), lasting(21, gone)]).toEqual([[time.text], []]);
-  // It was told before this peer began.
-  expect(lasting(11, { orEarlier: true })).toEqual([]);
-  expect(lastingProblems([time], 11 * MINUTE)[0]?.key).toBe('late for #');
+test('a problem is lasting from a minute after its start until a minute after its end', () => {
+  const { at, lastingAt } = tracking();
+  // This one is older than the peer, so its event was already sent.
+  const old = down('wiki');
+  at(5, old);
+  at(10, old, shop);
+  expect([lastingAt(10.5), lastingAt(11)]).toEqual([[], [shop]]);
+  at(20, old);
+  expect([lastingAt(20.5), lastingAt(21)]).toEqual([[shop], []]);
+});
+
+test('a notice has a start time, but is neither listed nor lasting', () => {
+  const { at, lastingAt, times } = tracking();
+  const notice = statusProblem('commit-waiting', { app: 'shop', message: 'Waiting.' });
+  at(100);
+  expect(at(101, notice)).toEqual([]);
+  expect([times.since(notice), lastingAt(110)]).toEqual([101 * MINUTE, []]);
+  expect([at(120), times.since(notice)]).toEqual([[], 0]);
+});
+
+test('Status has the start time of a problem whose cause changes, and its fields once resolved', async () => {
+  const { times, clock } = tracking();
+  const statusAt = (minute: number, error: string) => {
+    clock.minute = minute;
+    return statusFrom(memoryOf({ nodes: [{ name: 'n2', reachable: error === '', error }] }), 'n1', times);
+  };
+  const problem = { reason: 'peer-unreachable', node: 'n2', since: 100 * MINUTE, message: 'Timeout.' };
+  await statusAt(100, 'Connection refused.');
+  const current = await statusAt(105, 'Timeout.');
+  expect(current).toMatchObject({
+    details: [problem],
+    times: [{ problem, text: current.problems?.[0], until: 0 }],
+  });
+  expect(await statusAt(110, '')).toMatchObject({ details: [], times: [{ problem, until: 110 * MINUTE }] });
 });

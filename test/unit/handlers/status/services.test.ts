@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 import { servicesHere } from '../../../../src/handlers/status/services.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { identities, statusFrom } from '../../../support/status.ts';
 
 const fields = {
   ...{ repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2' },
@@ -20,39 +20,38 @@ const db = { ...web, service: 'db', name: 'shop-db-1' };
 const done = { state: 'exited' };
 const killed = { state: 'exited', down: true };
 
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
 /** What is wrong where the app's master has these containers. */
 async function problems(containers: ContainerStatus[], more: object = {}) {
   const nodes = ['n1', 'n2'].map((name) => ({
     ...{ name, reachable: true, containers: name === 'n1' ? containers : [] },
   }));
   const records = { shop: JSON.stringify({ ...fields, ...more }) };
-  return (await status({ node: 'n1', memory: memoryOf({ nodes, records }) })({}, call)).problems;
+  return identities((await statusFrom(memoryOf({ nodes, records }))).details);
 }
 
 describe('a service on the master of an app', () => {
   it.each<[string, ContainerStatus[], string[]]>([
     ['runs', [web, db], []],
-    ['has ended', [web, { ...db, ...killed }], ['shop on n1: db is exited']],
-    ['was made and never started', [web, { ...db, state: 'created' }], ['shop on n1: db is created']],
-    ['is not there', [web], ['shop on n1: db does not run']],
-    ['is one of another app', [web, { ...db, app: 'blog' }], ['shop on n1: db does not run']],
+    ['has ended', [web, { ...db, ...killed }], ['service-down shop n1 db']],
+    ['was made and never started', [web, { ...db, state: 'created' }], ['service-down shop n1 db']],
+    ['is not there', [web], ['service-down shop n1 db']],
+    ['is one of another app', [web, { ...db, app: 'blog' }], ['service-down shop n1 db']],
     ['is a task that has done its work', [web, { ...db, ...done }], []],
-    ['has ended in peace, though sites ask it', [{ ...web, ...done }, db], ['shop on n1: web is exited']],
+    ['has ended in peace, though sites ask it', [{ ...web, ...done }, db], ['service-down shop n1 web']],
     [
       'was only run by hand',
       [web, { ...db, name: 'shop-db-run-1', oneOff: true }],
-      ['shop on n1: db does not run'],
+      ['service-down shop n1 db'],
     ],
     ['failed when it was run by hand', [web, db, { ...db, ...killed, oneOff: true }], []],
     // What a container is that is unwell is a problem by itself, and is told once.
     [
       'starts again and again',
       [web, { ...db, state: 'restarting' }],
-      ['shop on n1: shop-db-1 is restarting'],
+      ['container-failing shop n1 shop-db-1'],
     ],
-    ['has nothing beside it that runs', [{ ...db, ...killed }], ['shop does not run on its master n1']],
-    ['runs in a task by hand alone', [{ ...db, oneOff: true }], ['shop does not run on its master n1']],
+    ['has nothing beside it that runs', [{ ...db, ...killed }], ['app-not-running shop n1']],
+    ['runs in a task by hand alone', [{ ...db, oneOff: true }], ['app-not-running shop n1']],
   ])('that %s', async (_, containers, expected) => {
     expect(await problems(containers)).toEqual(expected);
   });

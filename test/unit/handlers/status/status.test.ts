@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest';
 import type { Quarantine } from '../../../../src/generated/covey/v1/Quarantine.ts';
 import { nodes } from '../../../../src/handlers/nodes/list.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
+import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { identities, statusFrom } from '../../../support/status.ts';
 
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
+const call = { signal: new AbortController().signal } as CallContext;
 const problems = async (remembered: Remembered) =>
-  (await status({ node: 'n1', memory: memoryOf(remembered) })({}, call)).problems;
+  identities((await statusFrom(memoryOf(remembered))).details);
 
 const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });
 const container = { app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: '' };
@@ -19,36 +20,43 @@ it('tells once what is wrong with a swarm key, and of each node what its HAProxy
   ];
   const both = ['n1', 'n2'].map((name) => ({ name, reachable: true, quarantines }));
   expect(await problems({ nodes: both })).toEqual([
-    'swarm/b on n1: haproxy: no such option',
-    'swarm/b on n2: haproxy: no such option',
-    'swarm/a is not valid JSON',
+    'proxy-config-rejected n1 swarm/b',
+    'proxy-config-rejected n2 swarm/b',
+    'swarm-key-invalid swarm/a',
   ]);
 });
 
 it('tells of apps that do not run, and of containers that are not well, where their node is reached', async () => {
   const ask = (node: object) => problems({ nodes: [{ ...well, ...node }], records: { shop: record } });
   expect(await ask({})).toEqual([]);
-  expect(await ask({ containers: [] })).toEqual(['shop does not run on its master n1']);
+  expect(await ask({ containers: [] })).toEqual(['app-not-running shop n1']);
   expect(await ask({ containers: [{ ...container, health: 'unhealthy' }] })).toEqual([
-    'shop on n1: shop-web-1 is unhealthy',
+    'container-failing shop n1 shop-web-1',
   ]);
   const error = 'the peer of n1 does not answer: refused';
   expect(await ask({ reachable: false, error, containers: [] })).toEqual([
-    error,
-    'The state of shop is unknown: there is no current report from the master n1.',
+    'peer-unreachable n1',
+    'master-unreachable shop n1',
   ]);
 });
 
-it('says of each problem what it is about', async () => {
-  const error = 'the peer of n2 does not answer: refused';
+it('derives problems, kinds and notices from the details, each on one line', async () => {
   const nodes = [
-    { ...well, containers: [] },
-    { name: 'n2', reachable: false, error },
+    { ...well, containers: [], lacking: [{ app: 'blog', error: 'no space\n  left' }] },
+    { name: 'n2', reachable: false, error: 'The peer of n2 is unreachable: refused' },
   ];
-  const memory = memoryOf({ nodes, records: { shop: record } });
-  const { problems, kinds } = await status({ node: 'n1', memory })({}, call);
-  expect(problems).toEqual([error, 'shop does not run on its master n1']);
+  const { details, problems, kinds, notices } = await statusFrom(
+    memoryOf({ nodes, records: { shop: record } }),
+  );
+  expect(details?.[1]).toEqual({
+    ...{ kind: 'service', reason: 'app-not-running', severity: 'error', app: 'shop', node: 'n1' },
+    since: expect.closeTo(Date.now(), -5),
+    message: 'shop is not running on its master n1.',
+    fix: 'Run `covey logs shop --node n1` to find the cause, then deploy the app again.',
+  });
+  expect(problems).toEqual(details?.slice(0, 2).map(({ message, fix }) => `${message} ${fix}`));
   expect(kinds).toEqual(['node', 'service']);
+  expect(notices).toEqual([expect.stringMatching(/: no space left\.$/)]);
 });
 
 it('tells what records want of a node that Consul has forgotten, whatever its part', async () => {
@@ -65,28 +73,35 @@ it('tells what records want of a node that Consul has forgotten, whatever its pa
   const containers = ['blog', 'wiki'].map((app) => ({ ...container, app }));
   const nodes = [{ ...well, containers }];
   expect(await problems({ nodes, records })).toEqual([
-    expect.stringMatching(/^shop is down: its master n2 is not alive\..* --master n1 --from-replica$/),
-    'n2 is no member any more: shop does not run, blog has no replica, wiki has no replica, wiki has a node less until its next deploy',
-    'n3 is no member any more: wiki has a node less until its next deploy',
+    'master-down shop n2',
+    'master-not-member shop n2',
+    'slave-not-member blog n2',
+    'slave-not-member wiki n2',
+    'node-not-member wiki n2',
+    'node-not-member wiki n3',
   ]);
   // back, though not well yet: that is told as ever
   const back = ['n2', 'n3'].map((name) => ({ name, reachable: false, error: `${name} is away` }));
   expect(await problems({ nodes: [...nodes, ...back], records })).toEqual([
-    'n2 is away',
-    'n3 is away',
-    'The state of shop is unknown: there is no current report from the master n2.',
-    'No failover is possible for blog, wiki: the slave n2 is unreachable.',
+    'peer-unreachable n2',
+    'peer-unreachable n3',
+    'master-unreachable shop n2',
+    'slave-unreachable blog n2',
+    'slave-unreachable wiki n2',
   ]);
 });
 
 it('tells what is in the way of a volume, and which volumes have subvolumes inside', async () => {
   const volume = { app: 'shop', volume: 'shop_db' };
   const volumes = [{ ...volume, subvolumes: ['a\nb'], trouble: '/x is in the way' }, volume];
-  const reply = await status({ node: 'n1', memory: memoryOf({ nodes: [{ ...well, volumes }] }) })({}, call);
-  expect(reply.problems).toEqual(['shop on n1: /x is in the way']);
-  expect(reply.notices).toEqual([
-    expect.stringContaining('shop on n1: shop_db has BTRFS subvolumes inside: "a\\nb". Each snapshot'),
+  const reply = await statusFrom(memoryOf({ nodes: [{ ...well, volumes }] }));
+  expect(identities(reply.details)).toEqual([
+    'volume-blocked shop n1 shop_db',
+    'nested-subvolumes shop n1 shop_db',
   ]);
+  // Without a reason, the report is from an older peer and already contains the fix.
+  expect(reply.problems).toEqual(['shop on n1: /x is in the way.']);
+  expect(reply.notices).toEqual([expect.stringContaining('nested BTRFS subvolumes: "a\\nb". ')]);
 });
 
 it('tells who does not reach whom, of those that others reach', async () => {
@@ -95,12 +110,12 @@ it('tells who does not reach whom, of those that others reach', async () => {
   const cut = { name: 'n2', reachable: true, reach: [{ node: 'n1', reached: false, since }, away] };
   expect(
     await problems({ nodes: [well, cut, { name: 'n3', reachable: false, error: 'n3 is away' }] }),
-  ).toEqual(['n3 is away', 'n2 does not reach the peer of n1, for 10 min']);
+  ).toEqual(['peer-unreachable n3', 'peer-link-down n2 n1']);
 });
 
 it('says that Consul does not answer, and shows what was last known', async () => {
   expect(await problems({ nodes: [well], records: { shop: record }, consulAnswers: false })).toEqual([
-    'Consul does not answer n1: members and records are shown as it last told them',
+    'consul-unreachable n1',
   ]);
 });
 
@@ -150,9 +165,15 @@ it('tells what is not well with a node itself: errors as problems, warnings as n
     { ...well, containers: [], findings },
     { name: 'n2', reachable: false, findings },
   ];
-  const reply = await status({ node: 'n1', memory: memoryOf({ nodes }) })({}, call);
-  expect(reply.problems).toEqual(['n1: host disk: it is full; covey doctor n1 says how to mend it']);
-  expect(reply.notices).toEqual(['n1: certificate dates: it ends; covey doctor n1 says how to mend it']);
+  const reply = await statusFrom(memoryOf({ nodes }));
+  expect(reply.problems).toEqual([
+    'The check "host disk" failed on n1: it is full. Run `covey doctor n1` to see how to fix it.',
+  ]);
+  expect(reply.notices).toHaveLength(1);
+  expect(identities(reply.details)).toEqual([
+    'check-failed n1 host disk',
+    'check-warning n1 certificate dates',
+  ]);
 });
 
 it('tells whose the apps of tenants are', async () => {
@@ -161,16 +182,16 @@ it('tells whose the apps of tenants are', async () => {
     wiki: record,
     bad: 'no JSON',
   };
-  const reply = await status({ node: 'n1', memory: memoryOf({ nodes: [well], records }) })({}, call);
+  const reply = await statusFrom(memoryOf({ nodes: [well], records }));
   expect(reply.owners).toEqual({ shop: 'agency' });
 });
 
 it('tells of which apps Consul had forgotten the maintenance, or its end', async () => {
   const memory = memoryOf({ nodes: [], records: { blog: record, shop: record, wiki: record } });
   const view = { ...memory.view(), maintenance: new Set(['shop', 'wiki']), kept: ['blog', 'gone', 'shop'] };
-  const { notices } = await status({ node: 'n1', memory: { ...memory, view: () => view } })({}, call);
+  const { notices } = await statusFrom({ ...memory, view: () => view });
   expect(notices).toEqual([
-    'blog is not in maintenance: Consul had forgotten the end; covey maintenance on blog begins it',
-    'shop is in maintenance still: Consul had forgotten it; covey maintenance off shop ends it',
+    expect.stringMatching(/of blog, so covey turned it off again.*`covey maintenance on blog`/),
+    expect.stringMatching(/of shop, so covey turned it on again.*`covey maintenance off shop`/),
   ]);
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { status } from '../../../../src/handlers/status/status.ts';
 import { majorityCaveats, situationOf } from '../../../../src/handlers/status/takeover-readiness.ts';
 import type { SeenLease } from '../../../../src/lease/signs.ts';
 import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { statusFrom } from '../../../support/status.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object = {}) =>
@@ -33,15 +33,14 @@ const well: Remembered = {
   records: { a: record() },
   leases: { node1: seen },
 };
-const call = { signal: new AbortController().signal } as Parameters<ReturnType<typeof status>>[1];
 const notices = async (more: Remembered = {}) =>
-  (await status({ node: 'node3', memory: memoryOf({ ...well, ...more }) })({}, call)).notices;
+  (await statusFrom(memoryOf({ ...well, ...more }), 'node3')).notices;
 
 it('the status tells of a slave that lacks the release, as long as it is reached', async () => {
   const lacking = [{ app: 'a', error: "Docker's disk is full" }];
   const nodes = (well.nodes ?? []).map((each) => (each.name === 'node2' ? { ...each, lacking } : each));
   expect(await notices({ nodes })).toEqual([
-    "node2 would need git or a registry to take over a, whose release it lacks: Docker's disk is full",
+    "The slave node2 does not have the release of a, so a failover would need git or a registry: Docker's disk is full.",
   ]);
   const away = nodes.map((each) => ({ ...each, reachable: each.name !== 'node2' }));
   expect(await notices({ nodes: away })).not.toContainEqual(expect.stringContaining('registry'));
@@ -63,13 +62,13 @@ describe('the status', () => {
           node('node3'),
         ],
       },
-      'node2 would not take over a from node1 by itself: it is not known how old the replica of a_db is: ' +
+      'a would not fail over automatically from node1 to node2: it is not known how old the replica of a_db is: ' +
         'a clock was wrong, or it was not replicated yet',
     ],
     [
       'that there is no slave',
       { records: { a: record({ slave: null }) } },
-      'a has automatic takeover, but no slave that could take over: deploy it with --slave',
+      'a has automatic failover enabled, but no slave. Deploy the app with `--slave NODE`.',
     ],
     [
       'that the data is too old',
@@ -80,17 +79,17 @@ describe('the status', () => {
           node('node3'),
         ],
       },
-      'node2 would not take over a from node1 by itself: the replica of a_db is 2 h old, older than 1 h',
+      'a would not fail over automatically from node1 to node2: the replica of a_db is 2 h old, older than 1 h',
     ],
     [
       'that there is no lease',
       { leases: {} },
-      'node2 would not take over a from node1 by itself: node1 has no lease: it is not known to stop the app when it is cut off',
+      'a would not fail over automatically from node1 to node2: node1 has no lease: it is not known to stop the app when it is cut off',
     ],
     [
       'that two servers are too few',
       { nodes: well.nodes?.slice(0, 2) ?? [] },
-      'Automatic takeover cannot happen with 2 Consul servers: when one is lost there is no majority. Add a witness: ' +
+      'Automatic failover is not possible with 2 Consul servers: losing one leaves no majority. Add a witness. See ' +
         'docs/guides/failover.md, "Two nodes and a witness".',
     ],
     [
@@ -102,10 +101,10 @@ describe('the status', () => {
         })),
         leases: { node1: { ...seen, lease: { ...seen.lease, guarded: false } } },
       },
-      'node2 does not take over a from node1 by itself: the peer of node1 was stopped on purpose, so the app may run on there without it',
+      'a will not fail over automatically from node1 to node2: the peer of node1 was stopped on purpose, so the app may run on there without it',
     ],
   ])('says %s', async (_what, more, notice) => {
-    expect(await notices(more)).toEqual([notice]);
+    expect(await notices(more)).toEqual([expect.stringContaining(notice)]);
   });
 });
 

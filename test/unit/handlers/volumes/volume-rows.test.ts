@@ -4,10 +4,11 @@ import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.t
 import {
   clockProblems,
   divergedNotices,
-  keptNotices,
   replicationProblems,
-  volumeRows,
-} from '../../../../src/handlers/volumes/volumes.ts';
+  safetySnapshotNotices,
+} from '../../../../src/handlers/volumes/problems.ts';
+import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
+import { identities } from '../../../support/status.ts';
 import { app, both, HOUR, NOW, node, onMaster, onSlave } from '../volume-pictures.ts';
 
 describe('a row', () => {
@@ -100,28 +101,39 @@ describe('a problem', () => {
       'is a late replica',
       {},
       late(3 * HOUR),
-      ['replication of db to node2 is late: last 3 h ago, every 1 h'],
+      ['Replication of volume db of shop to node2 is late: the replica is 3 h old, and the interval is 1 h.'],
     ],
     [
       'is none that was due since the deploy',
       {},
       late(0),
-      ['replication of db to node2 is late: never yet, every 1 h'],
+      [
+        'Replication of volume db of shop to node2 is late: there is no replica yet, and the interval is 1 h.',
+      ],
     ],
     ['is none yet after a new deploy', { deploy_date: '2026-01-02T113000.000000' }, late(0), []],
-    ['is an error', {}, late(HOUR, 'no room'), ['replication of db to node2: no room']],
+    [
+      'is an error',
+      {},
+      late(HOUR, 'no room'),
+      ['Replication of volume db of shop to node2 failed: no room.'],
+    ],
     [
       'is a late replica with its error',
       {},
       late(3 * HOUR, 'no room'),
-      ['replication of db to node2 is late: last 3 h ago, every 1 h: no room'],
+      [
+        'Replication of volume db of shop to node2 is late: the replica is 3 h old, and the interval is 1 h. Last error: no room.',
+      ],
     ],
     ['is no short delay of a short interval', often, late(30_000), []],
     [
       'is a long delay of a short interval',
       often,
       late(90_000),
-      ['replication of db to node2 is late: last 90 s ago, every 2 s'],
+      [
+        'Replication of volume db of shop to node2 is late: the replica is 90 s old, and the interval is 2 s.',
+      ],
     ],
     ['is nothing that is off', { schedules: [{ volume: 'db', replicate: 'off' }] }, late(0), []],
     [
@@ -133,54 +145,61 @@ describe('a problem', () => {
     ['is nothing of a master that is away', {}, [{ name: 'node1', reachable: false }], []],
   ])('%s', (_, more, nodes, problems) => {
     const records = [app(more)];
-    expect(replicationProblems(volumeRows(records, nodes, NOW), records, nodes, NOW)).toEqual(problems);
+    expect(replicationProblems(volumeRows(records, nodes, NOW), records, nodes, NOW)).toMatchObject(
+      problems.map((message) => ({ app: 'shop', volume: 'db', node: 'node2', message })),
+    );
   });
 });
 
 it('a notice names the node, the app and the snapshot', () => {
   const nodes = [...both, node('node3', { app: 'shop', volume: 'db', diverged: ['db@x@+diverged'] })];
-  expect(divergedNotices(nodes)).toEqual([
-    'node3 keeps data of shop that its master does not have: snapshot db@x@+diverged. See docs/guides/failover.md',
-  ]);
+  expect(identities(divergedNotices(nodes))).toEqual(['diverged-data shop node3 db db@x@+diverged']);
 });
 
 describe('what was kept though nobody asked for it', () => {
   const [old, removed, undone] = ['db@1@+removed', 'db@2@+removed', 'db@3@+undone'];
   const kept = { volume: 'db', app: 'shop', live: true, newest: 'db@0', kept: [old, removed, undone] };
+  const restore = (snapshot: string) => expect.stringContaining(`covey restore shop --snapshot ${snapshot}`);
 
   it('is named with the command that brings it back, the newest of each kind', () => {
-    expect(keptNotices([app()], [node('node1', kept)])).toEqual([
-      'node1 keeps what db held when it was removed: snapshot db@2@+removed. covey restore shop --snapshot db@2@+removed brings it back',
-      'node1 keeps what db had got when an operation was undone: snapshot db@3@+undone. covey restore shop --snapshot db@3@+undone brings it back',
+    expect(safetySnapshotNotices([app()], [node('node1', kept)])).toMatchObject([
+      { reason: 'removed-data', app: 'shop', subject: removed, fix: restore(removed) },
+      { reason: 'undone-data', app: 'shop', subject: undone, fix: restore(undone) },
     ]);
   });
 
   it.each([
-    ['another node than the master', [app()], node('node3', { ...kept, kept: [removed] })],
-    ['a node, of no app', [], node('node1', { ...kept, app: '', kept: [removed] })],
-  ])('is named where it is on %s', (_, records, on) => {
-    expect(keptNotices(records, [on])).toEqual([
-      `${on.name} keeps what db held when it was removed: snapshot db@2@+removed. See docs/guides/volumes.md`,
+    ['another node than the master', [app()], node('node3', { ...kept, kept: [removed] }), 'shop'],
+    ['a node, of no app', [], node('node1', { ...kept, app: '', kept: [removed] }), undefined],
+  ])('is named where it is on %s', (_, records, on, app) => {
+    expect(safetySnapshotNotices(records, [on])).toMatchObject([
+      { app, node: on.name, subject: removed, fix: expect.stringContaining('docs/guides/volumes.md') },
     ]);
   });
 
   it('or else the newest snapshot is, where the master has lost the volume', () => {
-    const told = (more: object) => keptNotices([app()], [node('node1', { ...kept, kept: [], ...more })]);
-    expect(told({ live: false })).toEqual([
-      'db of shop is gone from node1, its master. covey restore shop --snapshot db@0 brings it back',
+    const told = (more: object) =>
+      safetySnapshotNotices([app()], [node('node1', { ...kept, kept: [], ...more })]);
+    expect(told({ live: false })).toMatchObject([
+      { reason: 'volume-missing', app: 'shop', node: 'node1', volume: 'db', fix: restore('db@0') },
     ]);
     expect([...told({}), ...told({ live: false, newest: '' })]).toEqual([]);
   });
 });
 
-it('a clock in doubt is one problem of a node, with all volumes that are not purged for it', () => {
+it('a suspect clock is a problem of each volume that a reachable node no longer purges', () => {
   const clockDoubt = 'its clock is 366 d ahead of node2';
   const volumes = ['db', 'files', 'fine'].map((volume) => ({
     volume,
     clockDoubt: volume === 'fine' ? '' : clockDoubt,
   }));
   const away = { name: 'node3', reachable: false, volumes };
-  expect(clockProblems([{ name: 'node1', reachable: true, volumes }, ...both, away])).toEqual([
-    'node1 purges no snapshots of db, files: its clock is 366 d ahead of node2. See docs/guides/retention.md, "Clocks"',
-  ]);
+  expect(clockProblems([{ name: 'node1', reachable: true, volumes }, ...both, away])).toMatchObject(
+    ['db', 'files'].map((volume) => ({
+      reason: 'purge-paused',
+      node: 'node1',
+      volume,
+      message: expect.stringContaining(clockDoubt),
+    })),
+  );
 });

@@ -77,7 +77,7 @@ describe('a node', () => {
       contacts: { n2: lost, n3: reached },
     };
     expect(errorOf(given)).toMatchObject({
-      ...{ reachable: false, error: 'the peer of n2 does not answer: refused', generation: 7 },
+      ...{ reachable: false, error: 'The peer of n2 is unreachable: refused', generation: 7 },
     });
     const seen = state('n3', { reach: { node: 'n2', reached: true, since: 1 } });
     expect(errorOf({ ...given, states: [...given.states, seen] })).toMatchObject({ reachable: true });
@@ -94,7 +94,7 @@ describe('a node', () => {
     };
     expect(errorOf(given)).toMatchObject({
       reachable: false,
-      error: 'n2 is not alive: Consul says "failed"',
+      error: 'n2 is not alive: Consul reports it as "failed"',
     });
     expect(errorOf({ ...given, answers: false })).toMatchObject({ reachable: true });
   });
@@ -106,7 +106,7 @@ describe('a node', () => {
       contacts: { n2: reached },
     };
     expect(errorOf(given)).toMatchObject({
-      ...{ reachable: false, version: '1', error: 'the peer of n2 has told nothing of its apps yet' },
+      ...{ reachable: false, version: '1', error: 'The peer of n2 has not reported its apps yet' },
     });
   });
 

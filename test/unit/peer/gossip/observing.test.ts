@@ -5,8 +5,9 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Quarantined } from '../../../../src/cluster/served.ts';
 import { readApp, recordedIn, type View } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { ok, warning } from '../../../../src/doctor/check.ts';
-import { troubles, volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
+import { type AppFinding, combineAppFindings, error, ok, warning } from '../../../../src/doctor/check.ts';
+import { volumeProblems } from '../../../../src/handlers/volumes/problems.ts';
+import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import type { Logger } from '../../../../src/logger.ts';
 import { createTeller, toldBy } from '../../../../src/observed/told.ts';
 import { createObserving } from '../../../../src/peer/gossip/observing.ts';
@@ -51,7 +52,7 @@ const container = (project: string, more: Partial<Container> = {}) =>
 
 const tenant = { tenant: 'agency', diskBytes: 5, imageBytes: 7 };
 
-function start(quarantines: Quarantined[] = []) {
+function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) {
   const entries = new Map<string, string | undefined>();
   const live: string[] = [];
   const provisional: string[] = [];
@@ -82,6 +83,7 @@ function start(quarantines: Quarantined[] = []) {
     checks: [
       { name: 'well', hint: '', look: async () => ok('all is') },
       { name: 'disk', hint: '', look: async () => warning('it is nearly full', 'make room') },
+      { name: 'jobs', hint: '', look: async () => combineAppFindings(appFindings, 'none failed') },
     ],
     logger: { warn: (message: unknown) => warnings.push(message) } as unknown as Logger,
   });
@@ -166,7 +168,7 @@ it('a volume that stands for what is to come is not told as live', async () => {
   expect(told().volumes).toMatchObject([
     {
       subvolumes: ['machines'],
-      trouble: expect.stringContaining('/store/.old@shop_db is in the way of shop_db: busy'),
+      trouble: expect.stringContaining('/store/.old@shop_db is in the way of volume shop_db: busy'),
     },
   ]);
   provisional.push('shop_db');
@@ -217,6 +219,18 @@ it('tells what is not well with the node itself, and what tenants have on it', a
   await vi.waitFor(() => expect(told().tenants).toEqual([tenant]));
 });
 
+it('gossips a separate finding for each app and subject, and none that combines them', async () => {
+  const failed = (app: string, subject: string): AppFinding => ({
+    ...error(`${subject} of ${app} failed`, 'retry'),
+    ...{ app, subject, reason: 'cron-job-failed' },
+  });
+  const findings = [failed('blog', 'mail'), failed('shop', 'feed'), failed('shop', 'mail')];
+  const { told } = start([], findings);
+  await expect
+    .poll(() => told().findings.filter(({ check }) => check === 'jobs'))
+    .toEqual(findings.map((finding) => ({ check: 'jobs', ...finding })));
+});
+
 it('reports a replicated volume that Docker mounts from outside the store', async () => {
   const { observing, told } = start();
   const mounting = (source: string) =>
@@ -227,9 +241,11 @@ it('reports a replicated volume that Docker mounts from outside the store', asyn
   mounting('/var/lib/docker/volumes/shop_db/_data');
   await expect.poll(() => told().volumes[0]?.trouble).toContain('shop_db is not replicated');
   const nodes = [{ name: 'n1', reachable: true, volumes: told().volumes }];
-  expect(troubles(nodes)).toEqual([expect.stringContaining('shop on n1: shop_db is not replicated')]);
+  expect(volumeProblems(nodes)).toMatchObject([
+    { reason: 'volume-not-on-btrfs', app: 'shop', node: 'n1', volume: 'shop_db', fix: expect.any(String) },
+  ]);
   expect(volumeRows(recordedIn(view), nodes, 0)).toMatchObject([
-    { intervalMs: 0, error: expect.stringContaining('not on BTRFS') },
+    { intervalMs: 0, error: expect.stringContaining('not on BTRFS. Deploy the app again') },
   ]);
   mounting(path.join(root, 'volumes', 'shop_db'));
   expect(told().volumes[0]?.trouble).not.toContain('not replicated');

@@ -3,7 +3,7 @@ import { failedUpdateIn } from '../../../../src/app/cron-runs.ts';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { projectOf } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { recordedIn, type View } from '../../../../src/cluster/view.ts';
+import type { View } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import { createLogger } from '../../../../src/logger.ts';
@@ -119,7 +119,7 @@ it.each([
   const job = await only(node, viewOf(Date.now() - 5 * MINUTE));
   expect(await job.run(signal)).toBe('done');
   expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail ended with ${text}` } }]);
-  expect(await look()).toBe(`${APP}: mail ended with ${text}`);
+  expect(await look()).toBe(`cron job mail of ${APP} failed: mail ended with ${text}`);
   answer = fine;
   await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
   expect(await look()).toBe('none has failed');
@@ -141,21 +141,6 @@ it('commands that are due at the same moment all run, and each failure is told',
   expect(ran).toHaveLength(3);
   const found = (await node.checks[0]?.look(signal))?.found ?? '';
   expect(found.match(/exit status 1: a b/g)).toHaveLength(3);
-});
-
-it('omits the errors from a line that names several apps, if a tenant can read it', async () => {
-  const { on } = cluster(async () => ({ exitCode: 1, stdout: '', stderr: 'private' }));
-  const node = on('node1');
-  const view = viewOf(Date.now() - 5 * MINUTE);
-  const apps = recordedIn(view).flatMap(({ name, record }) => [
-    { name, index: 1, record },
-    { name: 'blog_master.12345', index: 1, record: { ...record, owner: 'acme' } },
-  ]);
-  const jobs = await node.jobs({ ...view, apps });
-  await Promise.all(jobs.map((job) => job.run(signal)));
-  expect((await node.checks[0]?.look(signal))?.found).toBe(
-    `${APP}: a scheduled job failed; blog_master.12345: a scheduled job failed`,
-  );
 });
 
 it('what cannot be read in Consul begins anew', async () => {

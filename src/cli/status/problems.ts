@@ -1,0 +1,41 @@
+import type { Problem__Output as Problem } from '../../generated/covey/v1/Problem.ts';
+import type { Severity } from '../../problem.ts';
+import { plain } from '../output.ts';
+
+type Printed = Pick<Problem, 'message' | 'fix'>;
+
+/** Returns the last section of `covey status` and `covey app`. */
+export function problemsText(reply: { problems: readonly string[]; details: readonly Problem[] }): string {
+  const problems = select('error', reply.details, reply.problems);
+  return problems.length === 0 ? 'All is well.' : section('Problems:', problems);
+}
+
+/** Returns undefined if there are no notices. */
+export function noticesText(reply: {
+  notices: readonly string[];
+  details: readonly Problem[];
+}): string | undefined {
+  const notices = select('notice', reply.details, reply.notices);
+  return notices.length === 0 ? undefined : section('Notices:', notices);
+}
+
+/** Falls back to `texts` for an older peer, which sends no details. */
+function select(severity: Severity, details: readonly Problem[], texts: readonly string[]): Printed[] {
+  if (details.length === 0) return texts.map((message) => ({ message, fix: '' }));
+  return details.filter((problem) => problem.severity === severity);
+}
+
+/**
+ * Prints each fix once, below all of its messages. Messages without a fix come last, so that they
+ * do not appear to share the next one.
+ */
+function section(title: string, problems: readonly Printed[]): string {
+  const groups = [...Map.groupBy(problems, ({ fix }) => fix)];
+  const lines = groups
+    .toSorted(([a], [b]) => Number(a === '') - Number(b === ''))
+    .flatMap(([fix, group]) => [
+      ...group.map(({ message }) => `  ${plain(message)}`),
+      ...(fix === '' ? [] : [`    ${plain(fix)}`]),
+    ]);
+  return [title, ...lines].join('\n');
+}

@@ -1,0 +1,25 @@
+import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
+import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
+import { statusProblem } from './reasons.ts';
+
+/** Returns a problem for each app that shares a host with an app on another node. */
+export function splitHostProblems(apps: readonly Pick<Existing, 'name' | 'record'>[]): Problem[] {
+  return findSharedHosts(apps).flatMap(([host, sharing]) =>
+    sharing.flatMap((app) => {
+      const others = sharing.filter((other) => isSplit(host, app, other));
+      if (others.length === 0) return [];
+      const { master } = app.record;
+      const otherNodes = [...new Set(others.map(({ record }) => record.master))].join(', ');
+      return statusProblem('host-split', {
+        app: app.name,
+        node: master,
+        subject: host,
+        message:
+          `The host ${host} is split between nodes: ${app.name} runs on ${master}, and other apps run on ` +
+          `${otherNodes}. Only the apps of one node are reachable at that host.`,
+        fix: `Move all apps of ${host} to one node with \`covey move\`.`,
+      });
+    }),
+  );
+}

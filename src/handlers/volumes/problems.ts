@@ -1,0 +1,168 @@
+import { parseDeployDate } from '../../app/record.ts';
+import { formatDuration } from '../../durations.ts';
+import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
+import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
+import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
+import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
+import { REMOVED, UNDONE } from '../../volumes/snapshot-name.ts';
+import { statusProblem } from '../status/reasons.ts';
+
+/** A younger replica is never late, because a failed replication is retried within this time. */
+const MIN_LATE_AGE_MS = 60_000;
+
+const MAX_LISTED_SUBVOLUMES = 3;
+
+/** Returns a problem for each late or failed replica. An unreachable master has its own problem. */
+export function replicationProblems(
+  rows: readonly Row[],
+  records: readonly Existing[],
+  nodes: readonly NodeStatus[],
+  now: number,
+): Problem[] {
+  const deployed = new Map(records.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
+  return rows.flatMap(({ app, volume, master, slave, intervalMs, lastReplicatedAt, error }) => {
+    const report = nodes.find(({ name, reachable }) => name === master && reachable);
+    if (intervalMs <= 0 || report === undefined) return [];
+    if (wasNeverCreated(report.volumes?.find((each) => each.volume === volume))) return [];
+    const never = lastReplicatedAt === 0;
+    // A record without a readable date is an old one.
+    const age = now - (never ? (deployed.get(app) ?? 0) : lastReplicatedAt);
+    const replication = `Replication of volume ${volume} of ${app} to ${slave}`;
+    const fields = {
+      app,
+      volume,
+      node: slave,
+      fix: `Run \`covey doctor --all\`, and run \`docker logs covey-peer\` on ${master}.`,
+    };
+    if (age <= Math.max(2 * intervalMs, MIN_LATE_AGE_MS))
+      return error === ''
+        ? []
+        : statusProblem('replication-failed', { ...fields, message: `${replication} failed: ${error}` });
+    const last = never ? 'there is no replica yet' : `the replica is ${formatDuration(age)} old`;
+    const cause = error === '' ? '' : ` Last error: ${error}`;
+    return statusProblem('replica-late', {
+      ...fields,
+      message: `${replication} is late: ${last}, and the interval is ${formatDuration(intervalMs)}.${cause}`,
+    });
+  });
+}
+
+/** Compose does not create a declared volume that no service uses. */
+const wasNeverCreated = (status: VolumeStatus | undefined): boolean =>
+  status?.live === false && status.snapshots === 0;
+
+/** Calls `report` for each volume of each node. */
+const perVolume = (
+  nodes: readonly NodeStatus[],
+  report: (node: string, status: VolumeStatus) => Problem | Problem[],
+): Problem[] => nodes.flatMap(({ name = '', volumes = [] }) => volumes.flatMap((each) => report(name, each)));
+
+const reachableOf = (nodes: readonly NodeStatus[]): NodeStatus[] => nodes.filter((node) => node.reachable);
+
+/** Returns a problem for each volume whose node has stopped purging because of a suspect clock. */
+export function clockProblems(nodes: readonly NodeStatus[]): Problem[] {
+  return perVolume(reachableOf(nodes), (node, { app, volume, clockDoubt }) => {
+    if (!clockDoubt) return [];
+    return statusProblem('purge-paused', {
+      app,
+      node,
+      volume,
+      message: `${node} has stopped purging the snapshots of volume ${volume} of ${app}: ${clockDoubt}`,
+      fix: `Check the clock of ${node}. See docs/guides/retention.md, "Clocks".`,
+    });
+  });
+}
+
+/** Returns a problem for each volume that cannot be replaced or is not on BTRFS. */
+export function volumeProblems(nodes: readonly NodeStatus[]): Problem[] {
+  return perVolume(reachableOf(nodes), (node, status) => {
+    const { app, volume, trouble, troubleReason } = status;
+    if (!trouble) return [];
+    return statusProblem(troubleReason === 'volume-not-on-btrfs' ? troubleReason : 'volume-blocked', {
+      app,
+      node,
+      volume,
+      message: `${app} on ${node}: ${trouble}`,
+      fix: troubleFix(status),
+    });
+  });
+}
+
+/** Returns undefined for an older peer, which sends no reason and includes the fix in `trouble`. */
+export function troubleFix({ troubleReason }: VolumeStatus): string | undefined {
+  if (troubleReason === 'volume-not-on-btrfs') return 'Deploy the app again to copy its data to BTRFS.';
+  if (troubleReason !== 'volume-blocked') return undefined;
+  return (
+    'Move the path out of the volume store. If you do not need its contents, delete it instead: ' +
+    'use `btrfs subvolume delete` for a subvolume and `rm -r` for a directory.'
+  );
+}
+
+const SAFETY_SNAPSHOTS = [
+  { label: REMOVED, reason: 'removed-data', event: 'before the volume was removed' },
+  { label: UNDONE, reason: 'undone-data', event: 'before an operation was undone' },
+] as const;
+
+/** Returns notices for a volume's newest safety snapshots, and for volumes that a master lost. */
+export function safetySnapshotNotices(records: readonly Existing[], nodes: readonly NodeStatus[]): Problem[] {
+  return perVolume(nodes, (node, status) => {
+    const { volume = '', live, newest = '', kept = [], trouble } = status;
+    const mastered = records.find(({ record }) => record.master === node && record.volumes.includes(volume));
+    const app = mastered?.name ?? (status.app || undefined);
+    const fixFor = (snapshot: string) =>
+      mastered
+        ? `To restore the data, run \`covey restore ${app} --snapshot ${snapshot}\`.`
+        : 'To recover the data, see docs/guides/volumes.md.';
+    const described = `volume ${volume}${app ? ` of ${app}` : ''}`;
+    const notices = SAFETY_SNAPSHOTS.flatMap(({ label, reason, event }) => {
+      const snapshot = kept.findLast((name) => name.endsWith(`@+${label}`));
+      if (snapshot === undefined) return [];
+      return statusProblem(reason, {
+        app,
+        node,
+        volume,
+        subject: snapshot,
+        message: `${node} saved the data of ${described} in snapshot ${snapshot} ${event}.`,
+        fix: fixFor(snapshot),
+      });
+    });
+    const wasRemoved = notices.some(({ reason }) => reason === 'removed-data');
+    if (!mastered || live !== false || trouble || wasRemoved || newest === '') return notices;
+    const message = `Volume ${volume} of ${app} is missing on its master ${node}.`;
+    return [...notices, statusProblem('volume-missing', { app, node, volume, message, fix: fixFor(newest) })];
+  });
+}
+
+/** Returns a notice for each diverged snapshot, even if the app no longer declares its volume. */
+export function divergedNotices(nodes: readonly NodeStatus[]): Problem[] {
+  return perVolume(nodes, (node, { app, volume, diverged = [] }) =>
+    diverged.map((snapshot) =>
+      statusProblem('diverged-data', {
+        app,
+        node,
+        volume,
+        subject: snapshot,
+        message: `Snapshot ${snapshot} on ${node} contains data of ${app} that the current master does not have.`,
+        fix: 'To recover the data, see docs/guides/failover.md, "Get data out of a snapshot".',
+      }),
+    ),
+  );
+}
+
+export function subvolumeNotices(nodes: readonly NodeStatus[]): Problem[] {
+  return perVolume(nodes, (node, { app, volume, subvolumes = [] }) => {
+    if (subvolumes.length === 0) return [];
+    const paths = subvolumes.slice(0, MAX_LISTED_SUBVOLUMES).map((path) => JSON.stringify(path));
+    const more = subvolumes.length > paths.length ? ' and others' : '';
+    return statusProblem('nested-subvolumes', {
+      app,
+      node,
+      volume,
+      message:
+        `Volume ${volume} of ${app} on ${node} contains nested BTRFS subvolumes: ${paths.join(', ')}${more}. ` +
+        'Every snapshot copies them file by file, and a move or restore turns them into directories.',
+      fix: 'To convert them permanently, see docs/guides/volumes.md, "Nested subvolumes".',
+    });
+  });
+}

@@ -1,0 +1,13 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { root } from '../../../docs/generate/program.ts';
+import { STATUS_REASONS } from '../../../src/handlers/status/reasons.ts';
+
+test('the problems reference lists exactly the status reasons, with their kind and severity', () => {
+  const page = readFileSync(`${root}docs/reference/problems.md`, 'utf8');
+  const section = page.split(/^## /m).find((part) => part.startsWith('Status problems and notices')) ?? '';
+  const rows = [...section.matchAll(/^\| `([a-z]+)` \| `([a-z-]+)` \| (\w+) \| .+ \|$/gm)];
+  expect(rows.map(([, kind, reason, severity]) => [reason, { kind, severity }])).toEqual(
+    Object.entries(STATUS_REASONS),
+  );
+});

@@ -1,0 +1,62 @@
+import { expect, test } from 'vitest';
+import { createSight } from '../../../../src/access/sight.ts';
+import { redactForTenant } from '../../../../src/handlers/access/seen.ts';
+import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
+import { problemText, statusTexts } from '../../../../src/problem.ts';
+import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
+
+const [bank] = foreign;
+const asTenant = async (call: string, reply: object, request: object = {}) =>
+  (await callBy('agency', guarded({ [call]: reply }), call, request))[0];
+
+const mine = statusProblem('replica-late', { app: own, message: 'The message does not name the app.' });
+const myNotice = statusProblem('commit-waiting', { app: own, message: 'A commit is waiting.' });
+const hidden = [
+  statusProblem('cron-job-failed', { app: bank, message: `Cannot reach ${own} with the password hunter2.` }),
+  statusProblem('check-failed', { node: 'n1', message: `${own}: failed; ${bank}: hunter2.` }),
+  statusProblem('commit-waiting', { app: bank, message: `Waiting for ${own}.` }),
+];
+
+test('a tenant sees a status problem only if it owns the app, whichever apps the text names', async () => {
+  const details = [...hidden, mine, myNotice];
+  const times = [...hidden, mine].map((problem) => ({ problem, text: problem.message, until: 5 }));
+  expect(await asTenant('Status', { details, ...statusTexts(details), times })).toEqual({
+    details: [mine, myNotice],
+    problems: [mine.message],
+    kinds: ['replica'],
+    notices: [myNotice.message],
+    times: times.slice(-1),
+    balanced: [],
+  });
+});
+
+test.each(['Outdated', 'History'])('a tenant sees only the problems of its apps in %s', async (call) => {
+  const details = [...hidden, mine];
+  const reply = { details, problems: details.map(problemText) };
+  expect(await asTenant(call, reply, { app: '', limit: 0 })).toMatchObject({
+    details: [mine],
+    problems: [mine.message],
+  });
+});
+
+test("other apps and node addresses are redacted in a tenant's own problem", async () => {
+  const clash = { app: own, message: `It clashes with ${bank}.`, fix: 'Check 10.9.8.2.' };
+  expect(
+    await asTenant('Status', { details: [statusProblem('proxy-config-rejected', clash)] }),
+  ).toMatchObject({
+    details: [{ app: own, message: 'It clashes with another app.', fix: 'Check n2.' }],
+    problems: ['It clashes with another app. Check n2.'],
+  });
+});
+
+test("the kind and reason are not redacted if they match the name of another app's volume", () => {
+  const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes: ['replica'] };
+  const sight = createSight('agency', {
+    apps: [{ ...other, owner: undefined, slave: undefined }],
+    nodes: [],
+  });
+  expect(redactForTenant({ ...mine, message: 'It uses replica.' }, sight)).toEqual({
+    ...mine,
+    message: 'It uses another app.',
+  });
+});
