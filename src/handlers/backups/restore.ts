@@ -17,7 +17,7 @@ import { operate } from '../operations/operation.ts';
 import { type Emit, streamed } from '../operations/progress.ts';
 import { askedBy } from '../operations/request.ts';
 import { assertReadable, loadRecords } from '../records/records.ts';
-import { replaceableVolumes } from '../volumes/own-volumes.ts';
+import { fullSnapshotName, replaceableVolumes } from '../volumes/own-volumes.ts';
 import { restore } from '../volumes/restore.ts';
 
 /** Puts volumes of an app back to snapshots of its master, or to a backup. */
@@ -104,7 +104,10 @@ function volumesOf(
   backup: AppBackup,
 ): string[] {
   // What a plan has named.
-  if (snapshots.length > 0) return snapshots.map((name) => assertSnapshotName(name).volume);
+  if (snapshots.length > 0)
+    return snapshots.map(
+      (name) => assertSnapshotName(fullSnapshotName(existing.name, backup.volumes, name)).volume,
+    );
   const project = projectOf(existing.name);
   const isAsked = (volume: string) =>
     volumes.includes(volume) || volumes.some((each) => volume === `${project}_${each}`);

@@ -10,27 +10,28 @@ import { chosen } from '../backups/restore.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 import { findApp, loadRecords, noApp } from '../records/records.ts';
-import { ownVolumes } from './own-volumes.ts';
+import { fullSnapshotName, ownVolumes } from './own-volumes.ts';
 
 /** What a volume of an app holds, or held, or its release has, on the app's master. */
 export function files(
   deps: Pick<Deps, 'kv' | 'members' | 'nodes' | 'logger' | 'backups'>,
 ): Handlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
-    const { app, snapshot, path, release } = request;
+    const { app, path, release } = request;
     if (request.fromBackup) {
-      if (release || snapshot)
+      if (release || request.snapshot)
         throw new CoveyError('invalid', 'A backup is of volumes, and has no snapshots.');
       deps.logger.info({ app, path, caller: caller.name }, 'Looks into a backup');
       return yield* inBackup(deps, request, signal);
     }
     const existing = findApp(await loadRecords(deps.kv, signal), app);
-    if (release && (request.volume || snapshot))
+    if (release && (request.volume || request.snapshot))
       throw new CoveyError(
         'invalid',
         'Ask for the files of a release or for those of a volume, not for both.',
       );
     const [volume = ''] = release ? [] : ownVolumes(existing, [request.volume]);
+    const snapshot = fullSnapshotName(app, [volume], request.snapshot);
     if (snapshot !== '' && parseSnapshotName(snapshot)?.volume !== volume) {
       throw new CoveyError('not-found', `${JSON.stringify(snapshot)} is no snapshot of ${volume}.`, {
         hint: `covey snapshots ${app} lists them.`,

@@ -56,6 +56,17 @@ const isNamed = (app: string, volume: string, asked: string): boolean =>
   volume === asked || volume === `${projectOf(app)}_${asked}`;
 
 /**
+ * Expands `data@DATE` to `PROJECT_data@DATE` if `data` is the short name of one of `volumes`.
+ * Returns any other snapshot name unchanged.
+ */
+export function fullSnapshotName(app: string, volumes: readonly string[], snapshot: string): string {
+  const [volume = ''] = snapshot.split('@', 1);
+  const project = projectOf(app);
+  const isShort = !volumes.includes(volume) && volumes.includes(`${project}_${volume}`);
+  return isShort ? `${project}_${snapshot}` : snapshot;
+}
+
+/**
  * What a volume holds is replaced only where no other app has it on that node, which would go on
  * writing to what is put aside.
  * @throws CoveyError `refused`

@@ -7,9 +7,10 @@ import { planClone, planSnapshot } from '../../plan/keep.ts';
 import { planRestore, planRestoreTo } from '../../plan/restore.ts';
 import type { Plan } from '../../plan/steps.ts';
 import type { Handlers } from '../../rpc/handler.ts';
+import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { type Found, onMaster } from '../apps/on-master.ts';
 import type { Deps } from '../deps.ts';
-import { assertAlone, assertFree, ownVolumes, replaceableVolumes } from './own-volumes.ts';
+import { assertAlone, assertFree, fullSnapshotName, ownVolumes, replaceableVolumes } from './own-volumes.ts';
 
 /** Puts volumes of an app back to snapshots of its master, or one of them into another. */
 export function restore(deps: Deps): Handlers['Cluster']['Restore'] {
@@ -69,7 +70,10 @@ function choose(
   // What the app no longer declares it has no place for, but another volume has.
   const isOwn = (volume: string) =>
     snapshotted(existing.record).includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
-  return named(snapshots, held, isOwn);
+  const heldVolumes = held.snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
+  const candidates = [...snapshotted(existing.record), ...heldVolumes];
+  const fullNames = snapshots.map((name) => fullSnapshotName(existing.name, candidates, name));
+  return named(fullNames, held, isOwn);
 }
 
 export function snapshot(deps: Deps): Handlers['Cluster']['Snapshot'] {

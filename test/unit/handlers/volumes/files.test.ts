@@ -84,6 +84,11 @@ test('a volume and its snapshots are read on the master, and it is known by whom
   });
 });
 
+test('a snapshot name may start with the short name of its volume', async () => {
+  const snapshot = SNAPSHOT.replace(VOLUME, 'db');
+  expect(await cluster().ask({ snapshot, path: 'orders' })).toEqual([{ data: Buffer.from('old') }]);
+});
+
 test('the files of the release that runs, and not of a volume at once', async () => {
   const { ask, log } = cluster();
   const release = { release: true, volume: '' };

@@ -1,6 +1,11 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { assertAlone, ownVolumes, replaceableVolumes } from '../../../../src/handlers/volumes/own-volumes.ts';
+import {
+  assertAlone,
+  fullSnapshotName,
+  ownVolumes,
+  replaceableVolumes,
+} from '../../../../src/handlers/volumes/own-volumes.ts';
 
 const app = (name: string, more: object) => ({
   name,
@@ -21,6 +26,16 @@ it.each<[string, object, boolean]>([
   if (isRefused) expect(replace('data')).toThrow(/data is a volume of blog too/);
   else expect(replace('data')).not.toThrow();
   expect(replace('shop_db')).not.toThrow();
+});
+
+it.each([
+  ['db@2026-03-01T09:00:00.000000', 'shop_db@2026-03-01T09:00:00.000000'],
+  ['shop_db@2026-03-01T09:00:00.000000', 'shop_db@2026-03-01T09:00:00.000000'],
+  ['data@2026-03-01T09:00:00.000000', 'data@2026-03-01T09:00:00.000000'],
+  ['other@2026-03-01T09:00:00.000000', 'other@2026-03-01T09:00:00.000000'],
+  ['', ''],
+])('the full name of the snapshot "%s" is "%s"', (typed, full) => {
+  expect(fullSnapshotName('shop', ['data', 'shop_data', 'shop_db'], typed)).toBe(full);
 });
 
 const balanced = {
