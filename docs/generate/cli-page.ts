@@ -4,50 +4,61 @@ import { loadProgram } from '../../src/cli/program.ts';
 import { callerEnvironment } from '../../src/config/caller.ts';
 import { code, escaped, markdownTable } from './markdown.ts';
 
-const intro = `# The command
+const intro = `# CLI reference
 
-\`covey\` asks a peer of the cluster; on a node its own, if nothing else is said. \`covey VERB --help\` says what stands here.
-The [manual](../../README.md#documentation) explains when to use what.
+The \`covey\` CLI sends requests to a peer of the cluster. On a node, it uses the local peer by default. This page has the
+same text as \`covey COMMAND --help\`. The [manual](../../README.md#documentation) explains when to use each command.
 
 \`\`\`
-covey [options] VERB …
+covey [options] COMMAND …
 \`\`\`
+
+Commands accept [short names](../guides/remote-cli.md#short-app-names) for apps and volumes.
 `;
 
 const streams = `## Output
 
-Results go to standard output, errors to standard error: \`covey: MESSAGE\`, and on a line of its own what to do
-([errors.md](errors.md) has them all). Ctrl-C cancels what runs, and the peer undoes what had begun.
+Results go to standard output. An error goes to standard error as \`covey: MESSAGE\`, followed by a line with the next step.
+[Errors](errors.md) explains the error codes. Ctrl-C cancels the command, and the peer undoes the operation unless it is
+already committed.
 
-The progress of an operation is a line for each step that has ended. A terminal shows below them what runs, and how far the plan has
-come; \`NO_COLOR\` takes the colours away. The end of what a command wrote, such as a build, stands in the error if it fails; \`--verbose\`
-shows all of it as it comes.
+An operation prints one line for each finished step. On a terminal, the running steps and the overall progress appear
+below these lines. Set \`NO_COLOR\` to disable colors. If a program such as a build fails, the error includes the end of
+its output. \`--verbose\` streams the full output.
 
-With \`--json\` the result is one JSON document on one line, by the names of [api.md](api.md) in camel case. Verbs that stream
-their progress (deploy, destroy, move, drain, drill, snapshot, restore, clone, migrate, rollback) print one document a line as it comes,
-with one of the fields of [Progress](api.md#progress) each; the last one is the result: \`{"outcome": …}\`, or \`{"plan": …}\`
-with \`--plan\`. \`watch\` prints an [Occurrence](api.md#occurrence) a line. \`logs\` prints a [LogsEvent](api.md#logsevent) a line, the line of the log in it as text, \`event\` a
-[FiredEvent](api.md#firedevent) a line, and with \`--list\` one document. \`exec\` prints what
-the command writes as it comes, \`{"stdout": TEXT}\` or \`{"stderr": TEXT}\`, and last \`{"exitCode": N}\`. What is no message
-of the API:
+### JSON output
+
+With \`--json\`, the result is one JSON document on one line. Its fields are those of the [API](api.md), in camel case.
+Apps and volumes always have their full names. Commands that stream print one document per line:
+
+| Command | Each line |
+| --- | --- |
+| Operations, such as \`deploy\`, \`move\`, \`restore\` and \`rollback\` | One field of [Progress](api.md#progress). The last line is \`{"outcome": …}\`, or \`{"plan": …}\` with \`--plan\`. |
+| \`watch\` | An [Occurrence](api.md#occurrence) (cluster event) |
+| \`logs\` | A [LogsEvent](api.md#logsevent), with the log line as text |
+| \`event\` | A [FiredEvent](api.md#firedevent). With \`--list\`, the result is a single document. |
+| \`exec\` | \`{"stdout": TEXT}\` or \`{"stderr": TEXT}\`. The last line is \`{"exitCode": N}\`. |
+
+These commands print documents that are not API messages:
 
 - \`maintenance\`: \`{app, maintenance}\`
-- \`drain\`: \`{node, moves, replicas, services, moved, failed}\`: before anything is done, unless with \`--yes\`, and as the result
-- \`drill\`: \`{app, sites, rate, before, phases, all, nodes, failures}\`: before anything is done, unless with \`--yes\`, and as the result.
-  \`phases\` has of each \`{phase, master, slave, state, operationMs, sentBytes, requests, failed, retried, p99Ms, longestMs}\`,
-  \`before\` and \`all\` the last five of these, \`failures\` the first ten as \`{atMs, phase, node, way, problem}\`
-- \`push\`: \`{pushed}\`, with \`{app, nodes, lacking, bytes}\`, before what \`deploy\` prints
-- \`version\`: \`{version, commit, nodes}\`, and \`problem\` where no peer answers
+- \`drain\`: \`{node, moves, replicas, services, moved, failed}\`, as the plan (omitted with \`--yes\`) and as the result
+- \`drill\`: \`{app, sites, rate, before, phases, all, nodes, failures}\`, as the plan (omitted with \`--yes\`) and as the result.
+  Each entry of \`phases\` is \`{phase, master, slave, state, operationMs, sentBytes, requests, failed, retried, p99Ms, longestMs}\`.
+  \`before\` and \`all\` have the last five of these fields. \`failures\` lists the first ten failed requests as
+  \`{atMs, phase, node, way, problem}\`.
+- \`push\`: \`{pushed}\`, which contains \`{app, nodes, lacking, bytes}\`, followed by the output of \`deploy\`
+- \`version\`: \`{version, commit, nodes}\`, plus \`problem\` if no peer is reachable
 - \`health\`: \`{peers}\`, a list of \`{peer, status}\`
-- \`ui\`: \`{url}\`, as soon as the pages are there
-- \`ca\`: \`{cert, key}\`, the files; \`ca bundle\`: \`{bundle}\`, the file; \`ca root\` is \`RootCertificateReply\`
+- \`ui\`: \`{url}\`, as soon as the web UI is ready
+- \`ca\`: \`{cert, key}\`, the paths of the files; \`ca bundle\`: \`{bundle}\`, the path of the file; \`ca root\` prints a \`RootCertificateReply\`
 - \`cluster use\`: \`{cluster}\`; \`cluster list\`: \`{clusters}\`, a list of \`{name, peers, current, by}\`
-- \`login\`: \`{cluster, current}\`; \`logout\`: \`{cluster}\`
+- \`login\`: \`{cluster, current, user, role}\`; \`logout\`: \`{cluster}\`
 - \`completion\`: \`{shell, script}\`
-- \`check\`: \`{dir, name, project, problems, warnings, release, caddyfiles, serviceJson, checks}\`, as far as there is something to say
+- \`check\`: \`{dir, name, project, problems, warnings, release, caddyfiles, serviceJson, checks}\`. Fields without a value are omitted.
 
-An error is \`{"error": {"code", "message", "hint"}}\` on standard error, the hint only where there is one; the code is one of
-those below, or \`usage\` where the command line is wrong. The exit status is the same with and without \`--json\`.
+An error is printed to standard error as \`{"error": {"code", "message", "hint"}}\`. The hint is optional. The code is one
+of those in the table below, or \`usage\` if the command line is invalid. \`--json\` does not change the exit status.
 `;
 
 /** Returns docs/reference/cli.md: the help of each command, and the tables common to all. */
@@ -65,8 +76,8 @@ export async function cliPage(): Promise<string> {
   );
   return [
     intro,
-    `## Verbs\n\n${names.join('\n')}`,
-    `## Options of all verbs\n\nThey may stand before or behind the verb.\n\n${optionsOf(program)}`,
+    `## Commands\n\n${names.join('\n')}`,
+    `## Global options\n\nThese options can appear before or after the command name.\n\n${optionsOf(program)}`,
     `## Environment\n\n${environment()}`,
     streams,
     `## Exit status\n\n${exitStatuses()}`,
@@ -86,15 +97,17 @@ function sectionOf(verb: Command): string {
     `## ${nameOf(verb)}\n`,
     `${sentence(escaped(verb.description()))}\n`,
     fenced(help.commandUsage(verb)),
-    ...(described.length === 0 ? [] : [markdownTable(['Argument', 'Meaning'], described)]),
+    ...(described.length === 0 ? [] : [markdownTable(['Argument', 'Description'], described)]),
     ...(verb.options.length === 0 ? [] : [optionsOf(verb)]),
     ...(text === '' ? [] : [`${text}\n`]),
     fenced(examples),
-    ...(exits.length === 0 ? [] : [`Exit status besides those of errors: ${exitsText(exits)}.\n`]),
+    ...(exits.length === 0
+      ? []
+      : [`Exit status, in addition to the [error statuses](#exit-status):\n\n${exitsText(exits)}`]),
   ].join('\n');
 }
 
-/** What the help says behind options and commands: free text, and the examples. */
+/** Returns the footer of a command's help: its free text and its examples. */
 function furtherHelp(verb: Command): { text: string; examples: string } {
   let all = '';
   verb.configureOutput({ writeOut: (part) => (all += part) }).outputHelp();
@@ -111,7 +124,7 @@ function optionsOf(command: Command): string {
     code(option.flags.replaceAll('|', '\\|')),
     `${option.mandatory ? 'required: ' : ''}${escaped(help.optionDescription(option))}`,
   ]);
-  return markdownTable(['Option', 'Meaning'], rows);
+  return markdownTable(['Option', 'Description'], rows);
 }
 
 function environment(): string {
@@ -120,7 +133,7 @@ function environment(): string {
     fallback === '' ? '' : code(fallback),
     escaped(meaning),
   ]);
-  return markdownTable(['Variable', 'Without it', 'Meaning'], rows);
+  return markdownTable(['Variable', 'Default', 'Description'], rows);
 }
 
 function exitStatuses(): string {
@@ -129,11 +142,11 @@ function exitStatuses(): string {
     name === undefined ? '' : `[${name}](errors.md#${name})`,
     escaped(meaning),
   ]);
-  return markdownTable(['Status', 'Code of the error', 'Meaning'], rows);
+  return markdownTable(['Status', 'Error code', 'Description'], rows);
 }
 
 const exitsText = (exits: (typeof exitsOfVerbs)[string]): string =>
-  exits.map(({ status, meaning }) => `${status} ${escaped(meaning)}`).join(', ');
+  exits.map(({ status, meaning }) => `- ${status}: ${escaped(meaning)}\n`).join('');
 
 const nameOf = (verb: Command): string =>
   verb.parent?.parent ? `${nameOf(verb.parent)} ${verb.name()}` : verb.name();

@@ -134,7 +134,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The newest backup of {{ $labels.app }} could not be restored into a copy that answers."
-          action: "covey backups {{ $labels.app }}; covey prove {{ $labels.app }}"
+          action: "covey backups {{ $labels.app }}; covey verify {{ $labels.app }}"
       - alert: CoveyDataDiverged
         expr: covey_volume_diverged_snapshots > 0
         labels: { severity: warning }

@@ -69,7 +69,7 @@ function isNoNews(known: MergeRequest, { branch, isOpen, commit, changed }: Told
 
 /**
  * Whether a try-out was made for merge requests of its branch that are all closed or merged.
- * Another end than was written down is one that somebody has given it by `covey try`.
+ * Another end than was written down is one that somebody has given it by `covey preview`.
  */
 export function isDone(
   all: readonly MergeRequest[],

@@ -58,7 +58,7 @@ export const parseProofs = (app: string, value: string): Proofs =>
     `${PROOF_PREFIX}${app}`,
     value,
     proofsSchema,
-    `consul kv delete ${PROOF_PREFIX}${app}, then covey prove ${app}`,
+    `consul kv delete ${PROOF_PREFIX}${app}, then covey verify ${app}`,
   );
 
 /**

@@ -4,8 +4,9 @@ import { isJson } from './options.ts';
 import { print, printJson } from './output.ts';
 
 const help = `
-It completes verbs, options, paths, and the names of apps and nodes, which it asks a peer for: the one that the command line
-names, or else the usual one.
+The script completes commands, options, paths, and the names of apps and nodes.
+It requests the names from the peer on the command line, or from the default
+peer.
 
 Examples:
   covey completion bash > /etc/bash_completion.d/covey
@@ -14,8 +15,8 @@ Examples:
 
 export function completion(): Command {
   return new Command('completion')
-    .description('print the script by which a shell completes command lines of covey')
-    .addArgument(new Argument('<shell>', 'the shell that is to load it').choices(['bash', 'zsh', 'fish']))
+    .description('print a shell completion script')
+    .addArgument(new Argument('<shell>', 'shell to print the script for').choices(['bash', 'zsh', 'fish']))
     .addHelpText('after', help)
     .action((shell: string, _: object, command: Command) => {
       const script = readFileSync(new URL(`completion/covey.${shell}`, import.meta.url), 'utf8');

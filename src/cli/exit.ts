@@ -9,17 +9,17 @@ export const unchecked = 2;
 
 /** Of every kind of error the exit status, from sysexits.h where it has one, and what it means. */
 const errors: Record<ErrorCode, readonly [status: number, meaning: string]> = {
-  failed: [2, 'a step failed and was undone; covey check: it could not check'],
-  invalid: [65, 'the request, a file or a record is malformed'],
-  'not-found': [66, 'no such app, file or certificate'],
-  unavailable: [69, 'a peer, Consul, Docker, git or a proxy does not answer'],
-  internal: [70, 'a defect of covey'],
-  refused: [72, 'the state of the cluster does not allow it'],
-  conflict: [73, 'it belongs to another app, or exists already'],
-  locked: [75, 'somebody else holds the lock of the app'],
-  denied: [77, 'the certificate or the token does not allow it'],
-  timeout: [124, 'no answer in time'],
-  cancelled: [130, 'interrupted'],
+  failed: [2, 'a step or an external command failed'],
+  invalid: [65, 'the request, a file or a record is invalid'],
+  'not-found': [66, 'the app, file or other object does not exist'],
+  unavailable: [69, 'a peer, Consul, Docker, git or a proxy is unreachable'],
+  internal: [70, 'a bug in covey'],
+  refused: [72, "the cluster's current state does not allow the request"],
+  conflict: [73, 'the object already exists or belongs to another app'],
+  locked: [75, 'another operation has locked the app'],
+  denied: [77, 'the certificate or token lacks the permission'],
+  timeout: [124, 'the request timed out'],
+  cancelled: [130, 'the command was interrupted'],
 };
 
 const codes = Object.keys(errors) as ErrorCode[];
@@ -36,41 +36,45 @@ interface ExitStatus {
 }
 
 export const exitTable: readonly ExitStatus[] = [
-  { status: 0, meaning: 'done' },
+  { status: 0, meaning: 'success' },
   {
     status: problems,
-    meaning: 'done, and what was looked at is not well; covey render --diff: there is a difference',
+    meaning: 'the command ran, and found problems or differences',
   },
-  { status: usage, meaning: 'the command line is wrong' },
+  { status: usage, meaning: 'the command line is invalid' },
   ...codes.map((code) => ({ status: exitCodes[code], code, meaning: errors[code][1] })),
 ].toSorted((a, b) => a.status - b.status);
 
 /** What a verb tells by its exit status apart from errors; 0 where it is more than "done". */
 export const exitsOfVerbs: Readonly<Record<string, readonly ExitStatus[]>> = {
-  app: [{ status: problems, meaning: 'something of it is wrong, or not known' }],
+  app: [{ status: problems, meaning: 'the app has problems, or part of its state is unknown' }],
   check: [
-    { status: 0, meaning: 'it is fine' },
-    { status: problems, meaning: 'there are problems' },
-    { status: unchecked, meaning: 'it could not be checked' },
+    { status: 0, meaning: 'no problems were found' },
+    { status: problems, meaning: 'problems were found' },
+    { status: unchecked, meaning: 'the check could not run' },
   ],
-  doctor: [{ status: problems, meaning: 'something is an error; warnings alone are 0' }],
-  drain: [{ status: problems, meaning: 'an app is still on the node, or it is not known' }],
-  drill: [{ status: problems, meaning: 'a request failed; 0: none did' }],
-  event: [{ status: 0, meaning: 'fired; with --wait, done' }],
-  history: [{ status: problems, meaning: 'a history cannot be read' }],
+  doctor: [{ status: problems, meaning: 'a check reported an error; warnings do not affect the status' }],
+  drain: [{ status: problems, meaning: 'an app failed to move, or its record is unreadable' }],
+  drill: [{ status: problems, meaning: 'at least one request failed' }],
+  event: [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
+  history: [{ status: problems, meaning: 'the history of an app is unreadable' }],
   exec: [
-    { status: 0, meaning: "the command ended well; else the command's own" },
-    { status: 126, meaning: 'the command could not be run' },
-    { status: 127, meaning: 'the same, where Docker tells that there is no such program' },
+    { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
+    { status: 126, meaning: 'the command could not be started' },
+    { status: 127, meaning: 'the program does not exist in the container' },
   ],
-  logs: [{ status: exitCodes.cancelled, meaning: 'Ctrl-C, with --follow without a message' }],
-  records: [{ status: problems, meaning: 'without restore or accept: something is to be settled' }],
-  releases: [{ status: problems, meaning: "the app's master did not answer" }],
-  render: [{ status: problems, meaning: 'with --diff, there is a difference' }],
-  secret: [{ status: problems, meaning: 'list: there is none of one that a service asks for' }],
-  snapshots: [{ status: problems, meaning: 'a node did not answer' }],
-  status: [{ status: problems, meaning: 'there are problems' }],
-  watch: [{ status: exitCodes.cancelled, meaning: 'Ctrl-C, without a message' }],
+  logs: [
+    { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },
+  ],
+  outdated: [{ status: problems, meaning: "an app's master could not report its images" }],
+  records: [{ status: problems, meaning: 'conflicts exist (only without `restore` or `accept`)' }],
+  releases: [{ status: problems, meaning: "the app's master is unreachable" }],
+  render: [{ status: problems, meaning: 'with `--diff`, the configurations differ' }],
+  restore: [{ status: problems, meaning: 'with `--all`, at least one app failed to restore' }],
+  secret: [{ status: problems, meaning: '`secret list`: a secret that a service uses is not set' }],
+  snapshots: [{ status: problems, meaning: 'a node is unreachable' }],
+  status: [{ status: problems, meaning: 'the cluster has problems' }],
+  watch: [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
 };
 
 /** The table for `covey --help`, or what is special to a verb. */

@@ -3,20 +3,20 @@ import type { Command } from 'commander';
 /** Adds the options that every command accepts. `options.ts` reads their values. */
 export function addGlobalOptions(program: Command): Command {
   return program
-    .option('--cluster <name>', 'cluster to ask, as in covey cluster list (env COVEY_CLUSTER)')
+    .option('--cluster <name>', 'use this cluster from `covey cluster list` (env: COVEY_CLUSTER)')
     .option(
       '--peer <host:port>',
-      'peer to ask; repeat it for others to try in turn (env COVEY_PEERS)',
+      'connect to this peer; repeat to add fallbacks (env: COVEY_PEERS)',
       (peer: string, earlier: string[] = []) => [...earlier, peer],
     )
     .option(
       '--tls-dir <dir>',
-      'folder with ca.pem and operator.{pem,key}, else node.{pem,key} (env COVEY_TLS_DIR)',
+      'read ca.pem and operator.{pem,key} or node.{pem,key} from this directory (env: COVEY_TLS_DIR)',
     )
-    .option('--ca <file>', "the cluster CA's certificate")
-    .option('--cert <file>', 'own certificate')
-    .option('--key <file>', 'key of the certificate')
-    .option('--insecure', 'plaintext, without certificates')
-    .option('--json', 'JSON instead of tables; one object a line where it streams')
-    .option('--verbose', 'of an operation all that its steps say, such as the output of a build');
+    .option('--ca <file>', "read the cluster's CA certificate from this file")
+    .option('--cert <file>', 'read the client certificate from this file')
+    .option('--key <file>', "read the client's private key from this file")
+    .option('--insecure', 'connect without TLS')
+    .option('--json', 'print JSON; streams have one object per line')
+    .option('--verbose', 'show the full output of each step, including build logs');
 }

@@ -12,8 +12,8 @@ import { firstServing, interruptible } from './session.ts';
 import { readUnseen } from './unseen.ts';
 
 const help = `
-The token is typed or pasted at the prompt, comes on standard input, or from COVEY_TOKEN. It is kept in ~/.covey/clusters,
-for you alone.
+Reads the token from \`COVEY_TOKEN\`, from standard input or from a prompt. The
+token is stored in \`~/.covey/clusters\`, readable only by you.
 
 Examples:
   covey login node1.example.com
@@ -21,9 +21,9 @@ Examples:
 
 export function login(): Command {
   return new Command('login')
-    .description('get into a cluster by a token, and keep it for the other verbs')
-    .argument('<nodes>', 'HOST or HOST:PORT; further ones behind commas are tried in turn')
-    .option('--name <name>', 'by which you call the cluster here (default: the first host)')
+    .description('log in to a cluster with a token')
+    .argument('<nodes>', 'comma-separated nodes as HOST or HOST:PORT, tried in order')
+    .option('--name <name>', 'save the cluster under this name (default: the first host)')
     .addHelpText('after', help)
     .action(async (nodes: string, { name }: { name?: string }, command: Command) => {
       const peers = nodes.split(',').map(parseTarget);
@@ -64,9 +64,15 @@ export function login(): Command {
 
 export function logout(): Command {
   return new Command('logout')
-    .description('forget a cluster that you got into by covey login, and the token')
-    .argument('[name]', 'its name, as in covey cluster list (default: the one in use)')
-    .addHelpText('after', '\nExample:\n  covey logout office')
+    .description('log out of a cluster and delete the stored token')
+    .argument(
+      '[name]',
+      'name of the cluster, as listed by `covey cluster list` (default: the current cluster)',
+    )
+    .addHelpText(
+      'after',
+      '\nThe token stays valid. To revoke it, run `covey token remove`.\n\nExample:\n  covey logout office',
+    )
     .action(async (given: string | undefined, _: object, command: Command) => {
       const cluster = given ?? (await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster));
       if (cluster === undefined) {

@@ -69,10 +69,11 @@ export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean })
 }
 
 /** Asks on the terminal; anything but yes is no. */
-export async function confirmed(question: string, { signal }: Session): Promise<boolean> {
+export async function confirmed(question: string, { signal, shorten }: Session): Promise<boolean> {
+  const prompt = `${await shorten(question)} [y/N] `;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const answer = await terminal.question(`${question} [y/N] `, { signal });
+    const answer = await terminal.question(prompt, { signal });
     return /^y(es)?$/i.test(answer.trim());
   } finally {
     terminal.close();

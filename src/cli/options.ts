@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { callerEnvironment, loadCaller } from '../config/caller.ts';
 import { renewedIn } from '../config/schema.ts';
@@ -23,8 +23,25 @@ interface Given {
   verbose?: boolean;
 }
 
-/** What an argument says that `appNamed` reads. */
-export const APP = 'name of the app, as in covey apps, or its beginning, such as shop, if that tells which';
+/** Help texts for the arguments and options that several commands share. */
+export const APP = 'full or short name of the app, such as shop';
+export const PLAN = 'print the plan without changing anything';
+export const REQUEST_ID = 'make retries safe: requests with the same ID run only once';
+export const WAIT = 'wait if another operation has locked the app, instead of failing';
+export const YES = 'skip the confirmation prompt';
+
+/** Keeps the released name of a renamed option working, without showing it in the help. */
+export function addFormerOption(command: Command, formerFlag: string, flag: string): Command {
+  const option = command.options.find(({ long }) => long === flag);
+  if (option === undefined) throw new Error(`covey ${command.name()} has no option ${flag}`);
+  const former = new Option(option.flags.replace(flag, formerFlag)).hideHelp();
+  return command.addOption(former).on(`option:${former.name()}`, (value: string) => {
+    command.setOptionValue(
+      option.attributeName(),
+      option.parseArg ? option.parseArg(value, undefined) : value,
+    );
+  });
+}
 
 export function collect(value: string, previous: string[] | undefined): string[] {
   return [...(previous ?? []), value];
@@ -32,7 +49,7 @@ export function collect(value: string, previous: string[] | undefined): string[]
 
 export function count(text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It is a whole number from 1 on.');
+  throw new InvalidArgumentError('Expected a positive integer.');
 }
 
 export const isJson = (command: Command): boolean => command.optsWithGlobals<Given>().json ?? false;

@@ -19,11 +19,13 @@ export function printError({ code, message, hint }: CoveyError, json: boolean): 
 /** What somebody typed in the wrong place may be a token. */
 export const writeError = (text: string): unknown => process.stderr.write(redactText(text));
 
-/** What is wrong with a command line; as text its parser has written it. */
+export const USAGE_HINT = 'Run `covey --help` or `covey COMMAND --help` for usage.';
+
+/** Writes a usage error as JSON. Without `--json`, the parser prints the error itself. */
 export function printUsageError(message: string): void {
   const isHelp = message === '(outputHelp)';
-  const what = isHelp ? 'The command line names no verb' : message.replace(/^error: /, '');
-  printErrorJson('usage', what, 'covey --help says how.');
+  const what = isHelp ? 'No command was specified.' : message.replace(/^error: /, '');
+  printErrorJson('usage', what, USAGE_HINT);
 }
 
 function printErrorJson(code: string, message: string, hint: string | undefined): void {

@@ -1,22 +1,38 @@
-import { Command } from 'commander';
+import { Command, Help, type HelpConfiguration } from 'commander';
 import { version } from '../version.ts';
 import { exitHelp, exitsOfVerbs } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
-import { writeError } from './output.ts';
-import { commandNames, loadCommands } from './verbs.ts';
+import { USAGE_HINT, writeError } from './output.ts';
+import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './verbs.ts';
 
-/** Verbs by what somebody has in mind, for `covey --help`; the others come last. */
-const groups = new Map(
-  Object.entries({
-    'Apps:':
-      'push deploy destroy move migrate releases rollback outdated update follow try maintenance secret check drill',
-    'What runs:': 'apps app nodes status ui watch logs exec history',
-    'Data of apps:': 'volumes files snapshots snapshot restore clone backup prove backups backup-store',
-    'Nodes:': 'drain leave remove doctor health render records event',
-    'Clusters, and who may do what:': 'cluster login logout whoami user token ca',
-  }).flatMap(([heading, names]) => names.split(' ').map((name) => [name, heading])),
-);
-const REST = 'More:';
+const footer = `
+Run \`covey COMMAND --help\` for the arguments and options of a command.
+
+You can refer to the app shop_master.ddb14 as shop or shop_master, if that name
+matches only one app.
+
+Examples:
+  covey push --master node1 --slave node2
+  covey logs shop --follow
+
+${exitHelp()}`;
+
+/** Omits the former names of commands, and lists subcommands before options. */
+const helpLayout: HelpConfiguration = {
+  subcommandTerm: (command) => command.name(),
+  commandUsage: (command) => `${commandPath(command)} ${command.usage()}`,
+  formatHelp(command, helper) {
+    const text = Help.prototype.formatHelp.call(helper, command, helper);
+    if (command.commands.length === 0) return text;
+    const sections = text.trimEnd().split('\n\n');
+    const options = sections.filter((section) => section.startsWith('Options:'));
+    const others = sections.filter((section) => !options.includes(section));
+    return `${[...others, ...options].join('\n\n')}\n`;
+  },
+};
+
+const commandPath = (command: Command): string =>
+  command.parent ? `${commandPath(command.parent)} ${command.name()}` : command.name();
 
 interface ProgramOptions {
   /** The parser prints no usage errors, so that the caller can print them as JSON. */
@@ -31,15 +47,15 @@ export async function loadProgram({ json = false, only }: ProgramOptions = {}): 
   for (const verb of await loadCommands(only === undefined ? commandNames : [only])) {
     const exits = exitsOfVerbs[verb.name()];
     if (exits) verb.addHelpText('after', `\n${exitHelp(exits)}`);
-    program.addCommand(verb.helpGroup(groups.get(verb.name()) ?? REST));
+    program.addCommand(verb);
   }
   if (only === undefined) {
     const { complete } = await import('./completion/complete.ts');
     program.addCommand(complete(), { hidden: true });
   }
   for (const command of withDescendants(program)) command.copyInheritedSettings(program);
-  // Only now, since verbs that consist of others inherit `help` with its heading.
-  return program.commandsGroup(REST).helpCommand(true);
+  // Added last. Otherwise commands with subcommands would inherit the heading of `help`.
+  return program.commandsGroup(CLI_GROUP).helpCommand(true);
 }
 
 /**
@@ -48,19 +64,17 @@ export async function loadProgram({ json = false, only }: ProgramOptions = {}): 
  * @throws CommanderError after it has printed the version, or a usage error in a global option
  */
 export function selectedCommand(args: readonly string[], json: boolean): string | undefined {
-  const [first] = rootCommand(json).parseOptions([...args]).operands;
-  return commandNames.find((name) => name === first);
+  const [first = ''] = rootCommand(json).parseOptions([...args]).operands;
+  return findCommandName(first);
 }
 
 function rootCommand(json: boolean): Command {
   return addGlobalOptions(new Command('covey'))
-    .description('Deploys apps from git to a small private cluster of Docker hosts.')
+    .description('Deploy Docker Compose apps from git to a small cluster of Linux servers.')
     .version(version, '--version', 'print the version')
-    .addHelpText(
-      'after',
-      `\n${exitHelp()}\n\nExample:\n  covey deploy https://git.example.com/shop master --master node1`,
-    )
-    .showHelpAfterError('(covey --help says how)')
+    .configureHelp(helpLayout)
+    .addHelpText('after', footer)
+    .showHelpAfterError(USAGE_HINT)
     .configureOutput({ writeErr: json ? () => undefined : writeError })
     .exitOverride();
 }

@@ -3,10 +3,11 @@ import { asCoveyError, CoveyError } from '../errors.ts';
 import { type Connection, connect } from '../rpc/connection.ts';
 import { formatTarget, type Target } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';
+import { type NameDisplay, withShortNames } from './names/display.ts';
 import { type Access, accessOf, isJson, isVerbose } from './options.ts';
 
-export interface Session {
-  connection: Connection;
+/** With `--json`, the connection and `shorten` leave all names unchanged. */
+export interface Session extends NameDisplay {
   /** Aborts at Ctrl-C: the running call is cancelled, on the peer too. */
   signal: AbortSignal;
   json: boolean;
@@ -33,12 +34,24 @@ export async function withPeer<T>(
   return await interruptible(async (interrupt) => {
     const signal = limit === undefined ? interrupt : AbortSignal.any([interrupt, limit]);
     const connection = await firstServing(asked, json, signal);
+    const display: NameDisplay = json
+      ? { connection, shorten: async (message) => message }
+      : withShortNames(connection, signal);
     try {
-      return await work({ connection, signal, json, verbose: isVerbose(command) });
+      return await work({ ...display, signal, json, verbose: isVerbose(command) });
+    } catch (thrown) {
+      throw thrown instanceof CoveyError ? await shortenError(thrown, display) : thrown;
     } finally {
       connection.close();
     }
   });
+}
+
+async function shortenError(error: CoveyError, { shorten }: NameDisplay): Promise<CoveyError> {
+  const message = await shorten(error.message);
+  const hint = error.hint === undefined ? {} : { hint: await shorten(error.hint) };
+  // The same error, with short names.
+  return new CoveyError(error.code, message, { cause: error, ...hint });
 }
 
 /** Runs `work` with a signal that SIGINT and SIGTERM abort; the second one ends the process. */

@@ -17,16 +17,21 @@ import { firstServing, interruptible } from './session.ts';
 
 const PAGES = new URL('../../dist/web/', import.meta.url);
 
+const help = `
+Serves the web UI on this machine until you press Ctrl-C. The UI connects to the
+cluster as the CLI does, so the nodes need no additional open port. Anyone who
+can open the URL has your permissions while the command runs.
+
+Examples:
+  covey ui
+  covey ui --url --port 7788`;
+
 export function ui(): Command {
   return new Command('ui')
-    .description('show the cluster in a browser, and work with it there, until Ctrl-C')
-    .option('--port <port>', 'port of this machine to serve it at (default: a free one)', portOf)
-    .option('--url', 'only print the address, and open no browser')
-    .addHelpText(
-      'after',
-      '\nThe pages come from this machine, and ask the cluster as this command does: nothing is open on the nodes for it.' +
-        '\nWhoever has the address has your rights while it runs.\n\nExamples:\n  covey ui\n  covey ui --url --port 7788',
-    )
+    .description('open the web UI in a browser')
+    .option('--port <port>', 'listen on this local port (default: a free port)', portOf)
+    .option('--url', 'print the URL without opening a browser')
+    .addHelpText('after', help)
     .action(async ({ port = 0, url }: { port?: number; url?: boolean }, command: Command) => {
       const access = await accessOf(command);
       const ended = new AbortController();
@@ -87,7 +92,9 @@ async function serve(
 function portOf(text: string): number {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
   if (port >= 1 && port <= 65_535) return port;
-  throw new CoveyError('invalid', `--port: "${text}" is no port`, { hint: 'Give one from 1 to 65535.' });
+  throw new CoveyError('invalid', `"${text}" is not a valid port.`, {
+    hint: 'Set `--port` to a number from 1 to 65535.',
+  });
 }
 
 /**

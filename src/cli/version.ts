@@ -23,7 +23,7 @@ interface Versions {
 
 export function version(): Command {
   return new Command('version')
-    .description('print the version and git commit of the CLI and of each reachable peer')
+    .description('print the versions of the CLI and of each reachable peer')
     .addHelpText('after', '\nExample:\n  covey version')
     .action(async (_: object, command: Command) => {
       const versions: Versions = { version: own, commit: programCommit(), ...(await ofPeers(command)) };

@@ -4,20 +4,21 @@ import { stateDir, tlsDir } from './schema.ts';
 export const callerEnvironment = {
   COVEY_CLUSTER: {
     fallback: '',
-    meaning: 'name of the cluster to ask, else the one of covey cluster use; --cluster goes before',
+    meaning:
+      'the cluster to use instead of the one set with `covey cluster use`; `--cluster` takes precedence',
   },
   COVEY_PEERS: {
     fallback: '127.0.0.1:7700',
-    meaning: 'peers to ask, host:port, separated by commas; --peer goes before',
+    meaning: 'comma-separated peers as host:port; `--peer` takes precedence',
   },
-  COVEY_TLS_DIR: { fallback: tlsDir, meaning: 'folder of the certificates; --tls-dir goes before' },
+  COVEY_TLS_DIR: { fallback: tlsDir, meaning: 'the certificate directory; `--tls-dir` takes precedence' },
   COVEY_TOKEN: {
     fallback: '',
-    meaning: 'token to get in by, in the place of a certificate; --cluster, --tls-dir and --cert go before',
+    meaning: 'a token to use instead of a certificate; `--cluster`, `--tls-dir` and `--cert` take precedence',
   },
   COVEY_STATE: {
     fallback: stateDir,
-    meaning: "folder of the peer's own files: on a node, which other peers there are to ask",
+    meaning: "the peer's state directory, in which the CLI on a node finds fallback peers",
   },
 } as const;
 

@@ -13,6 +13,7 @@ import {
   on,
   type PublishedApp,
   publish,
+  shortName,
   through,
 } from './support.ts';
 import { forgetWrites, overlaps, writingApp, writings } from './writing.ts';
@@ -29,8 +30,11 @@ async function recordAt(node: NodeName): Promise<Record<string, unknown>> {
 
 /** What stands in the way of a takeover of the app, as a node tells it. */
 async function notices(node: NodeName): Promise<string[]> {
-  const { stdout } = await covey(node, 'status');
-  return stdout.split('\n').filter((line) => line.includes(app.name) && line.includes('take'));
+  const { stdout } = await covey(node, 'status', '--json');
+  const status = JSON.parse(stdout) as { problems: string[]; notices: string[] };
+  return [...status.problems, ...status.notices].filter(
+    (line) => line.includes(app.name) && line.includes('take'),
+  );
 }
 
 /** The master holds its lease, and the slave has the newest note. */
@@ -127,8 +131,8 @@ describe('automatic takeover', () => {
       ({ stdout }) => stdout.includes('"takeover":true') && stdout.includes('covey: automatic takeover'),
     );
     const { stdout } = await covey('node3', 'status');
-    expect(stdout).toContain(`${app.name} has automatic takeover, but no slave`);
-    expect(stdout).toContain(`${app.name} has had no replica since its takeover`);
+    expect(stdout).toContain(`${shortName(app)} has automatic takeover, but no slave`);
+    expect(stdout).toContain(`${shortName(app)} has had no replica since its takeover`);
   });
 
   it('is respected by the master that was lost, when it is back', async () => {

@@ -48,7 +48,7 @@ it('of two apps that are deployed at once with one volume, no more than one star
   );
   const refused = ended.filter(({ exitCode }) => exitCode !== 0);
   expect(refused.length).toBeGreaterThan(0);
-  for (const { stderr } of refused) expect(stderr).toMatch(/volume contested belongs to (left|right)_master/);
+  for (const { stderr } of refused) expect(stderr).toMatch(/volume contested belongs to (left|right)/);
   const writers = await must('node1', 'docker', 'ps', '--quiet', '--filter', 'volume=contested');
   expect(writers.split('\n').filter(Boolean)).toHaveLength(apps.length - refused.length);
 });

@@ -12,6 +12,7 @@ import {
   NODES,
   type PublishedApp,
   publish,
+  shortName,
 } from './support.ts';
 
 const HOST = 'outages.lab';
@@ -65,7 +66,7 @@ it('an app with a completed task and an internal certificate is healthy', async 
 
 it('the app of a dead master is down, and status has the takeover command', async () => {
   await lab.kill('node2');
-  expect(await untilPrinted('status', `${app.name} is down: its master node2`)).toContain(
+  expect(await untilPrinted('status', `${shortName(app)} is down: its master node2`)).toContain(
     `covey deploy ${normaliseRepo(app.http)} master --master node1 --from-replica`,
   );
   expect(await untilPrinted('apps', app.name)).toMatch(/^outages\S+ .* down /m);
@@ -80,7 +81,7 @@ it('the dead node stays listed after another node restarts', async () => {
 it('a lost majority is reported, also after a boot without one', async () => {
   const problem = 'Consul has no majority: 1 of 3 servers up, 2 needed. Start node1, node2.';
   await lab.kill('node1');
-  expect(await untilPrinted('status', problem)).toContain(`${app.name} is down`);
+  expect(await untilPrinted('status', problem)).toContain(`${shortName(app)} is down`);
   await powerCycle('node3');
-  expect(await untilPrinted('status', /Consul has no majority: 1 of 3 servers up/)).toContain(app.name);
+  expect(await untilPrinted('status', /Consul has no majority: 1 of 3 servers up/)).toContain(shortName(app));
 });

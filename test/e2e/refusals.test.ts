@@ -11,6 +11,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from './support.ts';
 
@@ -62,7 +63,7 @@ describe('a request that cannot be done is refused and changes nothing', () => {
   it('an address that another app has', async () => {
     await publish('refusals-other', { compose: composeFile('refusals.lab') });
     const { exitCode, stderr } = await covey('node2', 'deploy', other.http, 'master', '--master', 'node2');
-    expect(stderr).toMatch(new RegExp(`http://refusals\\.lab belongs to ${app.name}`));
+    expect(stderr).toMatch(new RegExp(`http://refusals\\.lab belongs to ${shortName(app)}(?![\\w-])`));
     expect(exitCode).not.toBe(0);
     expect(await record(other.name)).toBeUndefined();
     expect(await must('node2', 'ls', '/deploy')).not.toContain(other.name);

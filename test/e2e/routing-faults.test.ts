@@ -11,6 +11,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from './support.ts';
 
@@ -83,7 +84,7 @@ it('refuses to move one of two apps that share a host, and the hint moves both',
 
 it('status names an app that binds an address which a node does not have', async () => {
   const { stdout } = await statusEventually(/app addresses/);
-  expect(stdout).toContain(`${front.name} is unreachable at ${MISSING_ADDRESS}`);
+  expect(stdout).toContain(`${shortName(front)} is unreachable at ${MISSING_ADDRESS}`);
 });
 
 it("HAProxy starts and serves the sites if another program has taken an app's port", async () => {
@@ -107,5 +108,5 @@ it("HAProxy starts and serves the sites if another program has taken an app's po
   await must('node3', 'docker', 'start', 'covey-haproxy');
   await expectBothServed('node3');
   const { stdout } = await statusEventually(new RegExp(`cannot bind.*${PORT}`));
-  expect(stdout).toContain(`${front.name} on node3`);
+  expect(stdout).toContain(`${shortName(front)} on node3`);
 });

@@ -11,6 +11,7 @@ import {
   NODES,
   type PublishedApp,
   publish,
+  shortName,
   through,
 } from './support.ts';
 
@@ -54,7 +55,7 @@ it('a deploy without its secret is refused, and says how to set it', async () =>
   expect(exitCode).toBe(72);
   const [, pasted = ''] = /^Set it: (covey secret set .+)$/m.exec(stderr) ?? [];
   const { stdout } = await lab.exec('node3', ['sh', '-c', pasted], { input: VALUES[0] });
-  expect(stdout).toContain(`db-password of ${app.name} is kept.`);
+  expect(stdout).toContain(`db-password of ${shortName(app)} is kept.`);
 });
 
 it('an app has its secret from the first deploy on, and a new one with the next start', async () => {

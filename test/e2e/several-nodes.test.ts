@@ -11,6 +11,7 @@ import {
   type PublishedApp,
   record,
   rootCertificate,
+  shortName,
   through,
 } from './support.ts';
 import { visiting } from './visiting.ts';
@@ -94,7 +95,7 @@ describe('a service that asks for all nodes', () => {
     expect((await covey('node3', 'logs', app.name)).stdout).not.toMatch(/line of node[23]/);
     const refused = await covey('node1', 'logs', app.name, '--node', 'node9');
     expect(refused.exitCode).toBe(72);
-    expect(refused.stderr).toContain(`${app.name} runs nothing on node9.`);
+    expect(refused.stderr).toContain(`${shortName(app)} runs nothing on node9.`);
     expect(refused.stderr).toContain('It runs on: node1, node2, node3.');
   });
 

@@ -15,6 +15,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from './support.ts';
 
@@ -143,7 +144,7 @@ describe('a restore', () => {
     const taken = await covey('node3', 'restore', app.name, '--to', volume, '--yes');
     expect([taken.exitCode, taken.stderr]).toEqual([
       72,
-      expect.stringContaining(`is a volume of ${app.name}`),
+      expect.stringContaining(`is a volume of ${shortName(app)}`),
     ]);
   });
 });

@@ -29,6 +29,9 @@ export interface PublishedApp {
   commit: string;
 }
 
+/** Returns the app's name in CLI messages, while no other branch of its repository is deployed. */
+export const shortName = ({ name }: PublishedApp): string => name.slice(0, name.lastIndexOf('_'));
+
 /** The usual compose file of a test app: one service with a site and a replicated volume. */
 export function composeFile(host: string, extra = ''): string {
   return `services:

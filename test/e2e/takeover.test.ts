@@ -14,6 +14,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from './support.ts';
 
@@ -101,7 +102,7 @@ describe('a takeover from the replica', () => {
     expect((await record(app.name))?.commit).toBe(before?.commit);
     expect(await record(app.name)).toMatchObject({ master: 'node1', slave: null });
     await sign('node3', HOST, 'two');
-    expect((await covey('node3', 'status')).stdout).toContain(`${app.name} has had no replica since`);
+    expect((await covey('node3', 'status')).stdout).toContain(`${shortName(app)} has had no replica since`);
   });
 
   it('is respected by the old master when it is back: its newer data is kept and named', async () => {

@@ -51,7 +51,7 @@ async function tellOf(hook: { url: string; secret: string }, about: object): Pro
 const notes = async (host: string) => (await through('node3', { host, path: '/notes' })).body;
 
 it('a branch runs beside its app, on a copy of its data, until its time is over', async () => {
-  const { stdout, stderr, exitCode } = await covey('node3', 'try', 'tried_master', 'new/cart');
+  const { stdout, stderr, exitCode } = await covey('node3', 'preview', 'tried_master', 'new/cart');
   expect([exitCode, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`https://${OWN}`);
   expect(await record(branch.name)).toMatchObject({ master: 'node2', slave: null });
@@ -84,7 +84,7 @@ it('a branch runs beside its app, on a copy of its data, until its time is over'
   expect(again.exitCode).toBe(0);
   expect((await through('node3', { host: OWN, path: '/release' })).body).toBe('three\n');
 
-  expect((await covey('node1', 'try', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(0);
+  expect((await covey('node1', 'preview', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(0);
   await eventually(
     () => record(branch.name),
     (found) => found === undefined,
@@ -98,7 +98,7 @@ it('a branch runs beside its app, on a copy of its data, until its time is over'
 
 it('an open merge request is tried out by itself, until it is merged', async () => {
   branch = await publish('tried', { compose: compose, release: 'four', branch: 'new/cart' });
-  const asked = ['follow', app.name, '--webhook', '--try', '1d', '--json'];
+  const asked = ['follow', app.name, '--webhook', '--preview', '1d', '--json'];
   const hook = JSON.parse(await must('node3', 'covey', ...asked)) as { url: string; secret: string };
   // A node that has not heard of the webhook yet refuses it.
   await eventually(

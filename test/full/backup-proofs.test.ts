@@ -11,6 +11,7 @@ import {
   on,
   type PublishedApp,
   publish,
+  shortName,
   through,
 } from '../e2e/support.ts';
 
@@ -64,7 +65,7 @@ it('a backup proves itself where nobody comes, and from where it reaches nobody'
   const away = `/var/lib/buttervolume/volumes/${app.project}_data/away`;
   await must('node1', 'sh', '-c', `printf %s ${address}:80 > ${away}`);
   expect((await covey('node2', 'backup', app.name)).exitCode).toBe(0);
-  const { exitCode, stdout, stderr } = await covey('node2', 'prove', app.name);
+  const { exitCode, stdout, stderr } = await covey('node2', 'verify', app.name);
   expect([exitCode, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`${app.name}: done`);
   expect((await covey('node2', 'backups')).stdout).toMatch(
@@ -76,11 +77,12 @@ it('a backup proves itself where nobody comes, and from where it reaches nobody'
 it('one that does not come up is a problem, and the app goes on', async () => {
   await must('node1', 'touch', `/var/lib/buttervolume/volumes/${app.project}_data/broken`);
   expect((await covey('node2', 'backup', app.name)).exitCode).toBe(0);
-  const { exitCode, stderr } = await covey('node2', 'prove', app.name);
+  const { exitCode, stderr } = await covey('node2', 'verify', app.name);
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('covey-proof-web-1 ')]);
   const { stdout } = await eventually(
     () => covey('node3', 'status'),
-    (status) => status.stdout.includes(`backup of ${app.name} can't be proven, the newest proven one is `),
+    (status) =>
+      status.stdout.includes(`backup of ${shortName(app)} can't be proven, the newest proven one is `),
   );
   expect(stdout).toContain('restored and answering, ');
   expect(await through('node3', { host: HOST, path: '/notes' })).toMatchObject({ body: 'text=one\n' });
@@ -94,7 +96,7 @@ it('the backup of an app without a slave is tried where the app never ran', asyn
     await share('node2', 'node1');
     expect((await covey('node1', 'backup', alone.name)).exitCode).toBe(0);
     for (const node of ['node2', 'node3']) await share('node1', node);
-    const { exitCode, stdout, stderr } = await covey('node1', 'prove', alone.name);
+    const { exitCode, stdout, stderr } = await covey('node1', 'verify', alone.name);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(/node[23] +remove the copy +done/);
     for (const node of ['node2', 'node3']) {

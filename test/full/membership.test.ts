@@ -18,6 +18,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from '../e2e/support.ts';
 import { visiting } from '../e2e/visiting.ts';
@@ -124,7 +125,7 @@ describe('a fourth machine', () => {
     const leaving = await covey('node2', 'leave', NEW);
     expect([leaving.exitCode, leaving.stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW} is master of ${app.name}.`),
+      expect.stringContaining(`${NEW} is master of ${shortName(app)}.`),
     ]);
     const removing = await covey('node2', 'remove', NEW);
     expect([removing.exitCode, removing.stderr]).toEqual([72, expect.stringContaining(`${NEW} is alive.`)]);
@@ -184,7 +185,10 @@ describe('another fourth machine', () => {
     await lab.remove(NEW, options);
     await everyoneSays('failed');
     const { exitCode, stderr } = await covey('node2', 'remove', NEW);
-    expect([exitCode, stderr]).toEqual([72, expect.stringContaining(`${NEW} is slave of ${app.name}.`)]);
+    expect([exitCode, stderr]).toEqual([
+      72,
+      expect.stringContaining(`${NEW} is slave of ${shortName(app)}.`),
+    ]);
   });
 
   it('is removed, and nobody waits for it', async () => {

@@ -1,19 +1,18 @@
 import { InvalidArgumentError } from 'commander';
 import { parseSize } from '../../access/sizes.ts';
-import { asCoveyError } from '../../errors.ts';
 
 /** Bytes of `4G`, for an option. */
 export function size(text: string): number {
   try {
     return parseSize(text);
-  } catch (thrown) {
-    throw new InvalidArgumentError(asCoveyError(thrown).hint ?? '');
+  } catch {
+    throw new InvalidArgumentError('Expected a size, such as 512M, 4G or 1.5T.');
   }
 }
 
 export function processors(text: string): number {
   if (/^\d{1,4}([.]\d{1,3})?$/.test(text) && Number(text) > 0) return Number(text);
-  throw new InvalidArgumentError('It is a number such as 2 or 0.5.');
+  throw new InvalidArgumentError('Expected a positive number, such as 2 or 0.5.');
 }
 
 /** The first and the last of `20000-20099`, or of one port. */
@@ -21,5 +20,5 @@ export function ports(text: string): [number, number] {
   const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(text) ?? [];
   const [first, last] = [Number(from), Number(to)];
   if (first >= 1 && first <= last && last <= 65_535) return [first, last];
-  throw new InvalidArgumentError('They are such as 20000-20099.');
+  throw new InvalidArgumentError('Expected a port or a port range, such as 20000-20099.');
 }

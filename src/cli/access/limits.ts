@@ -21,20 +21,24 @@ export interface LimitOptions {
 
 export function addLimitOptions(command: Command): Command {
   return command
+    .optionsGroup('Tenant limits:')
     .option(
       '--repo <pattern>',
-      'of a tenant: repositories that it may deploy from, such as "git.example.com/agency/*"; repeatable',
+      'allow deploys from these repositories, such as "git.example.com/agency/*" (repeatable)',
       collect,
     )
-    .option('--domain <domain>', 'its domains, such as "*.agency.example"; repeatable', collect)
-    .option('--node <node>', 'node that its apps may be on; repeatable; "all" for any node', collect)
-    .option('--runtime <name>', 'runtime of Docker for all its containers, such as runsc (gVisor)')
-    .option('--apps <n>', 'how many apps it may have', orNone(count))
-    .option('--cpus <n>', 'processors that they may take together', orNone(processors))
-    .option('--memory <size>', 'memory that they may take together, such as 4G', orNone(size))
-    .option('--disk <size>', 'space of their volumes and containers on each node', orNone(size))
-    .option('--images <size>', 'space of their images on each node', orNone(size))
-    .option('--ports <from-to>', "the nodes' ports that they may publish, such as 20000-20099", (text) =>
+    .option('--domain <domain>', 'allow this domain, such as "*.agency.example" (repeatable)', collect)
+    .option('--node <node>', 'allow this node (repeatable); `all` allows every node', collect)
+    .option(
+      '--runtime <name>',
+      "run all of the tenant's containers with this Docker runtime, such as runsc (gVisor)",
+    )
+    .option('--apps <n>', 'limit the number of apps', orNone(count))
+    .option('--cpus <n>', 'limit the total CPUs of all apps', orNone(processors))
+    .option('--memory <size>', 'limit the total memory of all apps, such as 4G', orNone(size))
+    .option('--disk <size>', 'limit the size of volumes and containers per node', orNone(size))
+    .option('--images <size>', 'limit the size of images per node', orNone(size))
+    .option('--ports <from-to>', 'allow publishing these node ports, such as 20000-20099', (text) =>
       text === 'none' ? [0, 0] : ports(text),
     );
 }

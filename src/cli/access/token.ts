@@ -7,25 +7,24 @@ import { ask } from '../ask.ts';
 import { plain, table, time } from '../output.ts';
 
 const help = `
-A token lets a program, or a person without a certificate, in as a user. Whoever has it is that user.
+A token authenticates a program or a person as a user, without a certificate.
+Anyone who has the token has that user's permissions.
 
 Example:
   covey token add agency --note CI --for 90d > token`;
 
 export function token(): Command {
-  const command = new Command('token')
-    .description('make tokens for programs and people, and take them back')
-    .addHelpText('after', help);
+  const command = new Command('token').description('manage access tokens').addHelpText('after', help);
   command
     .command('add')
-    .description('make a token; its text is shown this once, on standard output')
+    .description('create a token and print it once to standard output')
     .addHelpText('after', '\nExample:\n  covey token add agency --note CI --for 90d > token')
-    .argument('<user>', 'who its holder is')
-    .option('--note <text>', 'what it is for', '')
-    .option('--for <time>', 'how long it counts, such as 12h or 90d; else until it is taken back')
-    .action(async (user: string, options: { note: string; for?: string }, own: Command) => {
+    .argument('<user>', 'user that the token authenticates as')
+    .option('--note <text>', "describe the token's purpose")
+    .option('--for <time>', 'expire the token after this time, such as 12h or 90d (default: never)')
+    .action(async (user: string, options: { note?: string; for?: string }, own: Command) => {
       const seconds = options.for === undefined ? 0 : parseInterval(options.for) / 1_000;
-      await ask(own, clusterMethods.MakeToken, { user, note: options.note, seconds }, (made) => {
+      await ask(own, clusterMethods.MakeToken, { user, note: options.note ?? '', seconds }, (made) => {
         // Beside what may be piped.
         if (made.token) process.stderr.write(`${plain(madeText(made.token))}\n`);
         return made.text;
@@ -33,17 +32,17 @@ export function token(): Command {
     });
   command
     .command('list')
-    .description('list the tokens, without what is secret of them')
+    .description('list tokens, without their secret values')
     .addHelpText('after', '\nExample:\n  covey token list agency')
-    .argument('[user]', 'only those of this user')
+    .argument('[user]', 'user whose tokens to list (default: all users)')
     .action(async (user = '', _: object, own: Command) => {
       await ask(own, clusterMethods.Tokens, { user }, tokensText);
     });
   command
     .command('remove')
-    .description('take a token back, on every node at once')
+    .description('revoke a token on all nodes immediately')
     .addHelpText('after', '\nExample:\n  covey token remove 3f2a90c1d477')
-    .argument('<id>', 'as covey token list shows it')
+    .argument('<id>', 'ID of the token, as listed by `covey token list`')
     .action(async (id: string, _: object, own: Command) => {
       const text = `The token ${id} counts no more.`;
       await ask(own, clusterMethods.RemoveToken, { id }, () => text);

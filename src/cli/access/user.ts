@@ -14,47 +14,57 @@ import { addLimitOptions, aligned, changedLimits, type LimitOptions, limitRows }
 
 type Options = LimitOptions & { role?: string };
 
-const role = () => new Option('--role <role>', 'role of the user; see docs/guides/access.md').choices(ROLES);
+const role = () =>
+  new Option('--role <role>', "set the user's role; see docs/guides/access.md").choices(ROLES);
 
 const help = `
-Whoever has an operator's certificate is an admin unless there is a user of the name in it. The command on a node is always let in.
+An operator certificate grants the admin role, unless a user with the name in
+the certificate exists. A node's own certificate always has full access.
 
 Example:
   covey user list`;
 
+const setHelp = `
+Settings that you omit do not change. A repeatable option replaces the entire
+list. The value \`none\` clears a setting: it removes a numeric limit, resets the
+runtime, and allows no repositories, domains or ports.
+
+Example:
+  covey user set agency --apps 10 --disk none`;
+
 export function user(): Command {
-  const command = new Command('user').description('say who may do what').addHelpText('after', help);
+  const command = new Command('user')
+    .description('manage users, roles and tenant limits')
+    .addHelpText('after', help);
   addLimitOptions(
     command
       .command('add')
-      .description('make a user')
+      .description('create a user')
       .addHelpText(
         'after',
         '\nExamples:\n  covey user add anna --role viewer' +
           "\n  covey user add agency --role tenant --repo 'git.example.com/agency/*' --domain '*.agency.example' --apps 5 --memory 4G",
       )
-      .argument('<name>', 'as in his certificate'),
-  )
-    .addOption(role().makeOptionMandatory())
-    .action(async (name: string, options: Options, own: Command) => {
-      await change(own, name, (before) => {
-        if (before === undefined) return wanted(options, undefined);
-        throw new CoveyError('conflict', `There is a user ${name} already.`, {
-          hint: `covey user set ${name} changes him.`,
-        });
+      .argument('<name>', 'name of the user; must match the name in their certificate, if they have one')
+      .addOption(role().makeOptionMandatory()),
+  ).action(async (name: string, options: Options, own: Command) => {
+    await change(own, name, (before) => {
+      if (before === undefined) return wanted(options, undefined);
+      throw new CoveyError('conflict', `There is a user ${name} already.`, {
+        hint: `covey user set ${name} changes him.`,
       });
     });
+  });
   addLimitOptions(
     command
       .command('set')
-      .description('change a user; what is not given stays, and a list is given as a whole')
-      .addHelpText('after', '\nExample:\n  covey user set agency --apps 10 --disk none')
-      .argument('<name>', 'name of the user'),
-  )
-    .addOption(role())
-    .action(async (name: string, options: Options, own: Command) => {
-      await change(own, name, (before) => wanted(options, before ?? missing(name)));
-    });
+      .description("change a user's role or limits")
+      .addHelpText('after', setHelp)
+      .argument('<name>', 'name of the user')
+      .addOption(role()),
+  ).action(async (name: string, options: Options, own: Command) => {
+    await change(own, name, (before) => wanted(options, before ?? missing(name)));
+  });
   command
     .command('list')
     .description('list the users')
@@ -64,7 +74,7 @@ export function user(): Command {
     });
   command
     .command('show')
-    .description('show what a user may do and have')
+    .description("show a user's role, limits and usage")
     .addHelpText('after', '\nExample:\n  covey user show agency')
     .argument('<name>', 'name of the user')
     .action(async (name: string, _: object, own: Command) => {
@@ -72,7 +82,7 @@ export function user(): Command {
     });
   command
     .command('remove')
-    .description('remove a user and his tokens; his apps go on')
+    .description('remove a user and their tokens; their apps keep running')
     .addHelpText('after', '\nExample:\n  covey user remove agency')
     .argument('<name>', 'name of the user')
     .action(async (name: string, _: object, own: Command) => {
@@ -80,16 +90,16 @@ export function user(): Command {
     });
   command
     .command('block')
-    .description('refuse a user on every node at once: his certificate, his tokens, and what he is doing')
+    .description("block a user's certificate and tokens on all nodes, and cancel their calls")
     .addHelpText('after', '\nExample:\n  covey user block anna')
-    .argument('<name>', 'name of the user, or in a certificate that was lost')
+    .argument('<name>', 'name of the user, or the name in a lost certificate')
     .action(async (name: string, _: object, own: Command) => {
       // Who is no user yet is an admin by his certificate, and is one again when he is unblocked.
       await change(own, name, (before) => ({ ...(before ?? { role: 'admin' }), blocked: true }));
     });
   command
     .command('unblock')
-    .description('let a user in again')
+    .description('unblock a user')
     .addHelpText('after', '\nExample:\n  covey user unblock anna')
     .argument('<name>', 'name of the user')
     .action(async (name: string, _: object, own: Command) => {
@@ -99,10 +109,10 @@ export function user(): Command {
     .command('bind')
     .description('set which account of the OpenID Connect provider may sign in under a name')
     .addHelpText('after', '\nExamples:\n  covey user bind bob --next\n  covey user bind ci --disable')
-    .argument('<name>', 'name of a user, or of a person who has the role of their groups')
+    .argument('<name>', 'name of a user, or of a person whose role comes from their groups')
     .option('--subject <sub>', 'bind the account with this "sub" claim; a denied sign-in shows it')
     .option('--next', 'bind the next account that signs in under the name')
-    .option('--disable', 'let no account sign in under the name; tokens and certificates stay valid')
+    .option('--disable', 'allow no account to sign in under the name; tokens and certificates stay valid')
     .action(
       async (name: string, options: { subject?: string; next?: true; disable?: true }, own: Command) => {
         await ask(own, clusterMethods.BindUser, { name, ...options }, boundText);

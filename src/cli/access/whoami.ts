@@ -7,7 +7,7 @@ import { aligned, limitRows } from './limits.ts';
 
 export function whoami(): Command {
   return new Command('whoami')
-    .description('show who one is for the cluster, and what one may do and have')
+    .description('show your user name, role and limits')
     .addHelpText('after', '\nExample:\n  covey whoami')
     .action(async (_: object, command: Command) => {
       await ask(command, clusterMethods.WhoAmI, {}, whoText);

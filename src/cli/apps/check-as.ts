@@ -17,24 +17,24 @@ const LIMITS = ['domain', 'submodules', 'ports', 'cpus', 'memory'] as const;
 
 export function addAsOptions(command: Command): Command {
   return command
-    .option('--as <role>', 'tenant: tells what the repository of a tenant may not have, too', role)
+    .option('--as <role>', 'also apply the restrictions of this role; must be `tenant`', role)
     .option(
       '--domain <domain>',
-      'with --as, a domain of his, such as "*.agency.example"; repeatable',
+      'allow this domain, such as "*.agency.example" (repeatable; requires `--as`)',
       collect,
     )
     .option(
       '--submodules <pattern>',
-      'with --as, repositories that he may have, such as "git.example.com/agency/*"; repeatable',
+      'allow submodules from these repositories, such as "git.example.com/agency/*" (repeatable; requires `--as`)',
       collect,
     )
     .option(
       '--ports <from-to>',
-      "with --as, the nodes' ports that he may publish, such as 20000-20099",
+      'allow publishing these node ports, such as 20000-20099 (requires `--as`)',
       ports,
     )
-    .option('--cpus <n>', 'with --as, processors that his apps may take together', processors)
-    .option('--memory <size>', 'with --as, memory that they may take together, such as 4G', size);
+    .option('--cpus <n>', 'limit the total CPUs of all services (requires `--as`)', processors)
+    .option('--memory <size>', 'limit the total memory of all services, such as 4G (requires `--as`)', size);
 }
 
 /** The first limit that is said of nobody. */
@@ -43,7 +43,7 @@ export const limitAlone = (options: AsOptions): string | undefined =>
 
 function role(text: string): 'tenant' {
   if (text === 'tenant') return text;
-  throw new InvalidArgumentError('Only tenants have limits: --as tenant.');
+  throw new InvalidArgumentError('The only supported role is `tenant`.');
 }
 
 export function limitsOf({ domain, submodules, ports, cpus, memory }: AsOptions): Limits {

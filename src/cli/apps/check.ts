@@ -13,26 +13,33 @@ interface Options extends CheckOptions {
   showCaddyfile?: boolean;
 }
 
+const help = `
+Validates the compose file, CADDYFILE, HAPROXY and the health checks. The
+command requires \`docker compose\` 2.20 or later, but no Docker Engine.
+
+With \`--as tenant\`, limits that you do not specify are not enforced.
+
+Examples:
+  covey check
+  covey check . --repo ssh://git@git.example.com/shop.git --branch master
+  covey check --as tenant --domain '*.agency.example' --memory 4G`;
+
 export function check(): Command {
   const command = new Command('check')
-    .description("judge a checkout's compose file, CADDYFILE, HAPROXY and checks before a push; asks nobody")
-    .argument('[dir]', 'top folder of the repository', '.')
-    .option('--repo <url>', 'URL of the repository, as in deploy: judges the name too (with --branch)')
-    .option('--branch <name>', 'branch or tag, as in deploy')
-    .option('--driver <name>', "the cluster's volume driver", defaultDriver)
-    .option('--show-caddyfile', 'print each CADDYFILE in the syntax of Caddy 2');
+    .description('validate an app locally, without contacting the cluster')
+    .argument('[dir]', 'root directory of the repository', '.')
+    .option('--repo <url>', 'also validate the app name for this repository URL; requires `--branch`')
+    .option('--branch <name>', 'use this branch or tag for the app name; requires `--repo`')
+    .option('--driver <name>', 'treat volumes with this driver as replicated', defaultDriver)
+    .option('--show-caddyfile', 'print each CADDYFILE in Caddy 2 syntax');
   return addAsOptions(command)
-    .addHelpText(
-      'after',
-      '\nIt needs `docker compose` 2.20 or later to read the compose file, and no Docker Engine.' +
-        '\n\nExample:\n  covey check . --repo ssh://git@git.example.com/shop.git --branch master',
-    )
+    .addHelpText('after', help)
     .action(async (dir: string, options: Options, command: Command) => {
       if ((options.repo === undefined) !== (options.branch === undefined)) {
-        command.error('error: --repo and --branch go together');
+        command.error('error: `--repo` and `--branch` must be used together');
       }
       const alone = limitAlone(options);
-      if (alone !== undefined) command.error(`error: --${alone} goes with --as tenant`);
+      if (alone !== undefined) command.error(`error: \`--${alone}\` requires \`--as tenant\``);
       const json = isJson(command);
       // What reads an app is as much as all the rest of the command, and no other verb needs it.
       const { checkFolder, checkedText } = await import('./check-folder.ts');

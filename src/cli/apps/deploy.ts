@@ -3,29 +3,43 @@ import { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type Asked, operateBy } from '../operate.ts';
+import { PLAN, REQUEST_ID, WAIT } from '../options.ts';
+
+const help = `
+A failed deploy is undone. If \`--master\` differs from the current master, the
+app moves there with its replicated volumes. If you specify \`--master\` without
+\`--slave\`, the app has no slave afterwards.
+
+A failover (takeover) with \`--from-replica\` loses the writes since the last
+replication.
+
+Examples:
+  covey deploy https://git.example.com/shop master --master node1 --slave node2
+  covey deploy https://git.example.com/shop master
+  covey deploy https://git.example.com/shop master --master node2 --from-replica`;
 
 /** `covey deploy`. A takeover from the replica shows the age of the data, and asks first. */
 export function deploy(): Command {
   return new Command('deploy')
-    .description('deploy an app, or deploy it again')
-    .argument('<repo>', 'URL of the git repository, as the nodes reach it')
-    .argument('<branch>', 'branch or tag')
+    .description('deploy or redeploy an app from a git server')
+    .argument('<repo>', 'URL of the git repository; the nodes must be able to reach it')
+    .argument('<branch>', 'branch or tag to deploy')
     .option(
       '--master <node>',
-      'node that runs the app (default: the one that it runs on, and then its slave stays too)',
+      'run the app on this node; required for a new app (default: its current master and slave)',
     )
-    .option('--slave <node>', 'node that keeps a replica of its volumes')
-    .option('--same-commit', 'the commit that runs, whatever the branch has by now')
-    .option('--update', 'run update.sh of the release before the start')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .option('--plan', 'only print what it would do')
-    .option('--request-id <id>', 'the same id twice does its work once')
-    .option('--from-replica', 'the master is lost: the new one takes over from its replica of the data')
-    .option('--yes', 'do not ask before a takeover')
-    .addHelpText(
-      'after',
-      '\nExample:\n  covey deploy ssh://git@git.example.com/shop.git master --master node1 --slave node2',
+    .option('--slave <node>', 'replicate the volumes to this node')
+    .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
+    .option('--update', "run the release's update.sh before starting the app")
+    .option('--wait', WAIT)
+    .option('--plan', PLAN)
+    .option('--request-id <id>', REQUEST_ID)
+    .option(
+      '--from-replica',
+      "fail over from a lost master: start the app on `--master` from that node's replicas",
     )
+    .option('--yes', 'skip the confirmation prompt of `--from-replica`')
+    .addHelpText('after', help)
     .action(async (repo: string, branch: string, options: DeployRequest & Asked, command: Command) => {
       const { master, fromReplica, requestId } = options;
       const request = { ...options, repo, branch, requestId: requestId || randomUUID() };

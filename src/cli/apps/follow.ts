@@ -2,17 +2,22 @@ import { Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
+import { APP, addFormerOption } from '../options.ts';
 
 const help = `
-The app's master asks git every five minutes for the newest commit of the branch, and deploys it as covey deploy does.
-With --webhook the git server says itself that there is one.
+The app's master polls the git server every five minutes and deploys the newest
+commit of the branch. With \`--webhook\`, the git server notifies covey of each
+push.
 
-With --try each open merge request gets what covey try makes of its branch: a copy of the app, with its data. It goes when
-the request is closed or merged, or its time is over. Requests from forks get none.
+With \`--preview\`, each merge request that the webhook reports gets a preview
+with a copy of the app's data, as with \`covey preview\`. covey removes the
+preview when it expires or when the request is closed or merged. Merge requests
+from forks get no preview.
 
 Examples:
-  covey follow shop_master.ddb14 --not-between 08:00-18:00
-  covey follow shop_master.ddb14 --webhook --try 7d`;
+  covey follow shop
+  covey follow shop --not-between 08:00-18:00
+  covey follow shop --webhook --preview 7d`;
 
 interface Options {
   notBetween?: string;
@@ -20,31 +25,44 @@ interface Options {
   webhook?: boolean;
   report?: string;
   reportOtherHost?: boolean;
-  try?: string;
+  preview?: string;
   off?: boolean;
   asDeclared?: boolean;
 }
 
 export function follow(): Command {
-  return new Command('follow')
-    .description('deploy what is pushed to the branch of an app, by itself')
-    .argument('<app>', 'its name, as in covey apps')
-    .option('--not-between <hours>', 'deploy nothing in these hours, such as 08:00-18:00; none lifts that')
-    .option('--zone <name>', 'time zone of these hours, such as Europe/Berlin; else that of this machine')
-    .option('--webhook', 'make an address and a secret for webhooks of the git server')
-    .option('--report <url>', "tell the git server's API how each deploy goes; none ends that")
-    .option('--report-other-host', 'accept a --report URL that is not on the host of the repository')
-    .option('--try <time>', 'try out each open merge request for so long, such as 7d; none ends that')
-    .option('--off', 'follow no more')
-    .option('--as-declared', 'follow as x-covey: follow in the compose file says')
+  const follow = new Command('follow')
+    .description("deploy new commits of an app's branch automatically")
+    .argument('<app>', APP)
+    .option(
+      '--not-between <hours>',
+      'postpone deploys during these hours, such as 08:00-18:00; `none` removes the restriction',
+    )
+    .option(
+      '--zone <name>',
+      "set the time zone of `--not-between`, such as Europe/Berlin (default: this machine's)",
+    )
+    .option('--webhook', 'create a webhook URL and secret for the git server')
+    .option(
+      '--report <url>',
+      'report each deploy as a commit status to this git server API; `none` disables reporting',
+    )
+    .option('--report-other-host', "accept a `--report` URL on a host other than the repository's")
+    .option(
+      '--preview <time>',
+      'create a preview with this lifetime, such as 7d, for each merge request; `none` disables previews',
+    )
+    .option('--off', 'disable automatic deploys')
+    .option('--as-declared', 'use the `x-covey.follow` settings from the compose file')
     .addHelpText('after', help)
     .action(async (app: string, options: Options, command: Command) => {
       const { notBetween = '', webhook = false, report = '', off = false, asDeclared = false } = options;
-      const { try: trials = '', reportOtherHost = false } = options;
+      const { preview: trials = '', reportOtherHost = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       const request = { app, off, notBetween, zone, webhook, report, reportOtherHost, asDeclared, trials };
-      await ask(command, clusterMethods.Follow, request, off ? endText : beginText);
+      await ask(command, clusterMethods.Follow, request, off ? endText : beginText, { isMessage: true });
     });
+  return addFormerOption(follow, '--try', '--preview');
 }
 
 const endText = ({ app, branch }: FollowReply): string => `${app} follows ${branch} no more.`;

@@ -1,31 +1,36 @@
 import { Argument, Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
+import { resolveAppName } from '../names/resolve.ts';
 import { APP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
+const help = `
+In maintenance mode, the app's sites respond with status 503 and the maintenance
+page. Its containers keep running.
+
+Examples:
+  covey maintenance on shop
+  covey maintenance off shop`;
+
 export function maintenance(): Command {
   return new Command('maintenance')
-    .description('put an app into maintenance, or end it')
+    .description("turn an app's maintenance mode on or off")
     .addArgument(
-      new Argument('<state>', 'on: visitors get the maintenance page; off: they get the app again').choices([
+      new Argument('<state>', 'whether to serve the maintenance page instead of the app').choices([
         'on',
         'off',
       ]),
     )
     .argument('<app>', APP)
-    .addHelpText(
-      'after',
-      '\nExamples:\n  covey maintenance on shop_master.ddb14\n  covey maintenance off shop_master.ddb14',
-    )
+    .addHelpText('after', help)
     .action(async (state: 'on' | 'off', typed: string, _: object, command: Command) => {
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
-        const app = await appNamed(typed, session);
+        const app = await resolveAppName(typed, session);
         await connection.call(clusterMethods.Maintenance, { app, on: state === 'on' }, { signal });
         if (json) printJson({ app, maintenance: state === 'on' });
-        else print(`${app}: maintenance ${state}`);
+        else print(await session.shorten(`${app}: maintenance ${state}`));
       });
     });
 }

@@ -2,28 +2,33 @@ import { Command } from 'commander';
 import type { AppRef } from '../../generated/covey/v1/AppRef.ts';
 import type { MigrateRequest } from '../../generated/covey/v1/MigrateRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
+import { resolveAppName } from '../names/resolve.ts';
 import { type Asked, operateBy } from '../operate.ts';
+import { PLAN, REQUEST_ID, YES } from '../options.ts';
 import type { Session } from '../session.ts';
 
 const help = `
-The source runs on. The target is in maintenance and stopped while its volumes are replaced; what they held is kept as
-snapshots VOLUME@TIME@+before-migrate. post_migrate.sh of the target runs before update.sh, and both before the start.
+Copies each replicated volume that both apps declare under the same name. The
+source keeps running. The target is stopped and in maintenance mode while its
+volumes are replaced. covey saves the target's previous data as snapshots named
+VOLUME@TIME@+before-migrate.
+
+Before the target starts, covey runs its post_migrate.sh and then its update.sh.
 
 Examples:
-  covey migrate shop_master.ddb14 shop_qualif.ddb14
-  covey migrate ssh://git@git.example.com/shop.git#master ssh://git@git.example.com/shop.git#qualif --plan`;
+  covey migrate shop_master shop_staging --plan
+  covey migrate https://git.example.com/shop#master shop_staging`;
 
 export function migrate(): Command {
   return new Command('migrate')
-    .description('bring data of one app to another: the volumes that both have by the same name')
-    .argument('<source>', 'the app whose data it is: its name, or REPO#BRANCH')
-    .argument('<target>', 'the app that gets it: its name, or REPO#BRANCH')
-    .option('--no-update', 'do not run update.sh of the target')
-    .option('--wait', "queue behind whoever holds the apps' locks")
-    .option('--plan', 'only print what it would do')
-    .option('--yes', 'do not ask')
-    .option('--request-id <id>', 'the same id twice does its work once')
+    .description("replace an app's data with a copy of another app's data")
+    .argument('<source>', 'app to copy from: its full or short name, or REPO#BRANCH')
+    .argument('<target>', 'app whose data is replaced: its full or short name, or REPO#BRANCH')
+    .option('--no-update', "skip the target's update.sh")
+    .option('--wait', 'wait if another operation has locked either app, instead of failing')
+    .option('--plan', PLAN)
+    .option('--yes', YES)
+    .option('--request-id <id>', REQUEST_ID)
     .addHelpText('after', help)
     .action(
       async (
@@ -46,6 +51,6 @@ export function migrate(): Command {
 /** No name of an app has a "#": it is made of the letters that a slug leaves. */
 async function appRef(text: string, session: Session): Promise<AppRef> {
   const at = text.indexOf('#');
-  if (at < 0) return { name: await appNamed(text, session) };
+  if (at < 0) return { name: await resolveAppName(text, session, { prefix: 'none' }) };
   return { repo: text.slice(0, at), branch: text.slice(at + 1) };
 }

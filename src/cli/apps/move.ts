@@ -4,9 +4,9 @@ import { CoveyError } from '../../errors.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { recorded } from '../ask.ts';
+import { findDeployedApp } from '../names/resolve.ts';
 import { type Asked, operateBy } from '../operate.ts';
-import { APP } from '../options.ts';
+import { APP, PLAN, REQUEST_ID, WAIT } from '../options.ts';
 import type { Session } from '../session.ts';
 
 interface Options extends Omit<DeployRequest, 'slave'>, Asked {
@@ -16,32 +16,36 @@ interface Options extends Omit<DeployRequest, 'slave'>, Asked {
 }
 
 const help = `
-It is a deploy of the repository and branch in the app's record with another master: the newest commit of the branch is taken, or
-with --same-commit the one that runs, and the volumes go along. The app is down from the last increment until it is healthy on the new master. Without --slave
-the app keeps its slave; where that is the new master, the old master becomes the slave.
+A move is a deploy to another master. It deploys the newest commit of the app's
+branch, unless you pass \`--same-commit\`. Replicated volumes move with the app.
+Other volumes start empty. The app is stopped from the final data transfer until
+it is healthy on the new master.
+
+By default, the app keeps its slave. If you move the app to its slave, the old
+master becomes the slave.
 
 Examples:
-  covey move shop_master.ddb14 --to node2 --plan
-  covey move shop_master.ddb14 --to node2 --same-commit
-  covey move shop_master.ddb14 --to node3 --slave node1`;
+  covey move shop --to node2 --plan
+  covey move shop --to node2 --same-commit
+  covey move shop --to node3 --slave node1`;
 
 export function move(): Command {
   return new Command('move')
-    .description('move an app with its data to another node')
+    .description('move an app and its data to another node')
     .argument('<app>', APP)
-    .requiredOption('--to <node>', 'node that is to run the app')
-    .option('--slave <node>', 'node that keeps a replica of its volumes from then on')
-    .option('--no-slave', 'no node keeps a replica')
-    .option('--same-commit', 'take the commit that runs, whatever the branch has by now')
-    .option('--update', 'run update.sh of the release before the start')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .option('--plan', 'only print what it would do')
-    .option('--request-id <id>', 'the same id twice does its work once')
+    .requiredOption('--to <node>', 'move the app to this node')
+    .option('--slave <node>', 'replicate the volumes to this node after the move')
+    .option('--no-slave', 'leave the app without a slave')
+    .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
+    .option('--update', "run the release's update.sh before starting the app")
+    .option('--wait', WAIT)
+    .option('--plan', PLAN)
+    .option('--request-id <id>', REQUEST_ID)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
       const { to, requestId = '' } = options;
       const request = async (session: Session) => {
-        const app = await recorded(name, session);
+        const app = await findDeployedApp(name, session);
         assertMovable(app, to, requestId);
         const place = { master: to, slave: slaveOf(app, to, options.slave) };
         const { repo, branch } = app;

@@ -3,20 +3,23 @@ import { parseInterval } from '../../durations.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { makeTryOut } from '../../ui/try-out.ts';
-import { recorded } from '../ask.ts';
+import { findDeployedApp } from '../names/resolve.ts';
 import { operate } from '../operate.ts';
 import { APP } from '../options.ts';
 import { plain, print, printJson, time } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 
 const help = `
-A copy of the app runs that branch, beside it: shop.example.com is there as cart.shop.example.com for the branch "cart". It gets
-the app's data by covey migrate, follows the branch, and goes by itself with its data. Once more for the same branch changes how
-long it stays.
+A preview runs the branch on a copy of the app's replicated volumes, under its
+own host names. For the branch "cart", shop.example.com becomes
+cart.shop.example.com. New commits on the branch are deployed automatically.
+
+covey removes the preview and its data when it expires or its branch is deleted.
+To change its lifetime, run the command again for the same branch.
 
 Examples:
-  covey try shop_master.ddb14 cart
-  covey try shop_master.ddb14 feature/new-cart --name cart --for 2d`;
+  covey preview shop cart
+  covey preview shop feature/new-cart --name cart --for 2d`;
 
 interface Options {
   name?: string;
@@ -27,27 +30,34 @@ interface Options {
   wait?: boolean;
 }
 
-/** `covey try`: a deploy of the branch, the app's data, and then what is pushed. */
-export function tryOut(): Command {
-  return new Command('try')
-    .description('try a branch: a copy of an app, under an address of its own, for some days')
+/** `covey preview`: deploys the branch, follows it, and copies the app's data. */
+export function preview(): Command {
+  return new Command('preview')
+    .description('deploy a branch as a temporary copy of an app')
     .argument('<app>', APP)
-    .argument('<branch>', 'another branch of its repository')
-    .option('--name <name>', 'what stands before the hosts of the app (default: made of the branch)')
-    .option('--for <time>', 'how long it stays, such as 12h or 7d; off: until somebody destroys it', '7d')
-    .option('--master <node>', "node that runs it (default: the app's slave, or its master if it has none)")
-    .option('--no-data', 'begin with empty volumes')
-    .option('--wait', "queue behind whoever holds the apps' locks")
+    .argument('<branch>', "another branch of the app's repository")
+    .option('--name <name>', 'set the host name prefix (default: derived from the branch name)')
+    .option(
+      '--for <time>',
+      'remove the preview after this time, such as 12h or 7d; `off` disables expiry',
+      '7d',
+    )
+    .option(
+      '--master <node>',
+      "run the preview on this node (default: the app's slave, or its master if it has no slave)",
+    )
+    .option('--no-data', "start with empty volumes instead of a copy of the app's data")
+    .option('--wait', 'wait if another operation has locked the app or the preview, instead of failing')
     .addHelpText('after', help)
     .action(async (name: string, branch: string, options: Options, command: Command) => {
       const time = parseInterval(options.for);
       await withPeer(command, async (session) => {
-        const app = await recorded(name, session);
+        const app = await findDeployedApp(name, session);
         const before = (await appsNow(session)).find(
           (each) => each.repo === app.repo && each.branch === branch,
         );
         if ((options.master ?? before?.master ?? (app.slave || app.master)) === app.master)
-          warnOfSharedNode(app, session);
+          await warnOfSharedNode(app, session);
         const wanted = {
           ...{ of: app, branch, label: options.name ?? '', until: time === 0 ? 0 : Date.now() + time },
           ...{ master: options.master, isNew: !before, data: options.data, wait: options.wait ?? false },
@@ -67,10 +77,10 @@ export function tryOut(): Command {
     });
 }
 
-function warnOfSharedNode({ name, master }: App, { json }: Session): void {
+async function warnOfSharedNode({ name, master }: App, { json, shorten }: Session): Promise<void> {
   const warning = `The preview runs on ${master}, the node of ${name}, and shares its processors, memory and disk. Use --master to choose another node.`;
   if (json) printJson({ warning });
-  else print(plain(`warning: ${warning}`));
+  else print(plain(`warning: ${await shorten(warning)}`));
 }
 
 const appsNow = async ({ connection, signal }: Session): Promise<App[]> =>

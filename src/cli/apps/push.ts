@@ -7,6 +7,7 @@ import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
 import type { PushThere__Output as PushThere } from '../../generated/covey/v1/PushThere.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { operateBy } from '../operate.ts';
+import { WAIT } from '../options.ts';
 import { plain, print, printJson } from '../output.ts';
 import type { Session } from '../session.ts';
 import { type Checkout, checkoutAt } from './checkout.ts';
@@ -24,17 +25,32 @@ interface Options {
 /** So many files are named at most that are not deployed. */
 const NAMED = 5;
 
+const help = `
+Sends the branch's commits to the cluster, which stores them, and deploys the
+newest one. Uncommitted changes are not deployed. If you specify \`--master\`
+without \`--slave\`, the app has no slave afterwards.
+
+Examples:
+  covey push --master node1 --slave node2
+  covey push`;
+
 /** `covey push`: the commits go to the cluster, and are deployed from there. */
 export function push(): Command {
   return new Command('push')
-    .description('deploy the commits of this repository, which the nodes keep: it takes no git server')
-    .option('--master <node>', 'node that runs the app (default: the one that it runs on)')
-    .option('--slave <node>', 'node that keeps a replica of its volumes')
-    .option('--name <name>', 'name of the app (default: as before, at first that of the folder)')
-    .option('--branch <name>', 'branch to push (default: the one that is checked out)')
-    .option('--force', 'replace what was pushed before, though it is not in the history of this')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .addHelpText('after', '\nExample:\n  covey push --master node1 --slave node2')
+    .description('deploy the local git repository, without a git server')
+    .option(
+      '--master <node>',
+      'run the app on this node; required for a new app (default: its current master and slave)',
+    )
+    .option('--slave <node>', 'replicate the volumes to this node')
+    .option(
+      '--name <name>',
+      "set the app's name (default: the name from the last push, or the repository's directory name)",
+    )
+    .option('--branch <name>', 'push this branch (default: the current branch)')
+    .option('--force', 'overwrite previously pushed commits that the branch does not contain')
+    .option('--wait', WAIT)
+    .addHelpText('after', help)
     .action(async ({ name, branch, force = false, ...options }: Options, command: Command) => {
       await operateBy(
         command,

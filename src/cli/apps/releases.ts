@@ -5,11 +5,17 @@ import { ask } from '../ask.ts';
 import { APP } from '../options.ts';
 import { plain, table, time } from '../output.ts';
 
+const help = `
+The oldest release is listed first. Times are in UTC.
+
+Example:
+  covey releases shop`;
+
 export function releases(): Command {
   return new Command('releases')
-    .description('list the releases that an app can go back to, oldest first')
+    .description('list the releases that an app can roll back to')
     .argument('<app>', APP)
-    .addHelpText('after', '\nExample:\n  covey releases shop_master.ddb14')
+    .addHelpText('after', help)
     .action(async (app: string, _options: object, command: Command) => {
       await ask(command, clusterMethods.Releases, { app }, ({ releases, problem }) =>
         releasesText(releases, problem),

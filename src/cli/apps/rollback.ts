@@ -2,32 +2,37 @@ import { Command } from 'commander';
 import { CoveyError } from '../../errors.ts';
 import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { withApp } from '../ask.ts';
 import { type Asked, operateBy } from '../operate.ts';
-import { APP } from '../options.ts';
+import { APP, PLAN, REQUEST_ID, WAIT, YES } from '../options.ts';
 
 const help = `
-The app is stopped, its volumes are put back to what they held when that release ended, and that release is started, with
-the images that it ran. What they hold now is kept: the same command again brings both back. update.sh is not run.
+Stops the app, restores its replicated volumes to their state when the earlier
+release was replaced, and starts that release with its original images.
+update.sh does not run.
+
+covey saves the current data as snapshots. To undo a rollback, run the command
+again. This does not undo a rollback with \`--data-only\`.
 
 Examples:
-  covey rollback shop_master.ddb14 --plan
-  covey rollback shop_master.ddb14
-  covey rollback shop_master.ddb14 --to 4f8d2c --code-only`;
+  covey rollback shop --plan
+  covey rollback shop
+  covey rollback shop --to 4f8d2c --code-only`;
 
 export function rollback(): Command {
   return new Command('rollback')
-    .description('bring an app back to an earlier release, code and data')
+    .description("roll back an app's code and data to an earlier release")
     .argument('<app>', APP)
     .option(
       '--to <deploy>',
-      'deploy id of the release, or how it begins; without it the one before the present one',
+      'return to the release with this deploy ID or ID prefix (default: the previous release)',
     )
-    .option('--code-only', 'leave the data as it is')
-    .option('--data-only', 'leave the release as it is')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .option('--plan', 'only print what it would do')
-    .option('--yes', 'do not ask')
-    .option('--request-id <id>', 'run only once for this ID; has no effect with --data-only')
+    .option('--code-only', 'roll back the code and keep the current data')
+    .option('--data-only', 'roll back the data and keep the current code')
+    .option('--wait', WAIT)
+    .option('--plan', PLAN)
+    .option('--yes', YES)
+    .option('--request-id <id>', `${REQUEST_ID}; has no effect with \`--data-only\``)
     .addHelpText('after', help)
     .action(async (app: string, options: RollbackRequest & Asked, command: Command) => {
       if (options.codeOnly && options.dataOnly)
@@ -37,7 +42,7 @@ export function rollback(): Command {
       await operateBy(
         command,
         clusterMethods.Rollback,
-        { ...options, app },
+        (session) => withApp({ ...options, app }, session, { prefix: 'none' }),
         {
           ...options,
           question: 'Roll it back?',

@@ -2,16 +2,17 @@ import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withApp } from '../ask.ts';
 import { follow } from '../operate.ts';
-import { APP } from '../options.ts';
+import { APP, WAIT } from '../options.ts';
 import { withPeer } from '../session.ts';
 import { backupCluster } from './cluster.ts';
 
 const help = `
-With the data goes what the app needs elsewhere: its record, release, secrets and certificates. It runs on meanwhile. After
-Ctrl-C the next backup goes on where this one was.
+A backup contains the app's replicated volumes, record, release, secrets and
+certificates. The app keeps running. If you interrupt a backup, the next one
+resumes it.
 
 Examples:
-  covey backup shop_master.ddb14
+  covey backup shop
   covey backup --consul`;
 
 interface Options {
@@ -21,16 +22,16 @@ interface Options {
 
 export function backup(): Command {
   return new Command('backup')
-    .description('send an app, as it is now, to the store of backups')
+    .description('back up an app to the backup store now')
     .argument('[app]', APP)
-    .option('--consul', 'what Consul alone has: users, tokens, secrets, records')
-    .option('--wait', "queue behind whoever holds the app's lock")
+    .option('--consul', 'back up the cluster data in Consul instead: users, tokens, secrets and records')
+    .option('--wait', WAIT)
     .addHelpText('after', help)
     .action(async (app: string | undefined, options: Options, command: Command) => {
       const { wait = false, consul = false } = options;
       if (app === undefined || consul) {
         if (consul && app === undefined) return await backupCluster(command);
-        return command.error('error: name an app, or give --consul');
+        return command.error('error: specify either an app or `--consul`');
       }
       await withPeer(command, async (session) => {
         const { connection, signal } = session;

@@ -3,20 +3,29 @@ import { formatSize } from '../../access/sizes.ts';
 import type { BackupsReply__Output as BackupsReply } from '../../generated/covey/v1/BackupsReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
+import { appsInBackups } from '../names/resolve.ts';
+import { APP } from '../options.ts';
 import { table, time } from '../output.ts';
 import { proofsText } from './prove.ts';
+import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
-/** The store may be far away, in milliseconds. */
-export const DEADLINE = 3 * 60_000;
+const help = `
+Lists the newest backup of each app. If you name an app, lists all of its
+backups, oldest first.
+
+Examples:
+  covey backups
+  covey backups shop`;
 
 export function backups(): Command {
   return new Command('backups')
-    .description('list the newest backup of each app, or all of one, oldest first')
-    .argument('[app]', 'name of the app; also of one that is gone')
-    .addHelpText('after', '\nExample:\n  covey backups shop_master.ddb14')
+    .description('list backups')
+    .argument('[app]', `${APP}; it may be a removed app`)
+    .addHelpText('after', help)
     .action(async (app: string | undefined, _: object, command: Command) => {
       await ask(command, clusterMethods.Backups, { app: app ?? '', at: '' }, backupsText, {
-        deadline: DEADLINE,
+        deadline: BACKUP_STORE_TIMEOUT_MS,
+        lookup: { fallback: appsInBackups },
       });
     });
 }

@@ -5,7 +5,7 @@ import { ask } from '../ask.ts';
 import { assertAnswerable, confirmed } from '../operate.ts';
 import { listed, print, printJson, table, time } from '../output.ts';
 import { withPeer } from '../session.ts';
-import { DEADLINE } from './backups.ts';
+import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
 export async function backupCluster(command: Command): Promise<void> {
   await ask(
@@ -14,7 +14,7 @@ export async function backupCluster(command: Command): Promise<void> {
     {},
     ({ id, at, warnings }) =>
       [`Consul's data of ${time(at)} is in the backup ${id.slice(0, 8)}.`, ...warnings].join('\n'),
-    { deadline: DEADLINE },
+    { deadline: BACKUP_STORE_TIMEOUT_MS },
   );
 }
 
@@ -35,7 +35,7 @@ export async function restoreCluster(command: Command, options: Options): Promis
       connection.call(
         clusterMethods.RestoreCluster,
         { ...request, overwrite },
-        { signal, deadline: DEADLINE },
+        { signal, deadline: BACKUP_STORE_TIMEOUT_MS },
       );
     const shown = await call({ at, id: '', planOnly: true });
     if (json && plan) return printJson(shown);

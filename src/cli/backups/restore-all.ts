@@ -10,7 +10,7 @@ import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
 import { plain, print, printJson, table, time } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
-import { DEADLINE } from './backups.ts';
+import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
 interface Options {
   at?: string;
@@ -57,7 +57,7 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const [{ backups }, { apps }, { nodes }] = await Promise.all([
-      connection.call(clusterMethods.Backups, { app: '', at }, { signal, deadline: DEADLINE }),
+      connection.call(clusterMethods.Backups, { app: '', at }, { signal, deadline: BACKUP_STORE_TIMEOUT_MS }),
       connection.call(clusterMethods.Apps, {}, { signal }),
       connection.call(clusterMethods.Nodes, {}, { signal }),
     ]);
@@ -84,8 +84,8 @@ async function bringBack(
   request: { app: string; requestId: string },
   session: Session,
 ): Promise<{ code: string; message: string } | undefined> {
-  const { signal, json } = session;
-  if (!json) print(`\n${request.app}`);
+  const { signal, json, shorten } = session;
+  if (!json) print(`\n${await shorten(request.app)}`);
   try {
     await operate(session, clusterMethods.Restore, request);
     return undefined;
@@ -93,8 +93,8 @@ async function bringBack(
     // It says what became of the one that was under way.
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
-    if (!json) print(`${request.app}: ${plain(message)}`);
-    if (!json && hint) print(plain(hint));
+    if (!json) print(plain(await shorten(`${request.app}: ${message}`)));
+    if (!json && hint) print(plain(await shorten(hint)));
     return { code, message };
   }
 }

@@ -3,7 +3,7 @@ import { CoveyError } from '../../errors.ts';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
-import { count } from '../options.ts';
+import { addFormerOption, count } from '../options.ts';
 import { time } from '../output.ts';
 import { readValue } from '../secrets/value.ts';
 import { interruptible } from '../session.ts';
@@ -14,7 +14,7 @@ const DEADLINE = 5 * 60_000;
 
 interface Options {
   every?: string;
-  prove?: string;
+  verify?: string;
   keep?: string;
   limitUpload?: number;
   between?: string;
@@ -23,39 +23,55 @@ interface Options {
 }
 
 const help = `
-URL is a folder, or one of restic's: sftp:USER@HOST:/PATH, rest:https://HOST/PATH, s3:https://HOST/BUCKET. The place is tried
-before it counts; where it has no repository, one is made. Password and credentials are asked for, or come from standard input
-as lines NAME=VALUE: RESTIC_PASSWORD; AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY; RESTIC_REST_USERNAME, RESTIC_REST_PASSWORD.
-For a store with a private CA, add RESTIC_CACERT with the path of the CA certificate on every node.
-Keep the password outside of the cluster: without it nobody can read a backup.
+Without a URL or options, the command shows the current settings.
+
+The URL is a directory or a restic location: \`sftp:USER@HOST:/PATH\`,
+\`rest:https://HOST/PATH\` or \`s3:https://HOST/BUCKET\`. covey tests the store
+before it saves the setting, and creates a restic repository if there is none.
+
+The command prompts for the password and credentials. It can also read them from
+standard input, as NAME=VALUE lines:
+
+- \`RESTIC_PASSWORD\`
+- \`AWS_ACCESS_KEY_ID\` and \`AWS_SECRET_ACCESS_KEY\`, for S3
+- \`RESTIC_REST_USERNAME\` and \`RESTIC_REST_PASSWORD\`, for a REST server
+- \`RESTIC_CACERT\`, for a private CA: the path of its certificate on every node
+
+Store the password outside the cluster. Backups cannot be read without it.
 
 Examples:
   covey backup-store
   covey backup-store sftp:backup@vault.example.com:/srv/covey --every 1d --keep 1d:1w:4w:1y
   covey backup-store s3:https://s3.example.com/covey < store.env
   covey backup-store --every 1d --between 22:00-06:00
-  covey backup-store --every 6h --prove 7d`;
+  covey backup-store --every 6h --verify 7d`;
 
 export function backupStore(): Command {
-  return new Command('backup-store')
-    .description('say where backups of all apps go, how often and for how long, or show it')
-    .argument('[url]', 'the place; without it the present one stays')
-    .option('--every <interval>', 'back up each app so often: 6h, 1d; off: only by hand')
+  const store = new Command('backup-store')
+    .description('configure or show the backup store and schedule')
+    .argument('[url]', 'location of the store (default: the current store)')
     .option(
-      '--prove <interval>',
-      'restore the newest of each so often into a copy, and see whether it answers: 7d; off',
+      '--every <interval>',
+      'back up each app at this interval, such as 6h or 1d; `off` disables scheduled backups',
     )
-    .option('--keep <pattern>', 'which backups stay, as the pattern of snapshots: 1d:1w:4w:1y')
-    .option('--limit-upload <KiB/s>', 'what a node sends at most; 0: as fast as it goes', limitIn)
+    .option(
+      '--verify <interval>',
+      "verify each app's newest backup at this interval, such as 7d; `off` disables scheduled verification",
+    )
+    .option('--keep <pattern>', 'retain backups by this pattern, such as 1d:1w:4w:1y; `off` retains all')
+    .option('--limit-upload <KiB/s>', 'limit the upload rate of each node; 0 removes the limit', limitIn)
     .option(
       '--between <hours>',
-      'by the clock begin only in these hours, such as 22:00-06:00; none lifts that',
+      'start scheduled backups only during these hours, such as 22:00-06:00; `none` removes the restriction',
     )
-    .option('--zone <name>', 'time zone of these hours, such as Europe/Berlin; else that of this machine')
-    .option('--adopt', 'go on with the backups of another cluster as this one’s own')
+    .option(
+      '--zone <name>',
+      "set the time zone of `--between`, such as Europe/Berlin (default: this machine's)",
+    )
+    .option('--adopt', 'use a store that contains the backups of another cluster')
     .addHelpText('after', help)
     .action(async (url: string | undefined, options: Options, command: Command) => {
-      const { every = '', prove = '', keep = '', limitUpload, between = '', adopt = false } = options;
+      const { every = '', verify: prove = '', keep = '', limitUpload, between = '', adopt = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       if (url === undefined && Object.keys(options).length === 0)
         return ask(command, clusterMethods.BackupStore, {}, storeText);
@@ -64,6 +80,7 @@ export function backupStore(): Command {
       const request = { url: url ?? '', ...secrets, every, prove, keep, ...limit, between, zone, adopt };
       await ask(command, clusterMethods.SetBackupStore, request, storeText, { deadline: DEADLINE });
     });
+  return addFormerOption(store, '--prove', '--verify');
 }
 
 const limitIn = (text: string): number => (text === '0' ? 0 : count(text));

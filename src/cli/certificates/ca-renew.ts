@@ -11,20 +11,24 @@ const example =
   'ssh root@node1 docker exec covey-consul consul kv export covey/certificates/ | covey ca renew --dir ~/covey-ca |\n' +
   '    ssh root@node1 docker exec -i covey-consul consul kv import -';
 
+const help = `
+Reads the output of \`consul kv export\` from standard input, and prints the
+renewed certificates for \`consul kv import\`. After the import, each node loads
+its new certificate within a minute.
+
+Examples:
+  covey ca renew --dir ~/covey-ca < certificates.json > renewed.json
+  ${example}`;
+
 /**
  * `covey ca renew`: a filter between `consul kv export` and `consul kv import`. So the key stays
  * where it is, and it works also when all certificates have ended.
  */
 export function caRenew(): Command {
   return new Command('renew')
-    .description(
-      'renew the certificates of all nodes: reads what Consul has of them, and writes what it is to have',
-    )
-    .option('--dir <dir>', 'folder of the certificate authority', '.')
-    .addHelpText(
-      'after',
-      `\nEach node takes its own within a minute.\n\nExample:\n  covey ca renew --dir ~/covey-ca < certificates.json > renewed.json\n  ${example}`,
-    )
+    .description('renew the certificates of all nodes')
+    .option('--dir <dir>', 'read the CA from this directory', '.')
+    .addHelpText('after', help)
     .action(async ({ dir }: { dir: string }) => {
       const { openRenewer } = await import('../../rpc/ca.ts');
       const renewer = await openRenewer(dir);

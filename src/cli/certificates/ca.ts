@@ -11,12 +11,17 @@ import { caRenew } from './ca-renew.ts';
 const authority = () => import('../../rpc/ca.ts');
 
 export function ca(): Command {
-  const command = new Command('ca').description("make the cluster's certificates");
+  const command = new Command('ca')
+    .description("manage the cluster's CA and certificates")
+    .addHelpText(
+      'after',
+      '\nExamples:\n  covey ca init --dir ~/covey-ca\n  covey ca issue alice --role operator --dir ~/covey-ca',
+    );
   command
     .command('init')
-    .description('make the certificate authority: ca.pem for every node, ca.key to keep safe')
-    .option('--dir <dir>', 'folder to write to', '.')
-    .option('--force', 'replace what is there')
+    .description('create the CA: ca.pem for every node, and the private key ca.key')
+    .option('--dir <dir>', 'write the files to this directory', '.')
+    .option('--force', 'overwrite existing files')
     .addHelpText('after', '\nExample:\n  covey ca init --dir ~/covey-ca')
     .action(async ({ dir, force }: { dir: string; force?: boolean }, own: Command) => {
       const json = isJson(own);
@@ -29,16 +34,16 @@ export function ca(): Command {
   command
     .command('issue')
     .description('issue a certificate for a node or an operator')
-    .argument('<name>', "the node's name as in Consul, or the operator's")
-    .option('--dir <dir>', 'folder of the certificate authority', '.')
-    .option('--out <dir>', 'folder to write to', '.')
-    .option('--san <name|ip>', 'another name or address of the node; repeatable', collect)
+    .argument('<name>', 'Consul name of the node, or name of the operator')
+    .option('--dir <dir>', 'read the CA from this directory', '.')
+    .option('--out <dir>', 'write the files to this directory', '.')
+    .option('--san <name|ip>', 'add a host name or IP address to the certificate (repeatable)', collect)
     .addOption(
-      new Option('--role <role>', 'who has it: a node or a person')
+      new Option('--role <role>', 'issue the certificate for a node (peer) or a person (operator)')
         .choices(['peer', 'operator'])
         .default('peer'),
     )
-    .option('--force', 'replace what is there')
+    .option('--force', 'overwrite existing files')
     .addHelpText(
       'after',
       '\nExamples:\n  covey ca issue node1 --dir ~/covey-ca --out node1-tls --san 10.0.0.1' +
@@ -53,13 +58,16 @@ export function ca(): Command {
     });
   command
     .command('bundle')
-    .description('make the one file that a new node joins with: certificate, settings and keys')
+    .description("create a join bundle with a new node's certificate, keys and settings")
     .argument('<name>', 'name of the new node')
-    .requiredOption('--address <ip>', 'its address, by which the other nodes reach it')
-    .requiredOption('--like <file>', 'a copy of /etc/covey/node.env of any node of the cluster')
-    .option('--dir <dir>', 'folder of the certificate authority', '.')
-    .option('--out <file>', 'file to write (default: NAME.join)')
-    .option('--force', 'replace what is there')
+    .requiredOption('--address <ip>', 'set the IPv4 address at which the other nodes reach the new node')
+    .requiredOption(
+      '--like <file>',
+      "read the cluster's settings from this copy of any node's /etc/covey/node.env",
+    )
+    .option('--dir <dir>', 'read the CA from this directory', '.')
+    .option('--out <file>', 'write the bundle to this file (default: NAME.join)')
+    .option('--force', 'overwrite existing files')
     .addHelpText(
       'after',
       '\nExample:\n  covey ca bundle node4 --address 10.0.0.4 --like node1.env --dir ~/covey-ca',
@@ -79,7 +87,7 @@ export function ca(): Command {
 
 function caRoot(): Command {
   return new Command('root')
-    .description("print the root certificate that the internal certificates of the cluster's sites end in")
+    .description("print the root certificate of the sites' internal certificates")
     .addHelpText('after', '\nExample:\n  covey ca root > cluster-root.pem')
     .action(async (_: object, command: Command) => {
       await ask(command, clusterMethods.RootCertificate, {}, (root) => root.certificate.trimEnd());

@@ -8,7 +8,8 @@ import type { NodeOptions, Verb } from './set-up.ts';
 /** Makes nodes of machines, over SSH, and keeps several clusters apart. */
 export function cluster(): Command {
   return new Command('cluster')
-    .description('make a cluster of machines that SSH reaches, and choose the one to ask')
+    .description('set up and upgrade nodes over SSH, and switch clusters')
+    .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')
     .addCommand(init())
     .addCommand(add())
     .addCommand(upgrade())
@@ -18,11 +19,8 @@ export function cluster(): Command {
 }
 
 function init(): Command {
-  const kinds = new Option(
-    '--certificates <kind>',
-    'where sites get their certificates from (default: acme)',
-  );
-  return newNode(machineCommand('init', 'make a machine the first node of a new cluster'))
+  const kinds = new Option('--certificates <kind>', 'choose the issuer of site certificates (default: acme)');
+  return newNode(machineCommand('init', 'create a cluster with this machine as its first node'))
     .addOption(kinds.choices(['acme', 'internal']))
     .addHelpText(
       'after',
@@ -32,28 +30,32 @@ function init(): Command {
 }
 
 function add(): Command {
-  return newNode(machineCommand('add', 'make a machine a further node of a cluster')).addHelpText(
+  return newNode(machineCommand('add', 'add a machine to the cluster as a node')).addHelpText(
     'after',
     '\nExample:\n  covey cluster add root@server2',
   );
 }
 
 function upgrade(): Command {
-  return machineCommand('upgrade', 'give a node the version of covey that this command has').addHelpText(
+  return machineCommand('upgrade', 'upgrade a node to the version of this CLI').addHelpText(
     'after',
     '\nExample:\n  covey cluster upgrade root@server2',
   );
 }
 
+const secureHelp = `
+Until a cluster is secured, anyone who can reach Consul's ports can change all
+records. New clusters are secured from the start, so only clusters created by an
+earlier version need this command. Apps keep running.
+
+Example:
+  covey cluster secure root@server1 root@server2 root@server3`;
+
 function closing(): Command {
   return new Command('secure')
-    .description('let nobody but nodes into Consul, where whoever reaches its ports can change all records')
-    .argument('<machines...>', 'all nodes of the cluster, as ssh takes them: root@server1')
-    .addHelpText(
-      'after',
-      '\nClusters are so from the beginning, unless they were made by an earlier version. Apps go on.' +
-        '\n\nExample:\n  covey cluster secure root@server1 root@server2 root@server3',
-    )
+    .description("restrict Consul access to the cluster's nodes")
+    .argument('<machines...>', 'SSH destinations of all nodes, such as root@server1')
+    .addHelpText('after', secureHelp)
     .action(async (targets: string[], _: object, command: Command) => {
       const { secure } = await import('./secure.ts');
       await interruptible((signal) => secure(targets, { json: isJson(command) }, signal));
@@ -62,16 +64,22 @@ function closing(): Command {
 
 function newNode(command: Command): Command {
   return command
-    .option('--name <name>', "the node's name (default: the machine's own)")
-    .option('--address <ip>', 'by which the other nodes reach it (default: the one that SSH came by)')
-    .option('--store-size <size>', 'of the file with the volumes (default: 50G, or what the disk allows)');
+    .option('--name <name>', "set the node's name (default: the machine's host name)")
+    .option(
+      '--address <ip>',
+      'set the address at which the other nodes reach the node (default: the address that SSH connected to)',
+    )
+    .option(
+      '--store-size <size>',
+      'set the size of the volume store (default: 50G, or less if the disk is too small)',
+    );
 }
 
 function machineCommand(verb: Verb, description: string): Command {
   return new Command(verb)
     .description(description)
-    .argument('<machine>', 'as ssh takes it: root@server1, or ssh://root@server1:2222')
-    .option('--dry-run', 'look at the machine, and say what would be done')
+    .argument('<machine>', 'SSH destination, such as root@server1 or ssh://root@server1:2222')
+    .option('--dry-run', 'inspect the machine and print the steps without changing anything')
     .action(async (target: string, _: object, command: Command) => {
       const options = command.optsWithGlobals<NodeOptions>();
       const { setUp } = await import('./set-up.ts');
@@ -81,9 +89,12 @@ function machineCommand(verb: Verb, description: string): Command {
 
 function use(): Command {
   return new Command('use')
-    .description('ask this cluster from now on, where no option and no variable says otherwise')
-    .argument('<name>', 'its name, as in covey cluster list')
-    .addHelpText('after', '\nExample:\n  covey cluster use office')
+    .description('set the default cluster')
+    .argument('<name>', 'name of the cluster, as listed by `covey cluster list`')
+    .addHelpText(
+      'after',
+      '\nThe `--cluster` option and `COVEY_CLUSTER` take precedence.\n\nExample:\n  covey cluster use office',
+    )
     .action(async (name: string, _: object, command: Command) => {
       await useCluster(name);
       if (isJson(command)) printJson({ cluster: name });
@@ -97,10 +108,10 @@ function use(): Command {
 
 function list(): Command {
   return new Command('list')
-    .description('list the clusters that are known here, and what you get in by')
+    .description('list the saved clusters and their authentication methods')
     .addHelpText(
       'after',
-      '\nEach is a folder of ~/.covey/clusters, and is forgotten with it.\n\nExample:\n  covey cluster list',
+      '\nEach cluster is a directory in `~/.covey/clusters`. To forget a cluster, delete\nits directory.\n\nExample:\n  covey cluster list',
     )
     .action(async (_: object, command: Command) => {
       const chosen = await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster);

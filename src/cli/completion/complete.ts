@@ -13,7 +13,7 @@ const patience = 2_000;
  */
 export function complete(): Command {
   return new Command('complete')
-    .description('print what may stand at the cursor')
+    .description('print the completions for a partial command line')
     .argument('[words...]')
     .action(async (words: string[], _: object, command: Command) => {
       const program = command.parent ?? command;
@@ -79,7 +79,7 @@ export function wanted(program: Command, before: readonly string[], current: str
   if (open) return { ...valuesOf(open), typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
   if (flag !== undefined && value !== undefined) {
-    const option = optionsOf(command).find(({ long }) => long === flag);
+    const option = findOption(command, flag);
     const { words, kind } = option && takesValue(option) ? valuesOf(option) : nothing;
     // Paths are the shell's business, and shells do not agree on what they complete behind a "=".
     const names = kind === 'files' || kind === 'folders' ? undefined : kind;
@@ -108,10 +108,10 @@ function walk(
     if (open) {
       open = undefined;
     } else if (word.startsWith('-')) {
-      const option = optionsOf(command).find(({ long, short }) => long === word || short === word);
+      const option = findOption(command, word);
       if (option && takesValue(option)) open = option;
     } else {
-      const below = command.commands.find((each) => each.name() === word);
+      const below = command.commands.find((each) => each.name() === word || each.aliases().includes(word));
       if (below) command = below;
       else position++;
     }
@@ -120,6 +120,12 @@ function walk(
 }
 
 const takesValue = ({ required, optional }: Option): boolean => required || optional;
+
+/** Also finds hidden options, such as the former name of a flag. */
+function findOption(command: Command, flag: string): Option | undefined {
+  const own = command.options.find(({ long, short }) => long === flag || short === flag);
+  return own ?? (command.parent ? findOption(command.parent, flag) : undefined);
+}
 
 function optionsOf(command: Command): Option[] {
   const own = command.createHelp().visibleOptions(command);

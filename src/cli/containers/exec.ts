@@ -8,33 +8,36 @@ import type { ExecInput } from '../../generated/covey/v1/ExecInput.ts';
 import type { ExecOutput__Output as ExecOutput } from '../../generated/covey/v1/ExecOutput.ts';
 import type { ExecStart } from '../../generated/covey/v1/ExecStart.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
+import { resolveAppName } from '../names/resolve.ts';
 import { APP, collect } from '../options.ts';
 import { printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
+const help = `
+Standard input, output and error are passed through unchanged. If covey exits
+before the command does, it closes the command's input. With \`--tty\`, it also
+sends Ctrl-C and Ctrl-D. A command that ignores these keeps running.
+
+Examples:
+  covey exec shop --service db -- pg_dump -U shop shop > shop.sql
+  covey exec shop --service web --tty -- sh`;
+
 /** `covey exec`: input, output and exit status are those of the command. */
 export function exec(): Command {
   return new Command('exec')
-    .description('run a command in a container of an app, wherever it runs')
+    .description("run a command in one of an app's containers")
     .argument('<app>', APP)
-    .argument('<command...>', 'behind --: the program and its arguments, which no shell looks at')
-    .option('--service <name>', 'service of its compose file; may be left out where there is only one')
-    .option('--container <name>', 'this container')
-    .option('--node <node>', "on this one of several nodes that run it (default: the app's master)")
-    .option('-t, --tty', 'give the command this terminal')
-    .option('-e, --env <name=value>', 'for the environment of the command; may be repeated', collect)
-    .option('-u, --user <user>', 'user, or user:group, that it runs as')
-    .addHelpText(
-      'after',
-      `
-Its standard input, output and error are those of the command, byte for byte. When covey is ended before the command, the
-command's input ends, and on a terminal Ctrl-C and Ctrl-D are typed; what goes on nevertheless runs to its own end.
-
-Examples:
-  covey exec shop_master.ddb14 --service db -- pg_dump -U shop shop > shop.sql
-  covey exec shop_master.ddb14 --service web --tty -- sh`,
+    .argument('<command...>', 'program and arguments, after `--`; no shell interprets them')
+    .option('--service <name>', 'use a container of this service; optional if the app has only one service')
+    .option('--container <name>', 'use this container')
+    .option(
+      '--node <node>',
+      "use this node, for a service that runs on several nodes (default: the app's master)",
     )
+    .option('-t, --tty', 'allocate a terminal for the command')
+    .option('-e, --env <name=value>', 'set an environment variable (repeatable)', collect)
+    .option('-u, --user <user>', 'run as this user or user:group')
+    .addHelpText('after', help)
     .action(
       async (typed: string, argv: string[], options: ExecStart & { env?: string[] }, command: Command) => {
         const { tty = false, env = [] } = options;
@@ -44,7 +47,7 @@ Examples:
         }
         await withPeer(command, async (session) => {
           const { connection, signal, json } = session;
-          const app = await appNamed(typed, session);
+          const app = await resolveAppName(typed, session);
           const size = tty ? terminalSize(stdout) : undefined;
           const start: ExecStart = { ...options, app, argv, environment: env, ...(size && { size }) };
           const restore = tty ? rawTerminal(stdin) : () => undefined;

@@ -4,45 +4,52 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { LogsEvent__Output as LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
 import { exitCodes } from '../exit.ts';
+import { resolveAppName } from '../names/resolve.ts';
 import { APP } from '../options.ts';
 import { harmless, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
+const help = `
+Each line starts with the name of its service. To preserve their order, lines
+from the containers' standard output and standard error are both printed to
+standard output. With \`--json\`, each line names its stream.
+
+On a terminal, covey removes control sequences. In a pipe, lines are unchanged.
+
+Examples:
+  covey logs shop --service web --since 10m
+  covey logs shop --follow --tail 0`;
+
 /** `covey logs`; with --follow until Ctrl-C, which is its usual end. */
 export function logs(): Command {
   return new Command('logs')
-    .description("show what an app's containers have written, wherever they run")
+    .description("show the logs of an app's containers")
     .argument('<app>', APP)
-    .option('--service <name>', 'only this service of its compose file')
-    .option('--container <name>', 'only this container')
-    .option('--node <node>', "on this one of several nodes that run it (default: the app's master)")
+    .option('--service <name>', 'show only this service')
+    .option('--container <name>', 'show only this container')
+    .option(
+      '--node <node>',
+      "use this node, for a service that runs on several nodes (default: the app's master)",
+    )
     .addOption(
       new Option(
         '-n, --tail <lines>',
-        'the last lines of each container, 10000 at most (default: 100, with --since 10000)',
+        "show this many of each container's last lines, at most 10000 (default: 100, or 10000 with `--since`)",
       ).argParser(count),
     )
-    .option('--since <time>', 'only what was written since then: 2026-03-01T10:00:00Z, or 10m, 2h, 1d ago')
-    .option('-f, --follow', 'go on with what is written from now on, until Ctrl-C')
-    .option('-t, --timestamps', 'the time before each line')
-    .addHelpText(
-      'after',
-      `
-Each line has its service before it. What containers write to standard output and to standard error both goes to standard
-output, as with docker compose and kubectl, so that the order stays; with --json each line says which it was. On a
-terminal nothing of a line steers it; in a pipe it is as it was written.
-
-Examples:
-  covey logs shop_master.ddb14 --service web --since 10m
-  covey logs shop_master.ddb14 --follow --tail 0`,
+    .option(
+      '--since <time>',
+      'show only lines since this time or age, such as 2026-03-01T10:00:00Z, 10m, 2h or 1d',
     )
+    .option('-f, --follow', 'stream new lines until you press Ctrl-C')
+    .option('-t, --timestamps', 'print the time before each line')
+    .addHelpText('after', help)
     .action(async (typed: string, options: LogsRequest & { timestamps?: boolean }, command: Command) => {
       const { follow, timestamps = false } = options;
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
-        const app = await appNamed(typed, session, { isReadOnly: true });
+        const app = await resolveAppName(typed, session, { prefix: 'any' });
         const show = json ? showJson : logWriter(process.stdout, timestamps);
         const limits = { signal, ...(follow && { idle: 'never' as const }) };
         try {
@@ -59,7 +66,7 @@ Examples:
 
 function count(text: string): number {
   if (/^\d{1,6}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It is no number of lines.');
+  throw new InvalidArgumentError('Expected a number of lines.');
 }
 
 /** What is no text in UTF-8 is told with replacement characters. */

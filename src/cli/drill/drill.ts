@@ -7,10 +7,10 @@ import { CoveyError } from '../../errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type Drill, drillable, planDrill, targetsOf } from '../../ui/drill-plan.ts';
 import { bringHome, type Driller, runDrill } from '../../ui/drill-run.ts';
-import { recorded } from '../ask.ts';
 import { problems } from '../exit.ts';
+import { findDeployedApp } from '../names/resolve.ts';
 import { assertAnswerable, confirmed, follow } from '../operate.ts';
-import { APP, count } from '../options.ts';
+import { APP, addFormerOption, count, PLAN, YES } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 import { planText, reportText } from './plan.ts';
@@ -21,7 +21,7 @@ interface Options {
   rate?: number;
   path?: string;
   expect?: string;
-  longest?: Span;
+  timeout?: Span;
   plan?: boolean;
   yes?: boolean;
 }
@@ -32,47 +32,49 @@ interface Span {
 }
 
 const help = `
-The app is deployed again at the commit that runs, moved to another node, and moved back. All the while its first site by HTTP and its
-first one by HTTPS are asked for, through every node that is alive at once: by HTTP/1.1 on kept and on new connections and by HTTP/2, in turn.
-A request fails that does not bring, within a minute, the status and the body that the app gave before. With --expect the body has to have that
-text in it instead; without it, where the page was not the same twice, it has to be whole and not empty. Any certificate will do: what is tried is
-who answers.
-A request is sent once more, and counts as retried, where the other side closed a kept connection as it came, as in a browser.
+Redeploys the app at its running commit, moves it to another node and moves it
+back. Meanwhile, covey sends requests to the app's first HTTP site and first
+HTTPS site through every live node. It alternates between HTTP/1.1 keep-alive
+connections, new connections and HTTP/2. It does not validate certificates.
 
-Ctrl-C ends the load, and the operation that runs is undone. A drill that ends early brings the app back; where it cannot, or was given
-up by Ctrl-C, it says how.
+A request fails unless it returns, within a minute, the same status and body as
+before the drill. With \`--expect\`, the body must contain that text instead. If
+the page varies and \`--expect\` is not set, the body must be complete and not
+empty. If the server closes a keep-alive connection just as a request is sent,
+covey resends the request once, like a browser, and counts it as retried.
+
+Ctrl-C stops the load and undoes the running operation. If a drill fails, covey
+moves the app back. If it cannot, or after Ctrl-C, it prints the command to run.
 
 Examples:
-  covey drill shop_master.ddb14 --plan
-  covey drill shop_master.ddb14 --to node3 --rate 200 --path /up
-  covey drill shop_master.ddb14 --redeploy-only --expect 'Our shop' --yes`;
+  covey drill shop --plan
+  covey drill shop --to node3 --rate 200 --path /up
+  covey drill shop --redeploy-only --expect 'Our shop' --yes`;
 
 export function drill(): Command {
-  return new Command('drill')
-    .description(
-      'put load on an app while it is deployed again and moved there and back, and count what fails',
-    )
+  const drill = new Command('drill')
+    .description('count failed requests during a test redeploy and move')
     .argument('<app>', APP)
-    .option('--to <node>', 'node that it is moved to (default: its slave, or else another one that is alive)')
-    .option('--redeploy-only', 'deploy it again, and move it nowhere')
-    .option('--rate <n>', `requests a second, ${MOST_PER_SECOND} at most (default: 50)`, rate)
+    .option('--to <node>', 'move the app to this node (default: its slave, or else another live node)')
+    .option('--redeploy-only', 'redeploy the app without moving it')
     .option(
-      '--path <path>',
-      'page that is asked for (default: the one that the address of the site names)',
-      path,
+      '--rate <n>',
+      `send this many requests per second, at most ${MOST_PER_SECOND} (default: 50)`,
+      rate,
     )
-    .option('--expect <text>', 'a text that is always on the page, where the page itself changes')
-    .option('--longest <time>', 'give up after that long, such as 30m (default: 1h)', span)
-    .option('--plan', 'only print what it would do')
-    .option('--yes', 'do not ask')
+    .option('--path <path>', "request this path (default: the path in the site's address)", path)
+    .option('--expect <text>', 'require this text in each response, instead of an identical body')
+    .option('--timeout <time>', 'abort the drill after this time, such as 30m (default: 1h)', span)
+    .option('--plan', PLAN)
+    .option('--yes', YES)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
       const { plan: planOnly = false, yes = false } = options;
-      const { longest = { text: '1h', ms: HOUR } } = options;
+      const { timeout = { text: '1h', ms: HOUR } } = options;
       assertAnswerable({ plan: planOnly, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
-        const app = await recorded(name, session);
+        const app = await findDeployedApp(name, session);
         const sites = drillable(app, options.path);
         const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
         const { to = '', redeployOnly = false } = options;
@@ -81,13 +83,13 @@ export function drill(): Command {
           ...planDrill(app, { to, redeployOnly }, nodes),
           failures: [],
         };
-        if (!json) print(planText(planned));
+        if (!json) print(await session.shorten(planText(planned)));
         else if (planOnly || !yes) printJson(planned);
         if (planOnly || (!yes && !(await confirmed('Drill it?', session)))) return;
         const targets = targetsOf(planned, sites, nodes);
         const lanes = await lanesOf(targets, { text: options.expect, signal });
-        await withinTime(longest, session, async (limited) => {
-          const driller = drillerOf(app.name, limited);
+        await withinTime(timeout, session, async (limited) => {
+          const driller = drillerOf(app.name, await session.shorten(app.name), limited);
           const failure = await runDrill(planned, { app, lanes, driller });
           if (planned.all.failed > 0) process.exitCode = problems;
           if (json) printJson(planned);
@@ -96,19 +98,20 @@ export function drill(): Command {
         });
       });
     });
+  return addFormerOption(drill, '--longest', '--timeout');
 }
 
-const drillerOf = (name: string, session: Session): Driller => ({
+const drillerOf = (name: string, shortName: string, session: Session): Driller => ({
   signal: session.signal,
   deploy: async (request) => {
     const { connection, signal } = session;
     const { outcome } = await follow(connection.stream(clusterMethods.Deploy, request, { signal }), session);
     return outcome?.sentBytes ?? 0;
   },
-  master: async () => (await recorded(name, session)).master,
+  master: async () => (await findDeployedApp(name, session)).master,
   onPhase: ({ phase, master }) => {
     const where = { redeploy: 'again on', there: 'to', back: 'to', home: 'back to' }[phase];
-    if (!session.json) print(`\n${name}: ${where} ${master}`);
+    if (!session.json) print(`\n${shortName}: ${where} ${master}`);
   },
 });
 
@@ -119,7 +122,7 @@ async function withinTime(
 ): Promise<void> {
   const late = new AbortController();
   const error = new CoveyError('timeout', `The drill was not over after ${text}.`, {
-    hint: 'Give it longer with --longest. A move takes as long as the first copy of the volumes does.',
+    hint: 'Give it longer with --timeout. A move takes as long as the first copy of the volumes does.',
   });
   const timer = setTimeout(() => late.abort(error), ms);
   try {
@@ -134,16 +137,18 @@ const HOUR = 3_600_000;
 function span(text: string): Span {
   const ms = parseInterval(text);
   if (ms > 0 && ms <= 24 * HOUR) return { text, ms };
-  throw new InvalidArgumentError('It is a day at most.');
+  throw new InvalidArgumentError('Expected a duration of at most one day.');
 }
 
 function rate(text: string): number {
   const value = count(text);
   if (value <= MOST_PER_SECOND) return value;
-  throw new InvalidArgumentError(`It is ${MOST_PER_SECOND} at most.`);
+  throw new InvalidArgumentError(`Expected at most ${MOST_PER_SECOND}.`);
 }
 
 function path(text: string): string {
   if (/^\/[!-~]*$/.test(text)) return text;
-  throw new InvalidArgumentError('It begins with "/", and what is no letter of ASCII is written as %XX.');
+  throw new InvalidArgumentError(
+    'Expected a path that starts with "/". Percent-encode spaces and non-ASCII characters.',
+  );
 }

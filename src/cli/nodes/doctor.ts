@@ -10,9 +10,9 @@ const DEADLINE = 20_000;
 
 export function doctor(): Command {
   return new Command('doctor')
-    .description('examine a node, from its store to its clock: what is wrong, and how to mend it')
-    .argument('[node]', 'node to examine (default: the one that is asked)')
-    .option('--all', 'examine all nodes')
+    .description("diagnose a node's problems and suggest fixes")
+    .argument('[node]', 'node to check (default: the node that the CLI connects to)')
+    .option('--all', 'check all nodes')
     .addHelpText('after', '\nExamples:\n  covey doctor\n  covey doctor node2\n  covey doctor --all')
     .action(async (node: string | undefined, { all = false }: { all?: boolean }, command: Command) => {
       await ask(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {

@@ -5,6 +5,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { assertSpared, type DrainPlan, type Move, planDrain, servicesOn } from '../../ui/drain-plan.ts';
 import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
+import { YES } from '../options.ts';
 import { plain, print, printJson, table } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 
@@ -31,16 +32,19 @@ interface Drained {
 }
 
 const help = `
-An app goes to its slave, if that is alive; else to the node of --to, or to the one that runs the fewest apps. Each is moved as by
-covey move, with the newest commit of its branch, or with --same-commit the one that runs. One goes after the other; where one fails,
-the others are moved all the same. Given again, the command goes on with what is left.
+Moves the apps one at a time, as \`covey move\` does. Each app moves to its slave
+if the slave is alive. Otherwise it moves to the \`--to\` node, or to the node
+that runs the fewest apps. If a move fails, covey continues with the other apps.
+Run the command again to move the remaining ones.
 
-To reboot a node: the node keeps the replicas, also those of the apps that went to their slaves, and gets what is missing when it is
-back. For a node that leaves for good: with --replicas other nodes keep them, or nobody where there is no other one.
+By default, the node stays a slave, and becomes the slave of each moved app that
+had one. This suits a reboot, because replication catches up afterwards. To
+remove the node permanently, pass \`--replicas\`. covey then assigns the replicas
+to other nodes. If no other node is available, the app has no slave.
 
-Services that run on several nodes, by the label covey.nodes, stay where the label names the node: the plan and the end say of which apps.
-
-Where one of them, by the label covey.quorum, would have too few members without the node, nothing is moved. --check asks for that alone.
+Services whose \`covey.nodes\` label names the node stay on it. The plan and the
+result list their apps. covey moves nothing if a service with the \`covey.quorum\`
+label would have too few members without the node.
 
 Examples:
   covey drain node1 --plan
@@ -49,15 +53,15 @@ Examples:
 
 export function drain(): Command {
   return new Command('drain')
-    .description('move all apps off a node, one after the other')
-    .argument('<node>', 'node that is to run no app')
-    .option('--to <node>', 'node for the apps that have no living slave')
-    .option('--replicas', 'it is to keep no replica either')
-    .option('--same-commit', 'take the commits that run, whatever the branches have by now')
-    .option('--wait', "queue behind whoever holds an app's lock")
-    .option('--plan', 'only print what goes where')
-    .option('--check', 'only say whether the node, or its Docker, can be restarted')
-    .option('--yes', 'do not ask')
+    .description('move all apps off a node')
+    .argument('<node>', 'node to drain')
+    .option('--to <node>', 'move apps without a live slave to this node')
+    .option('--replicas', 'also move the replicas off the node')
+    .option('--same-commit', "deploy each app's running commit instead of the newest commit of its branch")
+    .option('--wait', 'wait if another operation has locked an app, instead of failing its move')
+    .option('--plan', 'print the planned moves without changing anything')
+    .option('--check', 'check only that quorum services would survive a restart of the node or its Docker')
+    .option('--yes', YES)
     .addHelpText('after', help)
     .action(async (node: string, options: Options, command: Command) => {
       const { to = '', replicas = false, plan: planOnly = false, check = false, yes = false } = options;
@@ -91,7 +95,7 @@ export function drain(): Command {
         } finally {
           if (drained.failed.length > 0) process.exitCode = problems;
           if (json) printJson(drained);
-          else print(resultText(drained));
+          else print(await session.shorten(resultText(drained)));
         }
       });
     });
@@ -111,9 +115,9 @@ function begun(node: string, { moves, replicas, services, unreadable }: DrainPla
 /** A failure is put down, and the next one's turn comes; only an interrupt ends it all. */
 async function moveOne(move: Move, drained: Drained, options: Options, session: Session): Promise<void> {
   const { app, repo, branch, to } = move;
-  const { signal, json } = session;
+  const { signal, json, shorten } = session;
   const { wait = false, sameCommit = false } = options;
-  if (!json) print(`\n${app}: ${changeOf(move)}`);
+  if (!json) print(await shorten(`\n${app}: ${changeOf(move)}`));
   try {
     if (await isThere(move, drained.node, session)) {
       const request = {
@@ -128,8 +132,8 @@ async function moveOne(move: Move, drained: Drained, options: Options, session: 
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
     drained.failed.push({ app, code, message });
-    if (!json) print(`${app}: ${plain(message)}`);
-    if (!json && hint) for (const line of hint.split('\n')) print(plain(line));
+    if (!json) print(plain(await shorten(`${app}: ${message}`)));
+    if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(plain(line));
   }
 }
 

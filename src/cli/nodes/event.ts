@@ -15,33 +15,33 @@ interface Options {
 }
 
 const help = `
-What is not right is refused at once. Else it is as with consul event: one of the peers acts on it, after those that were fired
-before it for the same app. The payload is JSON of about 400 bytes at most; what is in it stands in docs/reference/consul.md. The id that
-is printed is that of the operation too, in covey history. Without a name and a payload, or with --list, it tells what became
-of the events of late.
+Validates the event and then fires it, as \`consul event\` does. One peer runs the
+operation, after any earlier events for the same app. The printed ID is also the
+operation's ID in \`covey history --json\`.
+
+The payload is limited to about 400 bytes. docs/reference/consul.md describes
+its fields.
 
 Examples:
   covey event deploy '{"repo": "ssh://git@git.example.com/shop.git", "branch": "master", "master": "node1"}' --wait
-  covey event migrate '{"repo": "https://git.example.com/shop", "branch": "master", "target": {"branch": "qualif"}}'
+  covey event migrate '{"repo": "https://git.example.com/shop", "branch": "master", "target": {"branch": "staging"}}'
   covey event --list`;
 
 export function event(): Command {
   return new Command('event')
-    .description(
-      'fire a Consul event that one of the peers acts on, or list what became of those that were fired',
-    )
-    .addArgument(new Argument('[name]', 'name of the event').choices(['deploy', 'destroy', 'migrate']))
-    .argument('[payload]', 'what is to be done, in JSON')
-    .option('--wait', 'follow it until it is done or has failed')
-    .option('--list', 'list the events of late; so it does without a name')
-    .option('--limit <n>', 'of a list only the newest so many, 1000 at most (default: 20)', count)
+    .description('fire a Consul event, or list recent events')
+    .addArgument(new Argument('[name]', 'operation to request').choices(['deploy', 'destroy', 'migrate']))
+    .argument('[payload]', 'parameters of the operation, as JSON')
+    .option('--wait', 'wait until the operation has finished or failed')
+    .option('--list', 'list recent events and their results; this is the default without a name')
+    .option('--limit <n>', 'list this many of the newest events, at most 1000 (default: 20)', count)
     .addHelpText('after', help)
     .action(
       async (name: string | undefined, payload: string | undefined, options: Options, command: Command) => {
         const isList = name === undefined || options.list === true;
-        if (isList && name !== undefined) command.error('error: --list takes no event');
+        if (isList && name !== undefined) command.error('error: `--list` cannot be used with an event name');
         if (!isList && payload === undefined) command.error("error: missing required argument 'payload'");
-        if (isList && options.wait) command.error('error: --wait needs an event');
+        if (isList && options.wait) command.error('error: `--wait` requires an event name');
         await withPeer(command, async (session) => {
           if (name === undefined || payload === undefined) await list(session, options);
           else await fire(session, { name, payload, wait: options.wait ?? false });

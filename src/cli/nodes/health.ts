@@ -9,7 +9,7 @@ import { health as check, interruptible } from '../session.ts';
 
 export function health(): Command {
   return new Command('health')
-    .description('ask every given peer whether it is serving')
+    .description('check whether each configured peer is serving')
     .addHelpText('after', '\nExample:\n  covey health --peer node1:7700 --peer node2:7700')
     .action(async (_: object, command: Command) => {
       const json = isJson(command);

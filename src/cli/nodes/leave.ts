@@ -6,17 +6,21 @@ import { ask } from '../ask.ts';
 const DEADLINE = 90_000;
 
 const help = `
-It has to have a part in no app: covey drain NODE --replicas comes first. Its Consul leaves and stays stopped, so that it counts for no
-majority any more. What else runs on it goes on, with the routes as they were: take it out of DNS, then docker compose down there.
-docker compose up -d lets it join again, as a node that has nothing.
+The node must not be the master or slave of any app, so first run
+\`covey drain NODE --replicas\`. You can run this command on any node.
 
-Examples:
+The node's Consul agent leaves the cluster, stays stopped, and no longer counts
+toward the majority. Its other containers keep running with their last routes.
+Remove the node from DNS, then run \`docker compose down\` in /opt/covey on the
+node. After \`docker compose up -d\`, it rejoins as an empty node.
+
+Example:
   covey drain node4 --replicas --yes && covey leave node4`;
 
 export function leave(): Command {
   return new Command('leave')
-    .description('let a node that is alive leave the cluster for good')
-    .argument('<node>', 'node that goes; any node may be asked')
+    .description('remove a live node from the cluster')
+    .argument('<node>', 'node to remove')
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `${node} has left the cluster. On it: docker compose down`;

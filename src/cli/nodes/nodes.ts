@@ -11,8 +11,8 @@ const GIB = 1024 ** 3;
 
 export function nodes(): Command {
   return new Command('nodes')
-    .description('list the nodes of the cluster')
-    .addHelpText('after', '\nExample:\n  covey nodes --peer node2:7700')
+    .description('list the nodes with their state, version and load')
+    .addHelpText('after', '\nExample:\n  covey nodes')
     .action(async (_: object, command: Command) => {
       await ask(command, clusterMethods.Nodes, {}, nodesText);
     });

@@ -6,18 +6,22 @@ import { ask } from '../ask.ts';
 const DEADLINE = 30_000;
 
 const help = `
-It must not be alive, and have a part in no app: let the slaves of its apps take over (covey deploy … --from-replica), or covey destroy
---lost, and give what it was slave of another slave. Make sure that the machine stays off: one that comes back joins again,
-as a node that has nothing. Of a node that has left (covey leave) the name goes off the list of
-every node; the error names those that do not answer, and the same command completes it once they do.
+The node must be down and must not be the master or slave of any app. First fail
+over its apps with \`covey deploy --from-replica\`, or remove them with
+\`covey destroy --lost\`. Assign another slave to the apps that replicated to it.
+Make sure that the machine stays off, or it will rejoin as an empty node.
 
-Examples:
+After \`covey leave\`, this command removes the node's name from the member list
+of every node. If some nodes are unreachable, the error names them. Run the
+command again when they are back.
+
+Example:
   covey remove node4`;
 
 export function remove(): Command {
   return new Command('remove')
-    .description('take a node that is lost for good out of the cluster')
-    .argument('<node>', 'node that does not come back')
+    .description('remove a permanently lost node from the cluster')
+    .argument('<node>', 'node to remove')
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `${node} is no node of the cluster any more.`;

@@ -5,6 +5,7 @@ import type { SecretsReply__Output as SecretsReply } from '../../generated/covey
 import type { SetSecretReply__Output as SetSecretReply } from '../../generated/covey/v1/SetSecretReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
+import { appsInHistory } from '../names/resolve.ts';
 import { plain, table, time } from '../output.ts';
 import { interruptible } from '../session.ts';
 import { readValue } from './value.ts';
@@ -12,9 +13,18 @@ import { readValue } from './value.ts';
 /** Every secret may have to be written anew, in milliseconds. */
 const ROTATION = 10 * 60_000;
 
+const help = `
+covey stores secrets encrypted. A service receives a secret as a file in memory
+or as an environment variable, as its compose file specifies.
+
+Examples:
+  covey secret set shop db-password
+  covey secret list shop`;
+
 export function secret(): Command {
   return new Command('secret')
-    .description('keep passwords and keys of apps, which get them as files in memory')
+    .description('manage the secrets of apps, such as passwords and keys')
+    .addHelpText('after', help)
     .addCommand(set())
     .addCommand(list())
     .addCommand(remove())
@@ -27,10 +37,10 @@ interface SetOptions {
 }
 
 function set(): Command {
-  return ofApp('set', 'keep a secret of an app, or change it; the value comes from standard input')
-    .argument('<name>', 'as the compose file calls it')
-    .option('--trim', 'leave out a line break at the end of a piped value')
-    .option('--consul <name>', 'it is a token by which the app keeps keys in Consul below service/NAME/')
+  return ofApp('set', 'create or change a secret, reading its value from standard input')
+    .argument('<name>', 'name of the secret in the compose file')
+    .option('--trim', 'remove one trailing newline from a piped value')
+    .option('--consul <name>', 'generate the value: a Consul token for the keys under `service/NAME/`')
     .addHelpText(
       'after',
       '\nExamples:\n  covey secret set shop db-password' +
@@ -43,23 +53,28 @@ function set(): Command {
       const read = () => interruptible((signal) => readValue(`Value of ${name}: `, trim, signal));
       const kept = place === undefined ? { value: await read() } : { place };
       const request = { ...meant(app, command), name, ...kept };
-      await ask(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply));
+      await ask(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
+        isMessage: true,
+      });
     });
 }
 
 function list(): Command {
-  return ofApp('list', 'list the secrets of an app and who asks for them, never their values')
+  return ofApp('list', "list an app's secrets and the services that use them, without their values")
     .addHelpText('after', '\nExample:\n  covey secret list shop')
     .action(async (app: string, _: object, command: Command) => {
       const isWrong = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
-      await ask(command, clusterMethods.Secrets, meant(app, command), listText, { isWrong });
+      await ask(command, clusterMethods.Secrets, meant(app, command), listText, {
+        isWrong,
+        lookup: { fallback: appsInHistory },
+      });
     });
 }
 
 function remove(): Command {
-  return ofApp('remove', 'remove a secret of an app')
-    .argument('<name>', 'as in covey secret list')
-    .option('--force', 'also where the running release asks for it')
+  return ofApp('remove', 'remove a secret')
+    .argument('<name>', 'name of the secret')
+    .option('--force', 'remove the secret even if the running release uses it')
     .addHelpText('after', '\nExample:\n  covey secret remove shop db-password')
     .action(async (app: string, name: string, { force = false }: { force?: boolean }, command: Command) => {
       const request = { ...meant(app, command), name, force };
@@ -68,13 +83,14 @@ function remove(): Command {
         clusterMethods.RemoveSecret,
         request,
         (reply) => `${reply.app} has no ${name} any more.`,
+        { isMessage: true, lookup: { prefix: 'none', fallback: appsInHistory } },
       );
     });
 }
 
 function rotate(): Command {
   return new Command('rotate')
-    .description('encrypt the secrets of all apps by a new key; the same again goes on where it broke off')
+    .description('re-encrypt all secrets with a new key; run it again to resume after an interruption')
     .addHelpText('after', '\nExample:\n  covey secret rotate')
     .action(async (_: object, command: Command) => {
       const text = ({ secrets, fingerprint }: { secrets: number; fingerprint: string }) =>
@@ -86,8 +102,11 @@ function rotate(): Command {
 function ofApp(verb: string, description: string): Command {
   return new Command(verb)
     .description(description)
-    .argument('<app>', 'name of the app, or the URL of its repository')
-    .option('--branch <name>', 'of that repository: the app may be deployed later');
+    .argument('<app>', 'full or short name of the app, or its repository URL with `--branch`')
+    .option(
+      '--branch <name>',
+      'select this branch of the repository URL; the app does not have to be deployed yet',
+    );
 }
 
 /** An app by its name, or by repository and branch as in a deploy. */

@@ -15,9 +15,9 @@ import { outcomeOf, whatOf } from './history.ts';
 
 export function app(): Command {
   return new Command('app')
-    .description('show one app: record, nodes, containers, volumes, releases, and what is wrong with it')
+    .description("show an app's containers, volumes, releases and problems")
     .argument('<app>', APP)
-    .addHelpText('after', '\nExample:\n  covey app shop_master.ddb14')
+    .addHelpText('after', '\nExample:\n  covey app shop')
     .action(async (name: string, _: object, command: Command) => {
       await ask(command, clusterMethods.App, { app: name }, appText);
     });

@@ -10,8 +10,8 @@ import { deployTime, table, time } from '../output.ts';
 
 export function apps(): Command {
   return new Command('apps')
-    .description('list the apps of the cluster')
-    .addHelpText('after', '\nExample:\n  covey apps --json | jq -r ".apps[].name"')
+    .description('list the apps with their nodes, state and URLs')
+    .addHelpText('after', '\nExamples:\n  covey apps\n  covey apps --json | jq -r ".apps[].name"')
     .action(async (_: object, command: Command) => {
       await ask(command, clusterMethods.Apps, {}, appsText);
     });

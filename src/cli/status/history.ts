@@ -4,17 +4,27 @@ import type { HistoryReply__Output as HistoryReply } from '../../generated/covey
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
+import { appsInHistory } from '../names/resolve.ts';
 import { APP, count } from '../options.ts';
 import { plain, table, time } from '../output.ts';
 
+const help = `
+The newest operation is listed last. Times are in UTC.
+
+Examples:
+  covey history
+  covey history shop --limit 5`;
+
 export function history(): Command {
   return new Command('history')
-    .description('list what was done to an app or to all, by whom, and how it ended, the newest last')
-    .argument('[app]', `${APP}; also of one that was destroyed`)
-    .option('--limit <n>', 'only the newest so many, 1000 at most (default: 20)', count)
-    .addHelpText('after', '\nExamples:\n  covey history\n  covey history shop_master.ddb14 --limit 5')
+    .description('list past operations with their callers and outcomes')
+    .argument('[app]', `${APP}; it may be a destroyed app (default: all apps)`)
+    .option('--limit <n>', 'show this many of the newest operations, at most 1000 (default: 20)', count)
+    .addHelpText('after', help)
     .action(async (app = '', { limit = 0 }: { limit?: number }, command: Command) => {
-      await ask(command, clusterMethods.History, { app, limit }, historyText);
+      await ask(command, clusterMethods.History, { app, limit }, historyText, {
+        lookup: { fallback: appsInHistory },
+      });
     });
 }
 

@@ -7,20 +7,22 @@ import { APP } from '../options.ts';
 import { listed, table } from '../output.ts';
 
 const help = `
-An image is looked up in its registry at most once in four hours. covey update takes the newer ones.
+covey checks each image at most once every four hours. To deploy the newer
+images, run \`covey update\`.
 
-Example:
-  covey outdated shop_master.ddb14`;
+Examples:
+  covey outdated
+  covey outdated shop`;
 
 /** For all registries, some of which may not answer, in milliseconds. */
 const PATIENCE = 60_000;
 
 export function outdated(): Command {
   return new Command('outdated')
-    .description('show which images of apps are newer in their registries, base images too')
-    .argument('[app]', `${APP}; without it all apps`, '')
+    .description('check the registries for newer images and base images')
+    .argument('[app]', `${APP} (default: all apps)`)
     .addHelpText('after', help)
-    .action(async (app: string, _options: object, command: Command) => {
+    .action(async (app = '', _options: object, command: Command) => {
       await ask(command, clusterMethods.Outdated, { app }, outdatedText, { deadline: PATIENCE });
     });
 }

@@ -3,7 +3,9 @@ import type { DisputedRecord__Output as DisputedRecord } from '../../generated/c
 import type { RecordSummary__Output as RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { problems } from '../exit.ts';
+import { type AppLookup, resolveAppName } from '../names/resolve.ts';
 import { assertAnswerable, confirmed } from '../operate.ts';
+import { PLAN, YES } from '../options.ts';
 import { deployTime, plain, print, printJson, table } from '../output.ts';
 import { withPeer } from '../session.ts';
 
@@ -15,35 +17,41 @@ interface Options {
 }
 
 const help = `
-Consul may lose records, or get them back from an older backup. The last known ones count until you say which are right:
-restore writes them back, and nothing else changes. accept takes Consul's: apps go to the nodes that these name, with the data that is there,
-and what runs elsewhere is cleared, unless such a node lacks data of the app; an app of which Consul has no record is none any more, and its containers and data stay where they are.
-Any deploy of an app writes its last known record back first.
+A conflict occurs if Consul loses records or is restored from an older backup.
+The nodes use the last known records until you resolve it:
+
+- \`restore\` writes the last known records back to Consul and changes nothing
+  else. A deploy also restores the app's record first.
+- \`accept\` applies the records in Consul, which can delete data. Each app runs
+  on the node that its record names, with the data on that node, and is removed
+  from the node that ran it before. covey rejects this if the named node has
+  neither a volume nor a snapshot of it. If Consul has no record of an app,
+  covey stops managing the app and leaves its containers and data in place.
 
 Examples:
   covey records
   covey records restore
-  covey records accept shop_master.ddb14`;
+  covey records accept shop --plan`;
 
 export function records(): Command {
   return new Command('records')
-    .description('show where the records in Consul contradict what runs, and settle it')
-    .addArgument(
-      new Argument('[way]', 'which records are right: the last known ones, or those of Consul').choices([
-        'restore',
-        'accept',
-      ]),
-    )
-    .argument('[app...]', 'of these apps; all, if none is named')
-    .option('--plan', 'only print what it would do')
-    .option('--yes', 'do not ask')
+    .description("show and resolve conflicts in Consul's app records")
+    .addArgument(new Argument('[action]', 'how to resolve the conflicts').choices(['restore', 'accept']))
+    .argument('[app...]', 'full or short names of the apps (default: all apps with a conflict)')
+    .option('--plan', PLAN)
+    .option('--yes', YES)
     .addHelpText('after', help)
-    .action(async (way: Way | undefined, apps: string[], options: Options, command: Command) => {
+    .action(async (way: Way | undefined, typed: string[], options: Options, command: Command) => {
       const { plan = false, yes = false } = options;
       if (way !== undefined) assertAnswerable({ plan, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const found = await connection.call(clusterMethods.Records, {}, { signal });
+        const lookup: AppLookup = {
+          prefix: 'none',
+          include: async () => found.records.map(({ app }) => app),
+        };
+        const apps = await Promise.all(typed.map((name) => resolveAppName(name, session, lookup)));
         const asked = found.records.filter(({ app }) => apps.length === 0 || apps.includes(app));
         if (way === undefined) {
           if (json) printJson(found);

@@ -4,13 +4,22 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { harmless, plain } from '../output.ts';
 
+const help = `
+Renders the HAProxy and Caddy configuration from the app records.
+
+Example:
+  covey render --app shop --node node2 --diff`;
+
 export function render(): Command {
   return new Command('render')
-    .description("print the configuration of a node's proxies as the records ask for it")
-    .option('--app <app>', 'only what this app, or swarm/<key>, brings')
-    .option('--node <node>', "node to render for (default: the app's master, else the node that is asked)")
-    .option('--diff', 'only how it differs from what is live; exits with 1 where it does')
-    .addHelpText('after', '\nExample:\n  covey render --app shop_master.ddb14 --node node2 --diff')
+    .description('print the proxy configuration generated for a node')
+    .option('--app <app>', 'print only the configuration of this app (full or short name) or of `swarm/KEY`')
+    .option(
+      '--node <node>',
+      "render for this node (default: the app's master, or else the node that the CLI connects to)",
+    )
+    .option('--diff', 'print only the differences from the active configuration')
+    .addHelpText('after', help)
     .action(
       async (
         { app = '', node = '', diff = false }: { app?: string; node?: string; diff?: boolean },

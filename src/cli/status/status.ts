@@ -8,8 +8,8 @@ import { stateText as balancedState, containerStateText } from './apps.ts';
 
 export function status(): Command {
   return new Command('status')
-    .description('show what each node serves, and what is wrong anywhere')
-    .addHelpText('after', '\nExample:\n  covey status || mail -s "cluster" ops@example.com')
+    .description("show the cluster's nodes, containers and problems")
+    .addHelpText('after', '\nExample:\n  covey status')
     .action(async (_: object, command: Command) => {
       await ask(command, clusterMethods.Status, {}, statusText);
     });

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import type { Occurrence__Output as Occurrence } from '../../generated/covey/v1/Occurrence.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
 import { exitCodes } from '../exit.ts';
-import { collect } from '../options.ts';
+import { resolveAppName } from '../names/resolve.ts';
+import { APP, collect } from '../options.ts';
 import { plain, print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
@@ -12,31 +12,31 @@ interface WatchOptions {
   kind?: string[];
 }
 
-export function watch(): Command {
-  return new Command('watch')
-    .description('show what happens in the cluster as it happens, until Ctrl-C')
-    .argument('[app]', 'only what is about this app')
-    .option('--node <node>', 'only what is about this node')
-    .option(
-      '--kind <kind>',
-      'only this kind, such as container.died, or all that begin so, such as container; repeat it for others',
-      collect,
-    )
-    .addHelpText(
-      'after',
-      `
-A line has the time (UTC), the kind, and what has happened. The first is of the kind watch.begun: what happens after it is told.
+const help = `
+Runs until you press Ctrl-C. Each line has the time in UTC, the event's kind and
+a description. The first event, \`watch.begun\`, marks the start of the stream.
 docs/guides/webhooks.md lists the kinds.
 
 Examples:
   covey watch
-  covey watch shop_master.ddb14 --kind container --kind operation.failed
-  covey watch --json | jq -r 'select(.kind == "node.lost") | .node'`,
+  covey watch shop --kind container --kind operation.failed
+  covey watch --json | jq -r 'select(.kind == "node.lost") | .node'`;
+
+export function watch(): Command {
+  return new Command('watch')
+    .description('stream cluster events')
+    .argument('[app]', `${APP} (default: all events)`)
+    .option('--node <node>', 'show only the events of this node')
+    .option(
+      '--kind <kind>',
+      'show only this kind of event, such as container.died, or this category, such as container (repeatable)',
+      collect,
     )
+    .addHelpText('after', help)
     .action(async (typed = '', { node = '', kind: kinds = [] }: WatchOptions, command: Command) => {
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
-        const app = await appNamed(typed, session, { isReadOnly: true });
+        const app = await resolveAppName(typed, session, { prefix: 'any' });
         const request = { app, node, kinds };
         try {
           for await (const occurrence of connection.stream(clusterMethods.Watch, request, {

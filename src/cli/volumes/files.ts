@@ -4,37 +4,45 @@ import { formatSize } from '../../access/sizes.ts';
 import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/FileEntry.ts';
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { appNamed } from '../ask.ts';
+import { type AppLookup, appsInBackups, resolveAppName } from '../names/resolve.ts';
 import { APP } from '../options.ts';
 import { harmless, print, printJson, table, time } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 const help = `
-Of a folder it lists what is in it, of a file it gives the bytes. Nothing is changed, and no link is followed.
+Lists the entries of a directory, or writes a file to standard output. The
+command changes nothing and does not follow symbolic links.
 
 Examples:
-  covey files shop_master.ddb14 data
-  covey files shop_master.ddb14 data/uploads/menu.pdf > menu.pdf
-  covey files shop_master.ddb14 data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
+  covey files shop data
+  covey files shop data/uploads/menu.pdf > menu.pdf
+  covey files shop data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
 
 /** `covey files`: what is in a volume, now, in a snapshot, or in a backup. */
 export function files(): Command {
   return new Command('files')
-    .description("list a folder of an app's volumes, or take a file: of now, a snapshot or a backup")
-    .argument('<app>', `${APP}; with --from-backup also of one that is gone`)
-    .argument('<path>', 'a volume, by the name in the compose file, and what follows in it: data/uploads')
-    .option('--snapshot <name>', 'in this snapshot, as in covey snapshots')
-    .option('--from-backup', 'in a backup')
-    .option('--at <time>', 'with --from-backup: the newest of that time or before, or of so long ago: 2h, 3d')
+    .description('list or download files from a volume, snapshot or backup')
+    .argument('<app>', `${APP}; with \`--from-backup\`, it may be a removed app`)
+    .argument(
+      '<path>',
+      'short or full name of a volume, optionally followed by a path in it, such as data/uploads',
+    )
+    .option('--snapshot <name>', 'read from this snapshot, as listed by `covey snapshots`')
+    .option('--from-backup', 'read from a backup')
+    .option(
+      '--at <time>',
+      'use the newest backup at or before this time or age, such as 2026-03-01 or 2h (requires `--from-backup`)',
+    )
     .addHelpText('after', help)
     .action(async (typed: string, place: string, options: FilesRequest, command: Command) => {
-      if (options.at && !options.fromBackup) command.error('error: --at goes with --from-backup');
+      if (options.at && !options.fromBackup) command.error('error: `--at` requires `--from-backup`');
       const [volume = '', ...path] = place.split('/');
+      const lookup: AppLookup = { prefix: 'any', ...(options.fromBackup && { fallback: appsInBackups }) };
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const request = {
           ...options,
-          app: await appNamed(typed, session, { isReadOnly: true }),
+          app: await resolveAppName(typed, session, lookup),
           volume,
           path: path.join('/'),
         };

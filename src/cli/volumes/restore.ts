@@ -1,10 +1,13 @@
 import { Command } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { withApp } from '../ask.ts';
 import { restoreCluster } from '../backups/cluster.ts';
 import { restoreAll } from '../backups/restore-all.ts';
+import { appsInBackups, appsInHistory } from '../names/resolve.ts';
 import { type Asked, operateBy } from '../operate.ts';
-import { APP, collect } from '../options.ts';
+import { APP, collect, PLAN, WAIT, YES } from '../options.ts';
+import type { Session } from '../session.ts';
 
 interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Asked {
   all?: boolean;
@@ -18,49 +21,71 @@ interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Asked 
 }
 
 const help = `
-The app is stopped, put back and started. What its volumes hold is kept as snapshots VOLUME@TIME@+before-restore.
+Stops the app, restores its replicated volumes and starts it again. By default,
+covey uses the newest snapshots on the app's master. It saves the current data
+as snapshots named VOLUME@TIME@+before-restore.
 
 Examples:
-  covey restore shop_master.ddb14
-  covey restore shop_master.ddb14 --at 2026-03-01T10:00:00Z
-  covey restore shop_master.ddb14 --volume data --to shop-rescue
-  covey restore shop_master.ddb14 --from-backup --at 2026-03-01
+  covey restore shop
+  covey restore shop --at 2026-03-01T10:00:00Z
+  covey restore shop --volume data --to shop-rescue
+  covey restore shop --from-backup --at 2026-03-01
   covey restore --all --from-backup
   covey restore --consul --from-backup`;
 
 export function restore(): Command {
   return new Command('restore')
-    .description('put the replicated volumes of an app back to snapshots of its master, or to a backup')
-    .argument('[app]', APP)
-    .option('--all', 'with --from-backup: every app that the cluster lacks')
-    .option('--consul', 'with --from-backup: what Consul alone has: users, tokens, secrets')
-    .option('--overwrite', 'with --consul: also what is there, and differs')
-    .option('--volume <name>', 'only this one, by short or full name; repeat it for others', collect)
+    .description("restore an app's data from snapshots or a backup")
+    .argument('[app]', `${APP}; with \`--from-backup\`, it may be a removed app`)
+    .option(
+      '--all',
+      'restore every backed-up app that is missing from the cluster (requires `--from-backup`)',
+    )
+    .option(
+      '--consul',
+      'restore the cluster data in Consul, such as users, tokens and secrets (requires `--from-backup`)',
+    )
+    .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
+    .option('--volume <name>', 'restore only this volume (short or full name; repeatable)', collect)
     .option(
       '--at <time>',
-      'the newest of that time or before (UTC without an offset), or of so long ago: 10m, 2h, 3d',
+      'use the newest snapshot or backup at or before this time (UTC by default) or age, such as 10m, 2h or 3d',
     )
-    .option('--snapshot <name>', 'this one, as in covey snapshots; repeat it for other volumes', collect)
-    .option('--to <volume>', 'into this volume, which no app has; the app goes on')
-    .option('--from-backup', 'from the store of backups; an app that is gone comes back as a whole')
-    .option('--master <node>', 'where an app that is gone is to run; else where its backup came from')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .option('--plan', 'only print what it would do')
-    .option('--yes', 'do not ask')
+    .option(
+      '--snapshot <name>',
+      'restore this snapshot, as listed by `covey snapshots` (repeatable, once per volume)',
+      collect,
+    )
+    .option('--to <volume>', 'restore into this Docker volume, which no app may use; the app keeps running')
+    .option('--from-backup', 'restore from the backup store; a removed app is also deployed again')
+    .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
+    .option('--wait', WAIT)
+    .option('--plan', PLAN)
+    .option('--yes', YES)
     .addHelpText('after', help)
     .action(async (app: string | undefined, options: Options, command: Command) => {
       const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
       if ([app !== undefined, all, consul].filter(Boolean).length !== 1)
-        command.error('error: name an app, or give --all or --consul');
+        command.error('error: specify exactly one of an app, `--all` and `--consul`');
       const isOne = volume || snapshot || to;
       if (all && (!fromBackup || isOne))
-        command.error('error: --all goes with --from-backup, and with no --volume, --snapshot and --to');
+        command.error(
+          'error: `--all` requires `--from-backup` and cannot be used with `--volume`, `--snapshot` or `--to`',
+        );
       if (consul && (!fromBackup || isOne || options.master))
-        command.error('error: --consul goes with --from-backup, --at and --overwrite alone');
-      if (overwrite && !consul) command.error('error: --overwrite goes with --consul');
+        command.error(
+          'error: `--consul` requires `--from-backup` and cannot be used with `--volume`, `--snapshot`, `--to` or `--master`',
+        );
+      if (overwrite && !consul) command.error('error: `--overwrite` requires `--consul`');
       if (consul) return await restoreCluster(command, options);
       if (all) return await restoreAll(command, options);
-      const request = { ...options, app, volumes: options.volume, snapshots: options.snapshot };
+      // The name of a removed app must not select a deployed app of the same repository.
+      const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
+      const request = (session: Session) =>
+        withApp({ ...options, app, volumes: volume, snapshots: snapshot }, session, {
+          prefix: 'none',
+          ...sources,
+        });
       await operateBy(command, clusterMethods.Restore, request, {
         ...options,
         question: 'Restore it?',

@@ -2,23 +2,26 @@ import { Command } from 'commander';
 import type { SnapshotRequest } from '../../generated/covey/v1/SnapshotRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type Asked, operateBy } from '../operate.ts';
-import { APP, collect } from '../options.ts';
+import { APP, collect, PLAN, WAIT } from '../options.ts';
 
 const help = `
-All of them are made in one go. While the app runs, each is like the disk after a power cut: what databases can start
-from. With --stop the app is down for a moment, and all snapshots are of that moment.
+Takes the snapshots on the app's master, in one operation. A snapshot of a
+running app is crash-consistent, like a disk after a power failure, and
+databases can recover from it. With \`--stop\`, the app is briefly down, and all
+snapshots show the same moment.
 
-Example:
-  covey snapshot shop_master.ddb14`;
+Examples:
+  covey snapshot shop
+  covey snapshot shop --volume data --stop`;
 
 export function snapshot(): Command {
   return new Command('snapshot')
-    .description('keep a snapshot of each replicated volume of an app, on its master')
+    .description("snapshot an app's replicated volumes")
     .argument('<app>', APP)
-    .option('--volume <name>', 'only this one, by short or full name; repeat it for others', collect)
-    .option('--stop', 'stop the app meanwhile')
-    .option('--wait', "queue behind whoever holds the app's lock")
-    .option('--plan', 'only print what it would do')
+    .option('--volume <name>', 'snapshot only this volume (short or full name; repeatable)', collect)
+    .option('--stop', 'stop the app while the snapshots are taken')
+    .option('--wait', WAIT)
+    .option('--plan', PLAN)
     .addHelpText('after', help)
     .action(
       async (app: string, options: SnapshotRequest & Asked & { volume?: string[] }, command: Command) => {

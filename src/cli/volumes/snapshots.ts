@@ -2,19 +2,30 @@ import { Command } from 'commander';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
+import { appsInHistory } from '../names/resolve.ts';
 import { APP } from '../options.ts';
 import { plain, table, time } from '../output.ts';
+
+const help = `
+The oldest snapshot is listed first. Times are in UTC.
+
+Example:
+  covey snapshots shop`;
 
 /** `covey snapshots`: what there is to restore from; exits with 1 where a node did not answer. */
 export function snapshots(): Command {
   return new Command('snapshots')
-    .description("list the snapshots of an app's volumes on every node, oldest first")
-    .argument('<app>', `${APP}; also of one that was destroyed`)
-    .option('--node <node>', 'only what this node has')
-    .addHelpText('after', '\nExample:\n  covey snapshots shop_master.ddb14')
+    .description("list an app's snapshots on all nodes")
+    .argument('<app>', `${APP}; it may be a destroyed app`)
+    .option('--node <node>', 'list only the snapshots on this node')
+    .addHelpText('after', help)
     .action(async (app: string, { node = '' }: { node?: string }, command: Command) => {
-      await ask(command, clusterMethods.Snapshots, { app, node }, (reply) =>
-        snapshotsText(reply.snapshots, reply.problems),
+      await ask(
+        command,
+        clusterMethods.Snapshots,
+        { app, node },
+        (reply) => snapshotsText(reply.snapshots, reply.problems),
+        { lookup: { fallback: appsInHistory } },
       );
     });
 }

@@ -7,15 +7,17 @@ import { ask } from '../ask.ts';
 import { APP } from '../options.ts';
 import { plain, table, time } from '../output.ts';
 
+const help = `
+Examples:
+  covey volumes
+  covey volumes shop --retention`;
+
 export function volumes(): Command {
   return new Command('volumes')
-    .description('list the replicated volumes of an app or of all, with their newest snapshots and replicas')
-    .argument('[app]', APP)
-    .option('--retention', 'tell what a purge would remove on each node now; nothing is removed')
-    .addHelpText(
-      'after',
-      '\nExamples:\n  covey volumes shop_master.ddb14\n  covey volumes shop_master.ddb14 --retention',
-    )
+    .description('list replicated volumes and their replication status')
+    .argument('[app]', `${APP} (default: all apps)`)
+    .option('--retention', 'show which snapshots a purge would delete on each node, without deleting them')
+    .addHelpText('after', help)
     .action(async (app = '', { retention = false }: { retention?: boolean }, command: Command) => {
       await ask(command, clusterMethods.Volumes, { app, retention }, (reply) =>
         retention ? retentionText(reply.retention) : volumesText(reply.volumes),

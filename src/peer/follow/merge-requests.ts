@@ -34,8 +34,8 @@ const RETRY = { first: 10_000, longest: 5 * 60_000 };
 
 /**
  * The master of an app makes a try-out of each open merge request that the git server has told of,
- * as `covey try` does, by the rights of who has the app followed. Once one is there it follows its
- * branch by itself; its own master ends it.
+ * as `covey preview` does, by the rights of who has the app followed. Once one is there it follows
+ * its branch by itself; its own master ends it.
  */
 export function mergeRequests(deps: MergeRequestDeps): Kind {
   const { node, kv, follows, git, recognise, cluster, tellServer, logger, retry = RETRY } = deps;

@@ -244,7 +244,7 @@ describe('move', () => {
     const { requests, move } = await moving();
     expect(await move('--to', 'node1')).toMatchObject({
       exitCode: 65,
-      stderr: expect.stringContaining('shop_master.ddb14 is on node1 already.'),
+      stderr: expect.stringContaining('shop is on node1 already.'),
     });
     expect(requests).toEqual([]);
     expect(await move('--to', 'node1', '--request-id', 'id-1')).toMatchObject({ exitCode: 0 });

@@ -29,7 +29,7 @@ it('covey destroy removes nothing if the name fits several apps', async () => {
 it.each([
   ['', true],
   ['n2', false],
-])("covey try with the slave %j warns that it runs on the live app's node: %s", async (slave, warns) => {
+])("covey preview with the slave %j warns that it runs on the live app's node: %s", async (slave, warns) => {
   const served = await start({
     Apps: async () => ({ apps: [{ ...shop, slave }] }),
     async *Deploy() {
@@ -37,6 +37,6 @@ it.each([
     },
     Follow: async () => ({}),
   });
-  const { stdout, exitCode } = await covey(['try', shop.name, 'cart', ...at(served)]);
-  expect([exitCode, stdout.includes(`runs on n1, the node of ${shop.name}`)]).toEqual([0, warns]);
+  const { stdout, exitCode } = await covey(['preview', shop.name, 'cart', ...at(served)]);
+  expect([exitCode, stdout.includes(`runs on n1, the node of shop,`)]).toEqual([0, warns]);
 });

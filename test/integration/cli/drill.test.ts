@@ -127,9 +127,9 @@ describe('drill', () => {
 
   test('is given up after the time that it may take', async () => {
     const { deploys, drill } = await drilling(shop(), () => new Promise(() => {}));
-    const { exitCode, stderr } = await drill('--redeploy-only', '--yes', '--longest', '5s');
+    const { exitCode, stderr } = await drill('--redeploy-only', '--yes', '--timeout', '5s');
     expect(exitCode).toBe(124);
-    expect(stderr).toMatch(/^covey: The drill was not over after 5s\.\nGive it longer with --longest\./);
+    expect(stderr).toMatch(/^covey: The drill was not over after 5s\.\nGive it longer with --timeout\./);
     expect(deploys()).toHaveLength(1);
   });
 
@@ -173,10 +173,10 @@ describe('drill', () => {
   });
 
   test.each([
-    ['--rate', '1001', 'It is 1000 at most.'],
-    ['--rate', '0', 'It is a whole number from 1 on.'],
-    ['--path', 'up', 'It begins with "/"'],
-    ['--longest', '2d', 'It is a day at most.'],
+    ['--rate', '1001', 'Expected at most 1000.'],
+    ['--rate', '0', 'Expected a positive integer.'],
+    ['--path', 'up', 'starts with "/"'],
+    ['--timeout', '2d', 'at most one day.'],
   ])('takes no %s %s', async (option, value, message) => {
     const { stderr, exitCode } = await covey(['drill', 'shop', '--yes', option, value]);
     expect(exitCode).toBe(64);

@@ -88,8 +88,8 @@ test('tells what became of the events, and that the peer acts on none', async ()
 
 test.each([
   [['deploy', '--wait'], "error: missing required argument 'payload'"],
-  [['--wait'], 'error: --wait needs an event'],
-  [['destroy', payload, '--list'], 'error: --list takes no event'],
+  [['--wait'], 'error: `--wait` requires an event name'],
+  [['destroy', payload, '--list'], 'error: `--list` cannot be used with an event name'],
   [['explode', payload], 'Allowed choices are deploy, destroy, migrate.'],
 ])('%j is no command line', async (args, message) => {
   const { exitCode, stdout, stderr } = await covey(['event', ...args]);

@@ -7,11 +7,11 @@ useCertificates();
 const app = plan.app;
 
 test.each([
-  [{ outcome: 'done', toMaster: 'node2' }, `Interrupted too late, the deploy was done: ${app} is on node2`],
-  [{ outcome: 'cancelled', toMaster: 'node2' }, `Interrupted, the deploy of ${app} was undone`],
+  [{ outcome: 'done', toMaster: 'node2' }, 'Interrupted too late, the deploy was done: shop is on node2'],
+  [{ outcome: 'cancelled', toMaster: 'node2' }, 'Interrupted, the deploy of shop was undone'],
   [
     { outcome: 'failed', pending: true },
-    `Interrupted, the deploy of ${app} is not wholly undone yet, which is tried again`,
+    'Interrupted, the deploy of shop is not wholly undone yet, which is tried again',
   ],
 ])('Ctrl-C waits for the end, and says that it was %j', async (end, message) => {
   const operations: PastOperation[] = [{ app, operation: 'deploy', id: 'before', outcome: 'done' }];
@@ -32,7 +32,7 @@ test.each([
   expect(stderr.split('\n')).toEqual([
     'covey: Interrupted; it is being undone. Ctrl-C again does not wait.',
     `covey: ${message}`,
-    `covey app ${app} shows how it is now.`,
+    'covey app shop shows how it is now.',
   ]);
 });
 

@@ -127,7 +127,7 @@ test('completion and version are documents too', async () => {
 });
 
 test.each([
-  [[], 'The command line names no verb'],
+  [[], 'No command was specified.'],
   [['move', 'shop'], "required option '--to <node>' not specified"],
   [['nope'], "unknown command 'nope'"],
 ])('%j is told as JSON to be wrong', async (args, message) => {

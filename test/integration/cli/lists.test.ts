@@ -101,7 +101,7 @@ describe('lists', () => {
     ]);
     expect(await covey(['history', '--limit', '0', ...at(served)])).toMatchObject({
       exitCode: 64,
-      stderr: expect.stringContaining('It is a whole number from 1 on.'),
+      stderr: expect.stringContaining('Expected a positive integer.'),
     });
   });
 

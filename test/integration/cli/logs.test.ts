@@ -124,6 +124,6 @@ test('what is no number of lines is refused', async () => {
   const { exitCode, stderr } = await covey(['logs', 'shop', '--tail', 'all']);
   expect({ exitCode, stderr }).toMatchObject({
     exitCode: 64,
-    stderr: expect.stringContaining("argument 'all' is invalid. It is no number of lines."),
+    stderr: expect.stringContaining("argument 'all' is invalid. Expected a number of lines."),
   });
 });

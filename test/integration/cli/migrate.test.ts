@@ -70,7 +70,7 @@ test('a try-out whose data does not come follows its branch, and says how to bri
       throw new CoveyError('locked', 'shop is being deployed');
     },
   });
-  const { exitCode, stderr } = await covey(['try', 'shop', 'cart', ...at(served)]);
+  const { exitCode, stderr } = await covey(['preview', 'shop', 'cart', ...at(served)]);
   expect(asked).toEqual(['Deploy', 'Follow shop_cart.11111', 'Migrate']);
   expect(stderr).toContain('shop_cart.11111 runs, but without the data of shop: shop is being deployed');
   expect(stderr).toContain('covey migrate shop shop_cart.11111 brings it.');

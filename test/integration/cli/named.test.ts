@@ -29,7 +29,7 @@ async function asking() {
       yield { plan };
     },
     History: async ({ app }) => {
-      asked.push(app);
+      if (app !== '') asked.push(app);
       return {};
     },
   });
@@ -55,16 +55,29 @@ test.each([
 });
 
 test.each([
-  [['logs', 'shop'], 'shop', 'shop_master.ddb14, shop_qualif.4f94d'],
-  [['logs', 'press'], 'press', 'wordpress_master.e3761, wordpress-old_master.11111'],
+  [['logs', 'press'], 'press', 'wordpress, wordpress-old'],
   // A command that changes an app needs the complete name of its repository.
-  [['restore', 'guestbook', '--yes'], 'guestbook', 'guestbook-my3ynqjp_master.4b85b'],
-  [['move', 'wrodpress', '--to', 'node2'], 'wrodpress', apps.map(({ name }) => name).join(', ')],
+  [['restore', 'guestbook', '--yes'], 'guestbook', 'guestbook-my3ynqjp'],
+  [
+    ['move', 'wrodpress', '--to', 'node2'],
+    'wrodpress',
+    'wordpress, shop_master, shop_qualif, guestbook-my3ynqjp, wordpress-old',
+  ],
 ])('covey %j names those that may be meant', async (args, typed, names) => {
   const { asked, run } = await asking();
   expect(await run(...args)).toMatchObject({
     exitCode: 66,
     stderr: `covey: There is no app ${typed}.\nIs it one of these? ${names}`,
+  });
+  expect(asked).toEqual([]);
+});
+
+test('an ambiguous name is an error that lists the full names', async () => {
+  const { asked, run } = await asking();
+  expect(await run('logs', 'shop')).toMatchObject({
+    exitCode: 66,
+    stderr:
+      'covey: The name "shop" matches more than one app.\nUse one of these names: `shop_master.ddb14`, `shop_qualif.4f94d`.',
   });
   expect(asked).toEqual([]);
 });

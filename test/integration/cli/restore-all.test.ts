@@ -102,12 +102,15 @@ test("Consul's data comes back as the plan has shown it, and what differs only i
 });
 
 test.each([
-  [['restore'], 'name an app, or give --all or --consul'],
-  [['restore', 'shop', '--all', '--from-backup'], 'name an app, or give --all'],
-  [['restore', '--consul'], '--consul goes with --from-backup, --at and --overwrite alone'],
-  [['restore', 'shop', '--overwrite'], '--overwrite goes with --consul'],
-  [['restore', '--all'], '--all goes with --from-backup'],
-  [['restore', '--all', '--from-backup', '--to', 'x'], '--all goes with --from-backup, and with no --volume'],
+  [['restore'], 'specify exactly one of an app, `--all` and `--consul`'],
+  [['restore', 'shop', '--all', '--from-backup'], 'specify exactly one of'],
+  [['restore', '--consul'], '`--consul` requires `--from-backup`'],
+  [['restore', 'shop', '--overwrite'], '`--overwrite` requires `--consul`'],
+  [['restore', '--all'], '`--all` requires `--from-backup`'],
+  [
+    ['restore', '--all', '--from-backup', '--to', 'x'],
+    'cannot be used with `--volume`, `--snapshot` or `--to`',
+  ],
 ])('%j is refused', async (args, text) => {
   const { exitCode, stderr } = await covey([...args, '--yes', '--peer', '127.0.0.1:9']);
   expect([exitCode, stderr]).toEqual([64, expect.stringContaining(text)]);

@@ -210,7 +210,7 @@ test('a port that is taken, and pages that nobody has made, are told', async () 
     exitCode: 69,
     stderr: expect.stringContaining(`The pages can't be served at 127.0.0.1:${address.port}: `),
   });
-  expect((await covey(['ui', '--port', '0', ...at(served)])).stderr).toContain('"0" is no port');
+  expect((await covey(['ui', '--port', '0', ...at(served)])).stderr).toContain('"0" is not a valid port');
 });
 
 test('an operation of somebody else is followed by its id, up to how it ends', async () => {

@@ -61,7 +61,7 @@ export const asking: Record<string, Case> = {
     answers: { Follow: async ({ app, webhook }) => ({ app, branch: 'main', secret: webhook ? 's' : '' }) },
     last: { app: 'shop', branch: 'main', notBetween: '', url: '', secret: 's' },
   },
-  try: {
+  preview: {
     args: ['shop', 'cart'],
     answers: {
       Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b', master: 'n', slave: 'm' }] }),
@@ -76,7 +76,7 @@ export const asking: Record<string, Case> = {
     last: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
   },
   backup: { args: ['shop'], answers: { Backup: operation }, last: done },
-  prove: { args: ['shop'], answers: { ProveBackup: operation }, last: done },
+  verify: { args: ['shop'], answers: { ProveBackup: operation }, last: done },
   backups: {
     args: [],
     answers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },

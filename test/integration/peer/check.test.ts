@@ -236,7 +236,7 @@ test('what cannot be checked ends with 2', async () => {
   });
   expect(await check([dir, '--repo', 'x'])).toMatchObject({
     exitCode: 64,
-    stderr: expect.stringContaining('--repo and --branch go together'),
+    stderr: expect.stringContaining('`--repo` and `--branch` must be used together'),
   });
 });
 
@@ -260,6 +260,6 @@ test("what a tenant may not have, by limits of the command's own", async () => {
   const alone = await check([dir, '--ports', '2222']);
   expect(alone).toMatchObject({
     exitCode: 64,
-    stderr: expect.stringContaining('--ports goes with --as tenant'),
+    stderr: expect.stringContaining('`--ports` requires `--as tenant`'),
   });
 });

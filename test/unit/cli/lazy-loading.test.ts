@@ -18,6 +18,15 @@ it('covey --version loads no library except the argument parser', async () => {
   expect(new Set(libraries)).toEqual(new Set(['commander']));
 });
 
+it.each([
+  [['try', '--help'], 'preview'],
+  [['help', 'try'], 'preview'],
+  [['prove', '--help'], 'verify'],
+])('covey %j prints the help of %s', async (args, name) => {
+  const { stdout } = await execa(process.execPath, [join(root, 'bin/covey'), ...args]);
+  expect(stdout).toContain(`Usage: covey ${name} [options] <app>`);
+});
+
 it('a command does not load the other commands', async () => {
   const modules = (await modulesLoadedBy('nodes', '--help')).join('\n');
   expect(modules).toContain('/src/cli/nodes/nodes.ts');

@@ -1,28 +1,67 @@
-import { expect, it } from 'vitest';
+import type { Command } from 'commander';
+import { describe, expect, it } from 'vitest';
 import { loadProgram, selectedCommand } from '../../../src/cli/program.ts';
 import { commandNames, loadCommands } from '../../../src/cli/verbs.ts';
 
 const commands = await loadCommands();
-/** The verb, or those that it consists of: `ca init`, `ca issue`. */
-const all = commands.flatMap((verb) => (verb.commands.length > 0 ? verb.commands : [verb]));
+const withSubcommands = (command: Command): Command[] => [command, ...command.commands];
 
-it.each(all.map((verb) => [verb.name(), verb] as const))(
-  '%s says what it does, with an example',
-  (_, verb) => {
-    expect(verb.description()).not.toBe('');
-    let help = '';
-    verb.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
-    expect(help).toMatch(/Examples?:\n {2}covey /);
+function helpOf(command: Command): string {
+  let help = '';
+  command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+  return help;
+}
+
+describe.each(commands.flatMap(withSubcommands).map((command) => [command.name(), command] as const))(
+  'the help of %s',
+  (_, command) => {
+    it('has an example', () => {
+      expect(helpOf(command)).toMatch(/Examples?:\n {2}covey /);
+    });
+
+    it('has descriptions that start in lower case and have no final period', () => {
+      const options = command.createHelp().visibleOptions(command);
+      for (const text of [command.description(), ...options.map(({ description }) => description)])
+        expect(text).toMatch(/^[a-z].*[^.]$/);
+    });
+
+    it('wraps its text at 80 columns', () => {
+      const text =
+        helpOf(command)
+          .slice(command.helpInformation().length)
+          .split(/^Examples?:$/m)[0] ?? '';
+      expect(text.split('\n').filter((line) => line.length > 80)).toEqual([]);
+    });
   },
 );
 
-it('the help of the command has each verb under a heading, and those without one last', async () => {
+it('covey --help lists the ten daily commands first and the advanced commands last', async () => {
   const help = (await loadProgram()).helpInformation();
-  const headings = [...help.matchAll(/^\S.*:$/gm)].map(([heading]) => heading);
-  expect(headings.slice(0, 2)).toEqual(['Options:', 'Apps:']);
-  expect(headings.at(-1)).toBe('More:');
-  const last = help.slice(help.indexOf('\nMore:\n'));
-  expect([...last.matchAll(/^ {2}(\w+)/gm)].map(([, name]) => name)).toContain('help');
+  const [, , first = '', ...sections] = help.split('\n\n');
+  expect(first.match(/^(\S.*| {2}\S+)/gm)?.map((line) => line.trim())).toEqual([
+    'Common commands:',
+    ...['push', 'deploy', 'status', 'apps', 'logs', 'exec', 'secret', 'rollback', 'move', 'ui'],
+  ]);
+  expect(sections.slice(-2).map((section) => section.split('\n')[0])).toEqual([
+    'Advanced commands:',
+    'Options:',
+  ]);
+});
+
+it('the help does not show the former names of commands and flags', async () => {
+  const program = await loadProgram();
+  for (const command of [program, ...program.commands])
+    expect(helpOf(command)).not.toMatch(/\b(try|prove)\b|--longest/);
+});
+
+it.each([
+  ['follow', '--try', '7d', { preview: '7d' }],
+  ['backup-store', '--prove', '7d', { verify: '7d' }],
+  ['drill', '--longest', '5s', { timeout: { text: '5s', ms: 5_000 } }],
+])('covey %s accepts the former flag %s', async (name, flag, value, options) => {
+  const [command] = await loadCommands([name]);
+  command?.parseOptions([flag, value]);
+  expect(command?.opts()).toMatchObject(options);
 });
 
 it('each command is listed under the name that it gives itself', () => {
@@ -35,6 +74,8 @@ it.each([
   ['--cluster status apps', 'apps'],
   ['exec shop -- covey --version', 'exec'],
   ['ca init --dir status', 'ca'],
+  ['try shop cart', 'preview'],
+  ['prove shop', 'verify'],
   ['help status', undefined],
   ['complete -- status', undefined],
   ['--help status', undefined],

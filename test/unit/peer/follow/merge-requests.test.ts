@@ -121,7 +121,7 @@ function start(
 
 const made = ['Deploy cart on n2 by alice (try)', `Follow ${copy}`, `Migrate shop to ${copy}`];
 
-it('is tried out once, as covey try does, for as long as is said', async () => {
+it('is tried out once, as covey preview does, for as long as is said', async () => {
   const { calls, told, heard, request } = start();
   await vi.waitFor(() => expect(request()?.seen).toBe('a'));
   heard();

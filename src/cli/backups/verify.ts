@@ -1,0 +1,29 @@
+import { Command } from 'commander';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { withApp } from '../ask.ts';
+import { follow } from '../operate.ts';
+import { APP } from '../options.ts';
+import { withPeer } from '../session.ts';
+
+const help = `
+A node with enough free space restores the backup into an isolated copy of the
+app, waits until the copy responds, and removes it. The live app is not
+affected. \`covey status\` and \`covey backups\` show the result.
+
+Example:
+  covey verify shop`;
+
+export function verify(): Command {
+  return new Command('verify')
+    .description("verify an app's newest backup with a test restore")
+    .argument('<app>', APP)
+    .option('--wait', 'wait if another verification is running, instead of failing')
+    .addHelpText('after', help)
+    .action(async (app: string, { wait = false }: { wait?: boolean }, command: Command) => {
+      await withPeer(command, async (session) => {
+        const { connection, signal } = session;
+        const request = await withApp({ app, wait }, session);
+        await follow(connection.stream(clusterMethods.ProveBackup, request, { signal }), session);
+      });
+    });
+}

@@ -1,0 +1,108 @@
+import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
+import type { Progress__Output as Progress } from '../../generated/covey/v1/Progress.ts';
+import type { Connection } from '../../rpc/connection.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { unlessAborted } from '../../unless-aborted.ts';
+import {
+  type AppWithVolumes,
+  createShortener,
+  mapMessages,
+  mayHaveLongNames,
+  type Shortener,
+} from './shorten.ts';
+
+/** How long the first message waits for the app list. A peer serves the list from memory. */
+const APP_LIST_WAIT_MS = 500;
+
+export interface NameDisplay {
+  /** The messages in its replies and in the progress of operations have short names. */
+  readonly connection: Connection;
+  /** Shortens the names in an error or in a message that the CLI composes. Never rejects. */
+  shorten(message: string): Promise<string>;
+}
+
+/**
+ * Wraps a connection so that messages have short names before any command renders them.
+ *
+ * The app list is reused if the command has already requested it. Otherwise it is requested once,
+ * for the first message that contains a long name. Without the list, messages stay unchanged.
+ */
+export function withShortNames(connection: Connection, signal: AbortSignal): NameDisplay {
+  let apps: readonly AppWithVolumes[] | undefined;
+  let loading: Promise<void> | undefined;
+  let shortener: Shortener | undefined;
+  let currentApp: string | undefined;
+  /** The app of the latest plan. It is not in the list during its first deploy. */
+  let plannedApp: string | undefined;
+
+  function setApps(reply: AppsReply): void {
+    apps = reply.apps;
+    shortener = undefined;
+  }
+
+  async function loadApps(): Promise<void> {
+    // A reply that arrives after the wait is still used for later messages.
+    const request = connection.call(clusterMethods.Apps, {}, { signal }).then(setApps);
+    // Full names are always correct, so a failure is not worth reporting.
+    await unlessAborted(request, AbortSignal.timeout(APP_LIST_WAIT_MS)).catch(() => undefined);
+  }
+
+  async function shortenReply<Reply>(reply: Reply): Promise<Reply> {
+    let hasLongNames = false;
+    mapMessages(reply, (message) => {
+      hasLongNames ||= mayHaveLongNames(message);
+      return message;
+    });
+    if (!hasLongNames) return reply;
+    if (apps === undefined) {
+      loading ??= loadApps();
+      await loading;
+    }
+    if (apps === undefined) return reply;
+    shortener ??= createShortener(including(apps, plannedApp));
+    const shorten = shortener;
+    return mapMessages(reply, (message) => shorten(message, currentApp));
+  }
+
+  function noteRequest(request: unknown): void {
+    const { app } = request as { app?: unknown };
+    if (typeof app === 'string' && app !== '') currentApp = app;
+  }
+
+  function notePlan({ plan }: Progress): void {
+    if (!plan) return;
+    currentApp = plan.app;
+    plannedApp = plan.app;
+    shortener = undefined;
+  }
+
+  return {
+    shorten: async (message) => (await shortenReply({ message })).message,
+    connection: {
+      ...connection,
+      async call(method, request, options) {
+        noteRequest(request);
+        const reply = await connection.call(method, request, options);
+        if (method.path !== clusterMethods.Apps.path) return await shortenReply(reply);
+        setApps(reply as AppsReply);
+        return reply;
+      },
+      async *stream(method, request, options) {
+        noteRequest(request);
+        for await (const reply of connection.stream(method, request, options)) {
+          if (isProgress(reply)) notePlan(reply);
+          yield isProgress(reply) ? await shortenReply(reply) : reply;
+        }
+      },
+    },
+  };
+}
+
+function including(apps: readonly AppWithVolumes[], name: string | undefined): readonly AppWithVolumes[] {
+  return name === undefined || apps.some((app) => app.name === name) ? apps : [...apps, { name }];
+}
+
+/** Other streams carry logs, files and events, which are printed unchanged. */
+function isProgress(reply: unknown): reply is Progress {
+  return typeof reply === 'object' && reply !== null && 'plan' in reply && 'step' in reply;
+}

@@ -1,0 +1,110 @@
+import { CoveyError } from '../../errors.ts';
+import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import { clusterMethods } from '../../rpc/proto.ts';
+import { BACKUP_STORE_TIMEOUT_MS } from '../backups/timeout.ts';
+import type { Session } from '../session.ts';
+import { isFullName, matchName, matchPrefix, type NamedApp, type PrefixRule } from './match.ts';
+
+/** Returns the full names of apps that `covey apps` may not list. */
+type AppSource = (session: Session) => Promise<readonly string[]>;
+
+/** How a command resolves the app name that the user typed. */
+export interface AppLookup {
+  /** `none` for commands that delete or replace data, `any` for read-only ones. Default: `word`. */
+  readonly prefix?: PrefixRule;
+  /** Searched only if the name is not a short name of a deployed app. */
+  readonly fallback?: AppSource;
+  /** Always searched, so a name that matches both here and a deployed app is ambiguous. */
+  readonly include?: AppSource;
+}
+
+/** The largest limit that the History call accepts. */
+const HISTORY_LIMIT = 1_000;
+
+const MAX_SUGGESTIONS = 10;
+
+/** Returns the apps of the most recent operations, which include recently destroyed apps. */
+export const appsInHistory: AppSource = async ({ connection, signal }) => {
+  const { operations } = await connection.call(clusterMethods.History, { limit: HISTORY_LIMIT }, { signal });
+  return operations.map(({ app }) => app);
+};
+
+export const appsInBackups: AppSource = async ({ connection, signal }) => {
+  const limits = { signal, deadline: BACKUP_STORE_TIMEOUT_MS };
+  const { backups } = await connection.call(clusterMethods.Backups, {}, limits);
+  return backups.map(({ app }) => app);
+};
+
+/**
+ * Returns the full name of the app that `typed` refers to. A name that resembles no app is returned
+ * unchanged, so that the peer reports whether it exists.
+ * @throws CoveyError `not-found` with the candidates, if the name is ambiguous or incomplete
+ */
+export async function resolveAppName(
+  typed: string,
+  session: Session,
+  { prefix = 'word', fallback, include }: AppLookup = {},
+): Promise<string> {
+  // A full name needs no lookup. The peer may not list an app that was deployed a moment ago.
+  if (typed === '' || isFullName(typed)) return typed;
+  let deployed: App[];
+  try {
+    deployed = await listApps(session);
+  } catch {
+    return typed; // the command's own call reports why the peer fails
+  }
+  const load = async (source: AppSource | undefined): Promise<NamedApp[]> => {
+    const names = new Set(await source?.(session));
+    for (const { name } of deployed) names.delete(name);
+    return [...names].map((name) => ({ name }));
+  };
+  const apps = [...deployed, ...(await load(include))];
+  const found =
+    onlyMatch(typed, matchName(typed, apps)) ??
+    onlyMatch(typed, matchName(typed, await load(fallback))) ??
+    onlyMatch(typed, matchPrefix(typed, apps, prefix));
+  if (found !== undefined) return found;
+  if (apps.some(({ name }) => name.includes(typed))) throw unknownApp(typed, apps);
+  return typed;
+}
+
+/**
+ * Returns the deployed app that `typed` refers to.
+ * @throws CoveyError `not-found` with the candidates, or `invalid` if the record is unreadable
+ */
+export async function findDeployedApp(
+  typed: string,
+  session: Session,
+  prefix: PrefixRule = 'word',
+): Promise<App> {
+  const apps = await listApps(session);
+  const name = onlyMatch(typed, matchName(typed, apps)) ?? onlyMatch(typed, matchPrefix(typed, apps, prefix));
+  const found = apps.find((app) => app.name === name);
+  if (found === undefined) throw unknownApp(typed, apps);
+  if (found.error === '') return found;
+  // The reason why the app's record is unreadable.
+  throw new CoveyError('invalid', found.error, { hint: `Correct the key app/${found.name} in Consul.` });
+}
+
+async function listApps({ connection, signal }: Session): Promise<App[]> {
+  return (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
+}
+
+/** Returns undefined if there is no match. @throws CoveyError `not-found` if there are several */
+function onlyMatch(typed: string, matches: readonly string[]): string | undefined {
+  if (matches.length <= 1) return matches[0];
+  const candidates = matches.map((name) => `\`${name}\``).join(', ');
+  throw new CoveyError('not-found', `The name "${typed}" matches more than one app.`, {
+    hint: `Use one of these names: ${candidates}.`,
+  });
+}
+
+function unknownApp(typed: string, apps: readonly NamedApp[]): CoveyError {
+  const names = apps.map(({ name }) => name);
+  const similar = names.filter((name) => name.includes(typed));
+  const suggestions = similar.length > 0 ? similar : names;
+  const isListed = suggestions.length > 0 && suggestions.length <= MAX_SUGGESTIONS;
+  return new CoveyError('not-found', `There is no app ${typed}.`, {
+    hint: isListed ? `Is it one of these? ${suggestions.join(', ')}` : 'covey apps lists them.',
+  });
+}

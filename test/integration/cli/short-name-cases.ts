@@ -1,0 +1,37 @@
+/**
+ * A command line for each argument and option that names an app, by "COMMAND PARAMETER". `APP`
+ * stands for the name under test.
+ */
+export const appParameters: Readonly<Record<string, string>> = {
+  'app app': 'app APP',
+  'backup app': 'backup APP',
+  'backups app': 'backups APP',
+  'clone app': 'clone APP --volume data --to copy',
+  'destroy app': 'destroy APP --yes',
+  'drill app': 'drill APP --redeploy-only --plan',
+  'exec app': 'exec APP ls',
+  'files app': 'files APP data',
+  'follow app': 'follow APP',
+  'history app': 'history APP',
+  'logs app': 'logs APP',
+  'maintenance app': 'maintenance on APP',
+  'migrate source': 'migrate APP blog --yes',
+  'migrate target': 'migrate blog APP --yes',
+  'move app': 'move APP --to node2',
+  'outdated app': 'outdated APP',
+  'preview app': 'preview APP feature',
+  'records app': 'records accept APP --yes',
+  'releases app': 'releases APP',
+  'render --app': 'render --app APP',
+  'restore app': 'restore APP --yes',
+  'rollback app': 'rollback APP --yes',
+  'secret list app': 'secret list APP',
+  'secret remove app': 'secret remove APP key',
+  'secret set app': 'secret set APP key --consul shop',
+  'snapshot app': 'snapshot APP',
+  'snapshots app': 'snapshots APP',
+  'update app': 'update APP',
+  'verify app': 'verify APP',
+  'volumes app': 'volumes APP',
+  'watch app': 'watch APP',
+};

@@ -1,0 +1,153 @@
+import { describe, expect, test } from 'vitest';
+import { CoveyError } from '../../../src/errors.ts';
+import type { Handlers } from '../../../src/rpc/handler.ts';
+import { at, covey, start, useCertificates } from './runs.ts';
+import { appParameters } from './short-name-cases.ts';
+
+useCertificates();
+
+const app = (repo: string, branch: string) => ({
+  name: `${repo}_${branch}.ddb14`,
+  repo: `https://h/${repo}`,
+  branch,
+  master: 'node1',
+  urls: [`http://${branch}.example.com`],
+});
+const shop = app('shop', 'master');
+const preview = { ...app('shop', 'cart'), trial: { of: shop.name } };
+const blog = app('blog', 'main');
+
+/**
+ * Runs a command line against a peer that has the `deployed` apps, and backups and a history of the
+ * `removed` ones. `selected` lists the apps that the command's requests refer to.
+ */
+async function run(line: string, deployed: ReturnType<typeof app>[], removed: string[] = []) {
+  const selected: string[] = [];
+  const select = (...names: (string | undefined)[]) => {
+    selected.push(...names.flatMap((name) => name || []));
+    return {};
+  };
+  const byBranch = (request: { repo: string; branch: string }) =>
+    deployed.find(({ repo, branch }) => repo === request.repo && branch === request.branch)?.name;
+  const call = async (request: { app: string }) => select(request.app);
+  async function* stream(request: { app: string }) {
+    yield select(request.app);
+  }
+  const rows = removed.map((name) => ({ app: name }));
+  const handlers: Partial<Handlers['Cluster']> = {
+    ...{ App: call, Follow: call, Maintenance: call, Outdated: call, Releases: call, Render: call },
+    ...{ RemoveSecret: call, Secrets: call, SetSecret: call, Snapshots: call, Volumes: call },
+    ...{ Backup: stream, Clone: stream, Files: stream, Logs: stream, ProveBackup: stream },
+    ...{ Restore: stream, Rollback: stream, Snapshot: stream, Watch: stream },
+    Apps: async () => ({ apps: deployed }),
+    Nodes: async () => ({ nodes: [{ name: 'node1', state: 'alive' }] }),
+    Backups: async (request) => ({ ...select(request.app), backups: rows }),
+    History: async (request) => ({ ...select(request.app), operations: rows }),
+    Records: async () => ({ records: rows }),
+    SettleRecords: async ({ apps }) => select(...apps),
+    async *Deploy(request) {
+      yield select(request.trial?.of ?? byBranch(request));
+    },
+    async *Destroy(request) {
+      yield select(byBranch(request));
+    },
+    async *Migrate({ source, target }) {
+      yield select(source?.name, target?.name);
+    },
+    async *Exec(inputs) {
+      for await (const input of inputs) select(input.start?.app);
+      yield { exitCode: 0 };
+    },
+  };
+  const result = await covey([...line.split(' '), '--json', ...at(await start(handlers))]);
+  // The plan of a drill sends no request about the app.
+  if (line.startsWith('drill') && result.exitCode === 0) select(JSON.parse(result.stdout).app);
+  return { exitCode: result.exitCode, stderr: result.stderr, selected };
+}
+
+test.each([...Object.values(appParameters), 'try APP feature', 'prove APP'])(
+  'covey %s resolves "shop" to the app and not to its preview',
+  async (line) => {
+    const { selected, ...result } = await run(line.replace('APP', 'shop'), [preview, shop, blog]);
+    expect(result).toEqual({ exitCode: 0, stderr: '' });
+    expect(selected.filter((name) => name !== blog.name)).toEqual([shop.name]);
+  },
+);
+
+test.each([
+  'destroy app',
+  'migrate target',
+  'records app',
+  'restore app',
+  'rollback app',
+  'secret remove app',
+])('%s rejects a part of the repository name', async (parameter) => {
+  const line = appParameters[parameter]?.replace('APP', 'my') ?? '';
+  expect(await run(line, [app('my_shop', 'master'), blog])).toMatchObject({ exitCode: 66, selected: [] });
+});
+
+describe('an app that no longer exists', () => {
+  test.each([
+    'backups shop',
+    'files shop data --from-backup',
+    'history shop',
+    'records restore shop --yes',
+    'restore shop --from-backup --yes',
+    'secret list shop',
+    'snapshots shop',
+  ])('is found by covey %s, although its preview still exists', async (line) => {
+    expect(await run(line, [preview], [shop.name])).toMatchObject({ exitCode: 0, selected: [shop.name] });
+  });
+
+  test('makes its short name ambiguous for a restore from a backup', async () => {
+    const result = await run('restore shop --from-backup --yes', [app('shop', 'staging')], [shop.name]);
+    expect(result).toMatchObject({ exitCode: 66, stderr: expect.stringContaining(shop.name), selected: [] });
+  });
+});
+
+describe('messages', () => {
+  const message = (name: string, volume: string) => `Volume ${volume} of ${name} is full.`;
+  const full = message(shop.name, 'shopmasterddb14_data');
+  const short = message('shop', 'data');
+  const serve = () =>
+    start({
+      Apps: async () => ({ apps: [shop] }),
+      App: async () => ({ app: shop, problems: [full] }),
+      async *Snapshot() {
+        yield { plan: { app: shop.name, operation: 'snapshot', steps: [{ title: `stop ${shop.name}` }] } };
+        yield { warning: full };
+        yield { outcome: { app: shop.name, deployId: 'id-1' } };
+      },
+      Releases: async () => {
+        throw new CoveyError('refused', full, {
+          hint: `Stop ${shop.name} with \`covey destroy ${shop.name}\`.`,
+        });
+      },
+    });
+
+  test('have short names, except in the plan heading and the last progress line', async () => {
+    const { stdout } = await covey(['snapshot', shop.name, ...at(await serve())]);
+    for (const text of [
+      `Plan: snapshot ${shop.name}\n`,
+      'stop shop\n',
+      short,
+      `${shop.name}: done, deploy id-1`,
+    ])
+      expect(stdout).toContain(text);
+  });
+
+  test('have short names in problems and errors', async () => {
+    const peer = at(await serve());
+    expect((await covey(['app', shop.name, ...peer])).stdout).toContain(short);
+    expect(await covey(['releases', shop.name, ...peer])).toMatchObject({
+      exitCode: 72,
+      stderr: `covey: ${short}\nStop shop with \`covey destroy ${shop.name}\`.`,
+    });
+  });
+
+  test('keep the full names with --json', async () => {
+    const peer = at(await serve());
+    expect((await covey(['app', 'shop', '--json', ...peer])).stdout).toContain(full);
+    expect((await covey(['releases', 'shop', '--json', ...peer])).stderr).toContain(full);
+  });
+});
