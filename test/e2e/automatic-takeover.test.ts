@@ -14,6 +14,7 @@ import {
   on,
   type PublishedApp,
   publish,
+  shortName,
   through,
 } from './support.ts';
 import { forgetWrites, overlaps, writingApp, writings } from './writing.ts';
@@ -130,8 +131,8 @@ describe('automatic takeover', () => {
       ({ stdout }) => stdout.includes('"takeover":true') && stdout.includes('covey: automatic takeover'),
     );
     const { stdout } = await covey('node3', 'status');
-    expect(stdout).toContain(`${app.name} has automatic failover enabled, but no slave`);
-    expect(stdout).toContain(`${app.name} has had no replica since its failover`);
+    expect(stdout).toContain(`${shortName(app)} has automatic failover enabled, but no slave`);
+    expect(stdout).toContain(`${shortName(app)} has had no replica since its failover`);
   });
 
   it('is respected by the master that was lost, when it is back', async () => {
