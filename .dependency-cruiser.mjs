@@ -86,6 +86,7 @@ const CHECK = '^src/cli/apps/check-folder[.]ts$';
 const shared = {
   'errors.ts': [],
   'problem.ts': [],
+  'output-block.ts': [],
   'node-ports.ts': [],
   'redact.ts': [],
   'logger.ts': ['redact.ts'],
@@ -97,7 +98,7 @@ const shared = {
   'watched.ts': [],
   'durations.ts': ['errors.ts'],
   'unless-aborted.ts': ['errors.ts'],
-  'command.ts': ['errors.ts'],
+  'command.ts': ['errors.ts', 'output-block.ts'],
   'files.ts': ['errors.ts'],
   'faults.ts': ['errors.ts', 'files.ts'],
   'state-file.ts': ['errors.ts', 'files.ts', 'logger.ts'],

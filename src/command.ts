@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { finished, pipeline } from 'node:stream/promises';
 import { execa, type Options, type Result } from 'execa';
 import { CoveyError } from './errors.ts';
+import { withOutput } from './output-block.ts';
 
 export interface RunOptions {
   cwd?: string;
@@ -262,7 +263,7 @@ function failure(
 ): CoveyError {
   const end =
     exitCode === undefined ? `was ended by ${signal ?? code ?? 'a signal'}` : `exited with ${exitCode}`;
-  return new CoveyError('failed', `${label} ${end}: ${lastLines(said) || 'it said nothing'}`);
+  return new CoveyError('failed', withOutput(`${label} ${end}.`, lastLines(said)));
 }
 
 /**

@@ -15,7 +15,7 @@ unset secrets also has \`covey-reason: missing-secret\`. In the logs of peers it
 
 To find a message here, search for a part of it without names, numbers and paths: \`<name>\` stands for what is filled in.
 They are in the order of their words, whatever is filled in before them.
-Errors of a step come with the step and its node in front, and with "Everything is as it was." or what is not
+Errors of a step are followed by the step and its node, and by "Everything is as it was." or what is not
 ([Not undone yet](../guides/interrupted-operations.md#an-undo-is-incomplete)); those of an app's CADDYFILE or HAPROXY with more of the like in one message.
 Below each message is what to do; where nothing is said, it is what the table says for its code.
 `;

@@ -49,7 +49,11 @@ function ofCall(node: ts.CallExpression, of: (each: ts.Expression) => string[], 
   const callee = node.expression;
   const [first] = node.arguments;
   if (callee.getText() === QUOTE && first) return of(first).map((text) => `"${text}"`);
-  if (callee.getText() === 'upperFirst' && first) return of(first);
+  if (['upperFirst', 'withOutput'].includes(callee.getText()) && first) return of(first);
+  if (callee.getText() === 'joinSentences' && first) {
+    const texts = joined(first, ' ', of, program);
+    if (texts.some(says)) return texts;
+  }
   const written = isJoin(callee)
     ? of(first ?? callee).flatMap((separator) => joined(callee.expression, separator, of, program))
     : resultOf(callee, program).flatMap(of);

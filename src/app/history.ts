@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../errors.ts';
+import { joinSentences, shortenOutput } from '../output-block.ts';
 
 const place = z.object({ master: z.string(), slave: z.string().nullable() });
 
@@ -131,7 +132,8 @@ export interface Settled {
 /** The history once an operation is undone or finished. What its coordinator wrote stays. */
 export function withSettled(history: readonly PastOperation[], about: Settled): PastOperation[] {
   const { id, coordinator, committed, endedBy, at, remarks = [] } = about;
-  const besides = remarks.map((remark) => ` ${remark}.`).join('');
+  const withRemarks = (message: string) =>
+    remarks.length === 0 ? message : joinSentences([message, ...remarks]);
   const left = history.findLastIndex((each) => each.id === id && each.pending);
   if (left !== -1) {
     return history.map((each, index) => {
@@ -139,11 +141,11 @@ export function withSettled(history: readonly PastOperation[], about: Settled): 
       const { error, ...rest } = each;
       const now = { ...rest, pending: false, endedBy };
       if (committed) return { ...now, outcome: 'done' };
-      return short({ ...now, ...(error && { error: { ...error, message: `${error.message}${besides}` } }) });
+      return short({ ...now, ...(error && { error: { ...error, message: withRemarks(error.message) } }) });
     });
   }
   const draft = about.draft ?? { operation: about.operation, by: '', begun: at };
-  const message = `Its coordinator ${coordinator} was lost before it had ended.${besides}`;
+  const message = withRemarks(`Its coordinator ${coordinator} was lost before it had ended.`);
   return withOperation(history, {
     ...draft,
     ...{ id, coordinator, ended: at, pending: false, endedBy },
@@ -186,8 +188,10 @@ function short(operation: PastOperation): PastOperation {
   if (output !== undefined && output.length > MOST_OF_MESSAGE)
     return short({ ...operation, output: `…${output.slice(1 - MOST_OF_MESSAGE)}` });
   if (error === undefined || error.message.length <= MOST_OF_MESSAGE) return operation;
-  const begin = error.message.slice(0, MOST_OF_MESSAGE - MOST_OF_END - 1);
-  return { ...operation, error: { ...error, message: `${begin}…${error.message.slice(-MOST_OF_END)}` } };
+  const message = shortenOutput(error.message, MOST_OF_MESSAGE);
+  if (message.length <= MOST_OF_MESSAGE) return { ...operation, error: { ...error, message } };
+  const begin = message.slice(0, MOST_OF_MESSAGE - MOST_OF_END - 1);
+  return { ...operation, error: { ...error, message: `${begin}…${message.slice(-MOST_OF_END)}` } };
 }
 
 function bounded(all: readonly PastOperation[]): PastOperation[] {

@@ -4,6 +4,7 @@ import { BACKUP_PREFIX, BACKUP_STORE_KEY, PROOF_PREFIX, readKey } from '../app/k
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { parseInterval } from '../durations.ts';
 import { asCoveyError } from '../errors.ts';
+import { singleLine } from '../output-block.ts';
 import { type Proofs, parseProofs } from './proofs.ts';
 import { parseSettings } from './store.ts';
 import { parseUpkeepTask, UPKEEP_TASKS, type UpkeepState, upkeepKey } from './upkeep-state.ts';
@@ -95,7 +96,11 @@ export async function noteBackup(
   }
   const entry = await kv.get(key, { consistent: true });
   const before = entry && asLast(key, entry.value);
-  const failed = { tries: (before?.failed?.tries ?? 0) + 1, at: Date.now(), error: outcome.error };
+  const failed = {
+    tries: (before?.failed?.tries ?? 0) + 1,
+    at: Date.now(),
+    error: singleLine(outcome.error),
+  };
   await kv.put(key, JSON.stringify({ ...before, failed }));
 }
 

@@ -1,4 +1,5 @@
 import { CoveyError } from '../errors.ts';
+import { withOutput } from '../output-block.ts';
 
 /** Why a restic command failed. */
 export type FailureKind =
@@ -74,7 +75,7 @@ export function classifyFailure(run: {
   const kind = EXIT_CODES[exitCode] ?? (isLocal ? 'local-full' : byText) ?? (timedOut ? 'timeout' : 'other');
   const shown = cause === undefined ? shorten(lines) : [cause];
   const isAboutLock = kind === 'locked' || lines.some(isLockFailure);
-  return { kind, detail: redact(shown.join('; ')), isAboutLock };
+  return { kind, detail: redact(shown.join('\n')), isAboutLock };
 }
 
 /** The first lines name the cause, and the last one is restic's conclusion. */
@@ -111,29 +112,41 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
         hint: 'Give the one that it was made with, or name another place: covey backup-store URL',
       });
     case 'full':
-      return new CoveyError('unavailable', `The store of backups ${url} has no room: ${detail}`, {
+      return new CoveyError('unavailable', withOutput(`The store of backups ${url} has no room.`, detail), {
         hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backup-repository.md, "A full store".',
       });
     case 'local-full':
-      return new CoveyError('unavailable', `This node has no space for restic's temporary files: ${detail}`, {
-        hint: 'Free space in the volume store: see docs/guides/disk-space.md.',
-      });
+      return new CoveyError(
+        'unavailable',
+        withOutput(`This node has no space for restic's temporary files.`, detail),
+        {
+          hint: 'Free space in the volume store: see docs/guides/disk-space.md.',
+        },
+      );
     case 'untrusted':
       return new CoveyError(
         'denied',
-        `The TLS certificate of the backup store ${url} is not trusted: ${detail}`,
+        withOutput(`The TLS certificate of the backup store ${url} is not trusted.`, detail),
         { hint: 'For a private CA, set RESTIC_CACERT: see docs/guides/backups.md, "A private CA".' },
       );
     case 'denied':
-      return new CoveyError('denied', `The store of backups ${url} does not let this node in: ${detail}`, {
-        hint: 'docs/guides/backups.md lists the required credentials. Set new ones with covey backup-store URL.',
-      });
+      return new CoveyError(
+        'denied',
+        withOutput(`The store of backups ${url} does not let this node in.`, detail),
+        {
+          hint: 'docs/guides/backups.md lists the required credentials. Set new ones with covey backup-store URL.',
+        },
+      );
     case 'unreachable':
     case 'timeout':
-      return new CoveyError('unavailable', `The store of backups ${url} does not answer: ${detail}`, {
-        hint: 'Check that the store is up and reachable from this node. The next backup resumes the upload.',
-      });
+      return new CoveyError(
+        'unavailable',
+        withOutput(`The store of backups ${url} does not answer.`, detail),
+        {
+          hint: 'Check that the store is up and reachable from this node. The next backup resumes the upload.',
+        },
+      );
     case 'other':
-      return new CoveyError('failed', `Backups at ${url}: ${detail}`);
+      return new CoveyError('failed', withOutput(`restic failed on the backup store ${url}.`, detail));
   }
 }

@@ -3,6 +3,7 @@ import { parseRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
 import { parseRetention } from '../durations.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { backupsOf, type Doubt, tooOld } from './backup.ts';
 import { unusedImages } from './images.ts';
 import { provenAt } from './proofs.ts';
@@ -138,7 +139,8 @@ export function createRetention(deps: {
 }
 
 function withCleanupError(full: CoveyError, cleanup: CoveyError): CoveyError {
-  return new CoveyError('unavailable', `${full.message}. Freeing space failed too: ${cleanup.message}`, {
+  const message = joinSentences([full.message, `Freeing space failed too: ${cleanup.message}`]);
+  return new CoveyError('unavailable', message, {
     cause: cleanup,
     ...(full.hint !== undefined && { hint: full.hint }),
   });

@@ -3,6 +3,7 @@ import { BACKUP_UPKEEP_LOCK } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
 import type { AcquireLock } from '../consul/lock.ts';
 import { asCoveyError } from '../errors.ts';
+import { singleLine } from '../output-block.ts';
 import { BACKUPS, type KnownBackups, knownBackups } from './last.ts';
 import type { Restic } from './restic.ts';
 import type { Retention } from './retention.ts';
@@ -78,7 +79,7 @@ export function createUpkeep(deps: {
       if (task === 'check') await restic.check((await where.open(signal)).repository, signal);
       else await retention.prune(isRetentionPending(known) ? 'all' : recentlyBackedUp(known, at), signal);
     } catch (thrown) {
-      if (!signal.aborted) await recordUpkeep(kv, task, { error: asCoveyError(thrown).message });
+      if (!signal.aborted) await recordUpkeep(kv, task, { error: singleLine(asCoveyError(thrown).message) });
       throw thrown;
     }
     await recordUpkeep(kv, task, { at, node, ...(task === 'prune' && { keepChanged: known.keepChanged }) });

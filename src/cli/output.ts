@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import type { CoveyError } from '../errors.ts';
+import { singleLine } from '../output-block.ts';
 import { redactText } from '../redact.ts';
 
 export function print(line: string): void {
@@ -47,7 +48,7 @@ export function table(titles: string[], rows: string[][], empty: string): string
 
 /** Text from elsewhere on one line, without what could steer the terminal. */
 export function plain(text: string): string {
-  return stripVTControlCharacters(text)
+  return singleLine(stripVTControlCharacters(text))
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
 }
@@ -55,6 +56,11 @@ export function plain(text: string): string {
 /** The same where lines and tabs are to stay. */
 export function harmless(text: string): string {
   return stripVTControlCharacters(text).replace(/[^\P{Cc}\t\n]/gu, '');
+}
+
+/** Indents a message by two spaces, and keeps its lines. */
+export function indented(message: string): string {
+  return harmless(message).replace(/^/gm, '  ');
 }
 
 export function listed(title: string, lines: readonly string[]): string {

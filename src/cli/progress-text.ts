@@ -51,9 +51,9 @@ export function stepLine(step: StepProgress, elapsed: number): string {
 export function stepText(step: StepProgress): string {
   const state = step.state === 'STATE_UNSPECIFIED' ? '' : step.state.toLowerCase();
   const percent = step.state === 'RUNNING' && step.percent >= 0 ? ` ${step.percent}%` : '';
-  // What a command wrote stands in the error that ends the operation.
-  const [first = ''] = step.detail.split('\n', 1);
-  const detail = first === '' ? '' : `: ${plain(first)}`;
+  // The output of a failed step follows in the operation's error, or in a warning.
+  const [text = ''] = step.state === 'FAILED' ? step.detail.split('\n', 1) : [step.detail];
+  const detail = text === '' ? '' : `: ${plain(text)}`;
   return `${step.node}  ${plain(step.title)}  ${state}${percent}${detail}`;
 }
 

@@ -1,6 +1,7 @@
 import type Docker from 'dockerode';
 import { z } from 'zod';
 import { asCoveyError } from '../errors.ts';
+import { withOutput } from '../output-block.ts';
 import { graceOf } from './compose/own-times.ts';
 import { PRE_STOP_LABEL } from './compose/sealed.ts';
 import type { Call, CallOptions } from './docker-call.ts';
@@ -59,7 +60,8 @@ export async function runPreStop(
       };
       const exec = (abortSignal: AbortSignal) => execIn(docker, id, hook.command, settings, abortSignal);
       const { exitCode, stdout, stderr } = await call(`run ${hook.command[0]}`, options, exec, timeoutMs);
-      if (exitCode !== 0) return `exit status ${exitCode}: ${`${stdout}${stderr}`.trim() || 'no output'}`;
+      if (exitCode !== 0)
+        return withOutput(`${hook.command[0]} exited with ${exitCode}.`, `${stdout}${stderr}`);
     }
     return undefined;
   } catch (thrown) {

@@ -1,4 +1,5 @@
 import { CoveyError } from '../errors.ts';
+import { withOutput } from '../output-block.ts';
 import type { Engine } from './engine.ts';
 
 /** Of what a command writes the end counts, in characters. */
@@ -27,8 +28,5 @@ export async function runInService(
   const { exitCode, stdout, stderr } = await engine.exec(found.id, command, { signal, timeoutMs, tailBytes });
   const output = `${stdout}${stderr}`.trimEnd().slice(-MOST_OUTPUT);
   if (exitCode === 0) return output;
-  throw new CoveyError(
-    'failed',
-    `${name} ended with exit status ${exitCode}: ${output || 'it said nothing'}`,
-  );
+  throw new CoveyError('failed', withOutput(`${name} ended with exit status ${exitCode}.`, output));
 }

@@ -1,11 +1,14 @@
 import { lastLines } from '../command.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences, outputLines, withOutput, withoutOutput } from '../output-block.ts';
 import type { Container, Engine } from './engine.ts';
 
 /** Errors are cut at 4,000 characters on their way to the user, so the logs share this many. */
 const LOG_CHARACTERS = 1_800;
 
 const MAX_CONTAINERS = 3;
+
+const HEALTH_CHECK_CHARACTERS = 200;
 
 /** Returns the end of a container's log, or why Docker cannot read it. */
 export async function logTail(
@@ -45,18 +48,25 @@ export async function withFailedContainerLogs(
     const characters = Math.floor(LOG_CHARACTERS / failed.length);
     const reports = failed.map(async (each) => {
       const log = await logTail(engine, each.id, { signal, characters });
-      return `${each.name} ${failureOf(each)}. Its last output:\n${log || '(none)'}`;
+      return joinSentences([withOutput(`${each.name} ${failureOf(each)}.`, log), healthCheckReport(each)]);
     });
-    const reason = cause.message.split('\n').at(-1);
-    throw new CoveyError('failed', `${(await Promise.all(reports)).join('\n')}\ndocker compose: ${reason}`, {
+    // Compose prints its progress first, and its error last.
+    const reason = withOutput(withoutOutput(cause.message), outputLines(cause.message).at(-1) ?? '');
+    throw new CoveyError('failed', [...(await Promise.all(reports)), reason].join('\n'), {
       cause,
       hint: 'Correct the release and deploy again.',
     });
   }
 }
 
-function failureOf({ state, exitCode, health, complaint, restarts }: Container): string | undefined {
+/** Returns the output of a container's failed health check, or an empty string if there is none. */
+export function healthCheckReport({ name, complaint }: Pick<Container, 'name' | 'complaint'>): string {
+  if (!complaint) return '';
+  return withOutput(`The last health check of ${name} failed.`, complaint.slice(0, HEALTH_CHECK_CHARACTERS));
+}
+
+function failureOf({ state, exitCode, health, restarts }: Container): string | undefined {
   if (state !== 'running' && exitCode !== 0) return `exited with ${exitCode}`;
-  if (health === 'unhealthy') return complaint ? `is unhealthy (${complaint.slice(0, 200)})` : 'is unhealthy';
+  if (health === 'unhealthy') return 'is unhealthy';
   return restarts > 0 ? 'keeps restarting' : undefined;
 }

@@ -3,6 +3,7 @@ import { maintenanceOperation, type PastOperation, parseOperations } from '../ap
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../app/keys.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import { readJson } from '../json.ts';
+import { singleLine } from '../output-block.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value'>;
@@ -115,6 +116,6 @@ export function ended(end: End, at: number): Occurrence {
   const about = { at, app, node };
   const details = { operation, id, by, elapsedMs: `${end.elapsedMs}` };
   if (outcome === 'done') return occurred('operation.done', about, `${operation} of ${app} is done`, details);
-  const text = outcome === 'cancelled' ? 'was cancelled' : `has failed: ${error}`;
+  const text = outcome === 'cancelled' ? 'was cancelled' : `has failed: ${singleLine(error)}`;
   return occurred(`operation.${outcome}`, about, `${operation} of ${app} ${text}`, { ...details, error });
 }

@@ -1,5 +1,6 @@
 import type { Member } from '../consul/members.ts';
 import { asCoveyError, type CoveyError } from '../errors.ts';
+import { singleLine } from '../output-block.ts';
 import { sleep } from '../sleep.ts';
 
 /** What only peers have, a key say, is asked of the others. */
@@ -27,7 +28,7 @@ export async function askOthers<T>(
       return { given: await ask(name) };
     } catch (thrown) {
       if (signal.aborted) throw thrown;
-      problems.push(`${name}: ${asCoveyError(thrown).message}`);
+      problems.push(`${name}: ${singleLine(asCoveyError(thrown).message)}`);
     }
   }
   return { why: problems.length === 0 ? 'no other node is alive' : problems.join('; ') };

@@ -1,4 +1,5 @@
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import type { Report } from './actions/action.ts';
 import { remarksOf } from './actions/given-up.ts';
 import { kindOf } from './actions/table.ts';
@@ -132,7 +133,7 @@ export async function runStep(
   }
 }
 
-/** What has come of an undo, one sentence each without its full stop. */
+/** The result of an undo, as messages for `joinSentences`. */
 export interface Undone {
   /** What could not be undone. */
   problems: string[];
@@ -179,16 +180,15 @@ export function isUndoneAlone({ node, action }: Step): boolean {
   return kindOf(action).undoneAlone?.(action, node) ?? false;
 }
 
+/** Returns the cause with its output, then the step, then the result of the undo. */
 function failure(step: Step, error: CoveyError, { problems, remarks }: Undone): CoveyError {
   const code = error.code === 'internal' ? 'failed' : error.code;
   const undone =
     problems.length === 0
       ? 'Everything is as it was.'
-      : `Not all of it is undone yet, and it is tried again: ${problems.join('; ')}.`;
-  const besides = remarks.map((remark) => ` ${remark}.`).join('');
-  const said = error.message.trimEnd();
-  const separator = said.includes('\n') ? '\n' : /[.!?]$/.test(said) ? ' ' : '. ';
-  return new CoveyError(code, `${step.title} on ${step.node}: ${said}${separator}${undone}${besides}`, {
+      : `Not all of it is undone yet, and it is tried again: ${joinSentences(problems)}`;
+  const where = `The step "${step.title}" failed on ${step.node}.`;
+  return new CoveyError(code, joinSentences([error.message, where, undone, ...remarks]), {
     cause: error,
     ...(error.hint === undefined ? {} : { hint: error.hint }),
   });

@@ -1,5 +1,6 @@
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../errors.ts';
+import { shortenOutput } from '../output-block.ts';
 import { redactText } from '../redact.ts';
 
 export const statuses: Record<ErrorCode, status> = {
@@ -94,7 +95,7 @@ function isErrorCode(value: unknown): value is ErrorCode {
 
 /** Without secrets, short enough for a header, and without what `encodeURI` throws at. */
 function presentable(text: string, limit: number): string {
-  const clean = redactText(text);
+  const clean = shortenOutput(redactText(text), limit);
   return (clean.length > limit ? `${clean.slice(0, limit)}…` : clean).toWellFormed();
 }
 

@@ -4,6 +4,7 @@ import type { Lane } from '../drill/look.ts';
 import { newRecorder, type Sample, type Summary } from '../drill/report.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
+import { singleLine } from '../output-block.ts';
 import type { Drill, Phase } from './drill-plan.ts';
 
 /** Who does a drill, and tells of it. */
@@ -119,7 +120,7 @@ export async function bringHome(
   } catch (thrown) {
     return advised(
       failure,
-      `${name} could not be brought back to ${master} (${asCoveyError(thrown).message}): ${how}`,
+      `${name} could not be brought back to ${master} (${singleLine(asCoveyError(thrown).message)}): ${how}`,
     );
   }
 }

@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { singleLine } from '../output-block.ts';
 import { lstatOrNull } from './btrfs.ts';
 import { REMOVED } from './snapshot-name.ts';
 import type { Store } from './store.ts';
@@ -53,7 +54,9 @@ export function volumeDriver(
       const error = asCoveyError(thrown);
       deps.log.error({ call: name, volume, code: error.code, err: error }, error.message);
       send(response, 200, {
-        Err: error.hint ? `${error.message.replace(/\.$/, '')}. ${error.hint}` : error.message,
+        Err: error.hint
+          ? `${singleLine(error.message).replace(/\.$/, '')}. ${error.hint}`
+          : singleLine(error.message),
       });
     }
   };

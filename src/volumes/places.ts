@@ -2,6 +2,7 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { asCoveyError, CoveyError } from '../errors.ts';
 import { readIfThere, writeIfChanged } from '../files.ts';
+import { singleLine } from '../output-block.ts';
 import { assertSubvolume, deleteSubvolume, holdsSubvolumes, lstatOrNull, showSubvolume } from './btrfs.ts';
 import { HOW_TO_MEND, type Trouble } from './tell.ts';
 
@@ -53,7 +54,7 @@ export async function openPlaces(
       await work();
       failed.delete(leftover);
     } catch (thrown) {
-      failed.set(leftover, { volume, path: leftover, error: asCoveyError(thrown).message });
+      failed.set(leftover, { volume, path: leftover, error: singleLine(asCoveyError(thrown).message) });
     }
   }
 

@@ -17,7 +17,8 @@ import { makeCompose } from '../../docker/compose/compose.ts';
 import { filesAmong, readServiceJson } from '../../docker/compose/release-files.ts';
 import { formatDuration } from '../../durations.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
-import { plain } from '../output.ts';
+import { joinSentences } from '../../output-block.ts';
+import { indented, plain } from '../output.ts';
 import { type AsOptions, limitsOf } from './check-as.ts';
 import { ignoredComposeInputs, ignoredFilesWarning, withNodeView } from './ignored-files.ts';
 
@@ -217,9 +218,7 @@ async function found<T>(problems: string[], work: () => Promise<T>): Promise<T |
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (error.code !== 'invalid') throw error;
-    problems.push(
-      error.hint === undefined ? error.message : `${error.message.replace(/\.$/, '')}. ${error.hint}`,
-    );
+    problems.push(error.hint === undefined ? error.message : joinSentences([error.message, error.hint]));
     return undefined;
   }
 }
@@ -238,7 +237,7 @@ export function checkedText(checked: Checked, showCaddyfile: boolean): string {
     problems.length > 0
       ? [`${problems.length === 1 ? '1 problem' : `${problems.length} problems`} in ${checked.dir}:`]
       : [];
-  lines.push(...problems.map((problem) => `  ${plain(problem)}`));
+  lines.push(...problems.map(indented));
   if (problems.length === 0 && checked.release !== undefined)
     lines.push(...releaseLines(checked, checked.release));
   lines.push(...warnings.map((warning) => `warning: ${plain(warning)}`));

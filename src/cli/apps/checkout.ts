@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { outputOf, type RunOutcome, run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
 import { CoveyError } from '../../errors.ts';
+import { withOutput } from '../../output-block.ts';
 import { COMPOSE_FILE, ignoredComposeInputs } from './ignored-files.ts';
 
 /** A git repository of whoever calls, and the branch of it that is meant. */
@@ -49,7 +50,7 @@ export async function checkoutAt(
   const found = await git(['rev-parse', '--show-toplevel'], [0, 128]);
   const top = found.stdout.trim();
   if (found.exitCode !== 0 && !found.stderr.includes('not a git repository'))
-    throw new CoveyError('failed', `git does not read ${folder}: ${found.stderr.trim()}`);
+    throw new CoveyError('failed', withOutput(`git does not read ${folder}.`, found.stderr));
   if (top === '')
     throw new CoveyError('invalid', `${folder} is in no git repository, and what is deployed are commits.`, {
       hint: 'Make one of it: git init && git add . && git commit -m "First version"',

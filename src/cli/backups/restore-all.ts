@@ -8,7 +8,7 @@ import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
-import { plain, print, printJson, table, time } from '../output.ts';
+import { harmless, plain, print, printJson, table, time } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 import { DEADLINE } from './backups.ts';
 
@@ -93,7 +93,7 @@ async function bringBack(
     // It says what became of the one that was under way.
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
-    if (!json) print(`${request.app}: ${plain(message)}`);
+    if (!json) print(`${request.app}: ${harmless(message)}`);
     if (!json && hint) print(plain(hint));
     return { code, message };
   }

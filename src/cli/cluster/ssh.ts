@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net';
 import { lastLines, quoted, run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
 import { CoveyError } from '../../errors.ts';
+import { withOutput } from '../../output-block.ts';
 
 /** A machine as its operator reaches it: by the `ssh` of this one, with its settings and keys. */
 export interface Machine {
@@ -62,7 +63,7 @@ export function machineAt(target: string): Machine {
       // What the command has said before the connection broke is not the reason.
       if (exitCode === SSH_FAILED) throw noWayIn(target, onLine ? (said.at(-1) ?? '') : stderr.trim());
       const words = lastLines(onLine ? said.join('\n') : stderr || stdout);
-      throw new CoveyError('failed', `${what} on ${target} ended with ${exitCode}: ${words}`);
+      throw new CoveyError('failed', withOutput(`${what} on ${target} ended with ${exitCode}.`, words));
     },
   };
 }
@@ -102,7 +103,10 @@ const REASONS: readonly [RegExp, (target: string) => string][] = [
 /** The error of an `ssh` that has no connection, or lost it. */
 export function noWayIn(target: string, said: string): CoveyError {
   const hint = REASONS.find(([words]) => words.test(said))?.[1](target);
-  return new CoveyError('unavailable', `SSH does not reach ${target}: ${said || 'the connection broke'}`, {
+  const message = said
+    ? withOutput(`SSH does not reach ${target}.`, said)
+    : `SSH does not reach ${target}: the connection broke`;
+  return new CoveyError('unavailable', message, {
     hint: hint ?? `See that this works: ssh ${target}. Then call again: it goes on where it was.`,
   });
 }

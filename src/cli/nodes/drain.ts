@@ -5,7 +5,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { assertSpared, type DrainPlan, type Move, planDrain, servicesOn } from '../../ui/drain-plan.ts';
 import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
-import { plain, print, printJson, table } from '../output.ts';
+import { harmless, plain, print, printJson, table } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 
 interface Options {
@@ -128,7 +128,7 @@ async function moveOne(move: Move, drained: Drained, options: Options, session: 
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
     drained.failed.push({ app, code, message });
-    if (!json) print(`${app}: ${plain(message)}`);
+    if (!json) print(`${app}: ${harmless(message)}`);
     if (!json && hint) for (const line of hint.split('\n')) print(plain(line));
   }
 }

@@ -5,7 +5,7 @@ import type { PastOperation__Output as PastOperation } from '../../generated/cov
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { APP, count } from '../options.ts';
-import { plain, table, time } from '../output.ts';
+import { indented, plain, table, time } from '../output.ts';
 
 export function history(): Command {
   return new Command('history')
@@ -38,7 +38,7 @@ export function historyText({ operations, problems: unread }: HistoryReply): str
     const notes = each
       ? [each.errorMessage, each.output.trim(), withoutSlave(each)].filter((note) => note !== '')
       : [];
-    return [row, ...notes.map((note) => `  ${plain(note)}`)];
+    return [row, ...notes.map(indented)];
   });
   return [titles, ...lines, ...unread.map((line) => `not known: ${plain(line)}`)].join('\n');
 }

@@ -56,7 +56,7 @@ export async function loadAllProfiles(source: ModelSource): Promise<unknown> {
 }
 
 /** The log lines that compose prints before its error. */
-const LOGGED_WARNING = /time="[^"]*" level=warning msg=".*"\n/g;
+const LOGGED_WARNING = /\n *time="[^"]*" level=warning msg=".*"(?=\n)/g;
 
 async function loadError(dir: string, thrown: unknown): Promise<CoveyError> {
   const cause = explainMissingPlugin(thrown);

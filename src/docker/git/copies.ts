@@ -3,6 +3,7 @@ import path from 'node:path';
 import { feed, outputOf, type RunOutcome, run } from '../../command.ts';
 import { CoveyError } from '../../errors.ts';
 import { syncFolder } from '../../files.ts';
+import { withOutput } from '../../output-block.ts';
 import { discard, exists } from '../folder.ts';
 import { gitConfig } from './call.ts';
 import { assertCommit } from './names.ts';
@@ -143,9 +144,13 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
         const all = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
         const { exitCode, stderr } = await git(app, all, { signal, env, accept: [0, 1, 128] });
         if (exitCode !== 0)
-          throw new CoveyError('invalid', `What came has not all of the commit ${commit}: ${stderr.trim()}`, {
-            hint: 'Of a clone that has a part of the history alone, get the rest first: git fetch --unshallow',
-          });
+          throw new CoveyError(
+            'invalid',
+            withOutput(`What came has not all of the commit ${commit}.`, stderr),
+            {
+              hint: 'Of a clone that has a part of the history alone, get the rest first: git fetch --unshallow',
+            },
+          );
         if (after !== undefined && !(await isBefore(app, [after, commit], { signal, env })))
           throw notContained(after);
         await moveIn(path.join(incoming, 'pack'), path.join(folder, 'objects', 'pack'));

@@ -6,6 +6,7 @@ import type { Lock, Locks } from '../../consul/lock.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
+import { joinSentences } from '../../output-block.ts';
 import { kindOf } from '../../plan/actions/table.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../../plan/journal.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../../plan/runner.ts';
@@ -94,7 +95,7 @@ export async function recover(
     for (const remark of remarks) logger.warn(remark);
     told = remarks;
     if (problems.length > 0) {
-      const message = `An earlier ${entry.operation} of ${app} is not undone yet: ${problems.join('; ')}.`;
+      const message = `An earlier ${entry.operation} of ${app} is not undone yet: ${joinSentences(problems)}`;
       const hint = 'It is tried again; bring the nodes back that it names.';
       throw new CoveyError('unavailable', message, { hint });
     }

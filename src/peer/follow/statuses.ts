@@ -4,6 +4,7 @@ import type { AppRecord } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { loadRecord } from '../../handlers/records/records.ts';
+import { withoutOutput } from '../../output-block.ts';
 import { type Report, siteOf, type TellServer } from './reports.ts';
 
 /** During a long outage of the git server, older statuses are dropped. */
@@ -41,16 +42,14 @@ export function failureStatus(
   { why, reason }: Pick<Waiting, 'why' | 'reason'>,
   isPreview: boolean,
 ): Pick<Report, 'state' | 'text'> {
-  if (!isPreview || reason !== 'missing-secret') return { state: 'failure', text: withoutOutput(why) };
+  if (!isPreview || reason !== 'missing-secret') return { state: 'failure', text: publicText(why) };
   return { state: 'success', text: 'Skipped: no preview was deployed, because its secrets are not set.' };
 }
 
-/** Statuses may be public, so they omit the logs and program output that an error quotes. */
-function withoutOutput(error: string): string {
-  const [firstLine = ''] = error.split('\n');
-  return firstLine
-    .replace(/(exited with \d+|was ended by [\w ]+): .*/, '$1.')
-    .replace(/ Its last output:$/, '');
+/** Statuses may be public, so they have only the first line of an error, and no program output. */
+function publicText(error: string): string {
+  const [firstLine = ''] = withoutOutput(error).split('\n');
+  return firstLine;
 }
 
 const SUPERSEDED = { state: 'canceled', text: 'Not deployed: superseded or withdrawn.' } as const;

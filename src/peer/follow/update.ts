@@ -9,6 +9,7 @@ import { loadReleases } from '../../handlers/releases/kept-releases.ts';
 import { operationsOf } from '../../handlers/status/history.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
 import type { Logger } from '../../logger.ts';
+import { singleLine } from '../../output-block.ts';
 import type { Handlers, Recognise } from '../../rpc/handler.ts';
 import type { UpdateByClock } from '../schedule/commands.ts';
 import { callerFor, PASSING, TOUCHES } from './looks.ts';
@@ -101,7 +102,7 @@ export function updateByClock(deps: UpdateDeps): UpdateByClock {
     } catch (thrown) {
       signal.throwIfAborted();
       const { code, message } = asCoveyError(thrown);
-      const error = `update: ${message.replaceAll(/\s+/g, ' ').slice(0, 200)}`;
+      const error = `update: ${singleLine(message, { maxLength: 200 })}`;
       const isTransient =
         PASSING.has(code) ||
         (!disrupted && (code === 'locked' || code === 'denied' || REGISTRY_FAILURE.test(message)));

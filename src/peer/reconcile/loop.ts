@@ -5,6 +5,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../errors.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { Logger } from '../../logger.ts';
+import { singleLine } from '../../output-block.ts';
 import { bringUp } from '../../plan/actions/containers.ts';
 import { sleep } from '../../sleep.ts';
 import type { Watched } from '../../watched.ts';
@@ -182,7 +183,7 @@ export function createLoop(deps: LoopDeps): Loop {
         if (work === 'fetch') releases.failed(name, message);
         say(
           name,
-          `${failed}: ${[message, hint].join(' ').trim()}`,
+          `${failed}: ${[singleLine(message), hint].join(' ').trim()}`,
           work === 'start' || work === 'stop' ? 'error' : 'warn',
         );
       }

@@ -14,6 +14,7 @@ import { asCoveyError } from '../../errors.ts';
 import { noteOperation } from '../../handlers/operations/log.ts';
 import { readJson } from '../../json.ts';
 import type { Logger } from '../../logger.ts';
+import { singleLine } from '../../output-block.ts';
 import type { Job, Kind } from './schedule.ts';
 
 interface Runs {
@@ -180,7 +181,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       const { code, message } = asCoveyError(thrown);
       logger.warn({ app }, message);
       await note({ outcome: 'failed', error: { code, message } });
-      return { error: message.replaceAll(/\s+/g, ' ').slice(0, MOST_TOLD) };
+      return { error: singleLine(message, { maxLength: MOST_TOLD }) };
     }
   }
 

@@ -3,6 +3,7 @@ import { replicateEvery } from '../../app/definition/schedules.ts';
 import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
+import { singleLine } from '../../output-block.ts';
 import { written } from '../../state-file.ts';
 import type { Replicas, Replication } from '../../volumes/replicas.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
@@ -75,7 +76,7 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
       if (bytes > 0) logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated');
       return 'done';
     } catch (thrown) {
-      const failure = { at: Date.now(), error: asCoveyError(thrown).message };
+      const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
       if (!signal.aborted) await written(logger, replicas.failed(volume, to, failure));
       throw thrown;
     }

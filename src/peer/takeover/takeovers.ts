@@ -11,6 +11,7 @@ import type { Signs } from '../../lease/signs.ts';
 import { type Time, within } from '../../lease/time.ts';
 import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
 import type { Logger } from '../../logger.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { FenceAction } from '../../plan/actions/coordinator.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { begunOf, readJournal } from '../../plan/journal.ts';
@@ -116,7 +117,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message, hint = '' } = asCoveyError(thrown);
-      tell(name, `${message} ${hint}`);
+      tell(name, joinSentences([message, hint]));
       await deps.time.sleep(code === 'locked' ? RETRY_LOCKED : RETRY_FAILED, signal);
     }
   }

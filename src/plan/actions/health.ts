@@ -7,8 +7,9 @@ import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
 import { unnamedVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { logTail } from '../../docker/start-failure.ts';
+import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../errors.ts';
+import { joinSentences, withOutput } from '../../output-block.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { patienceOf, untilHanging } from './hanging.ts';
 import { deployment, onNode } from './kind.ts';
@@ -121,7 +122,7 @@ export async function untilUp(
       const unanswered = waiting.find(({ port }) => port !== undefined);
       if (bound.aborted) {
         const after = late.aborted ? bounds.within() : performance.now() - begun;
-        throw tooLate(names, unanswered, { after, isEarly: !late.aborted });
+        throw tooLate(names, unanswered, { after, isEarly: !late.aborted, containers });
       }
       const now = `waiting for ${names}${performance.now() >= holdEnds ? OVER : ''}`;
       if (now !== told) report(-1, now);
@@ -284,7 +285,7 @@ async function broke(
     hasEnded(container) && exitCode === 0 && isAsked
       ? 'A site sends requests there, so it has to go on running. '
       : '';
-  return new CoveyError('failed', `${name} ${how}. Its last output:\n${said || '(none)'}`, {
+  return new CoveyError('failed', withOutput(`${name} ${how}.`, said), {
     hint: `${why}Correct the release and deploy again.`,
   });
 }
@@ -293,13 +294,15 @@ async function broke(
 function tooLate(
   names: string,
   silent: Wait | undefined,
-  { after, isEarly }: { after: number; isEarly: boolean },
+  { after, isEarly, containers }: { after: number; isEarly: boolean; containers: readonly Container[] },
 ): CoveyError {
   const seconds = isEarly ? Math.round(after / 1000) : Math.round(after / 100) / 10;
-  if (silent === undefined)
-    return new CoveyError('failed', `${names} did not become healthy within ${seconds} s.`, {
+  if (silent === undefined) {
+    const message = `${names} did not become healthy within ${seconds} s.`;
+    return new CoveyError('failed', joinSentences([message, ...containers.map(healthCheckReport)]), {
       hint: 'Look at its healthcheck and its log. One that takes longer to start says so by start_period.',
     });
+  }
   const look =
     'Its site sends requests there. Look at its log, at the port in CADDYFILE, and whether it listens on all of its addresses.';
   const { container, port } = silent;

@@ -8,6 +8,7 @@ import type { Container } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import { builtName, digestsIn, keptName, keptRepository } from '../../docker/images/image-name.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { images } from '../results.ts';
 import { type ActionDeps, type ActionOptions, lines } from './action.ts';
 import { deployment, onNode, services } from './kind.ts';
@@ -225,7 +226,7 @@ async function take(
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'not-found' || giverOnly) throw thrown;
-    options.report(-1, `${message} They are made anew, and may differ.`);
+    options.report(-1, joinSentences([message, 'They are made anew, and may differ.']));
     return [];
   }
 }

@@ -2,6 +2,7 @@ import type { Readable, Writable } from 'node:stream';
 import { execa, type Result } from 'execa';
 import { assertEndedWell, lastLines, streamSettings } from '../../command.ts';
 import { CoveyError } from '../../errors.ts';
+import { withOutput } from '../../output-block.ts';
 import type { StreamVersion } from './stream-version.ts';
 
 /** A command of btrfs that runs. */
@@ -95,9 +96,13 @@ function check(
   const said = lastLines(`${result.stderr ?? ''}`);
   const isFull = /no space left on device|disk quota exceeded/i.test(said);
   if (isFull && result.exitCode !== 0 && !result.isCanceled) {
-    throw new CoveyError('refused', `The disk of the volume store is full (${label}: ${said})`, {
-      hint: 'Make room there, for example by removing old snapshots, and give the command again.',
-    });
+    throw new CoveyError(
+      'refused',
+      withOutput(`The disk of the volume store is full, so ${label} failed.`, said),
+      {
+        hint: 'Make room there, for example by removing old snapshots, and give the command again.',
+      },
+    );
   }
   assertEndedWell(result, { file: 'btrfs', label, signal });
 }

@@ -21,12 +21,12 @@ import { type Case, type Condition, type Project, TRANSITIONS, type Transition, 
 /** Where an app is. */
 type Place = Pick<Wanted, 'master' | 'slave'>;
 
-/** What the caller is told: which step failed, for what reason, and what became of the app. */
+/** What the caller is told: the cause, the step that failed, and what became of the app. */
 const TOLD: Partial<Record<Condition, RegExp>> = {
-  sendFails: /send a first copy to node\d.*operation not permitted.*Everything is as it was\./is,
+  sendFails: /operation not permitted.*send a first copy to node\d.*Everything is as it was\./is,
   // It is seen before the app is stopped. One that fails afterwards, at `adopt`, is in the matrix
   // of faults.
-  restoreFails: /create the containers.*operation not permitted.*Everything is as it was\./is,
+  restoreFails: /operation not permitted.*create the containers.*Everything is as it was\./is,
   nobodyWithGit: /No live node reaches the repository/,
 };
 

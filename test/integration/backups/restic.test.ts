@@ -76,7 +76,7 @@ describe('a backup goes and comes back', () => {
       const wrong = { ...credentials, AWS_ACCESS_KEY_ID: 'nobody' };
       await expect(restic().exists(at(s3.url, { credentials: wrong }), signal)).rejects.toMatchObject({
         code: 'denied',
-        message: expect.stringContaining(`The store of backups ${s3.url} does not let this node in: `),
+        message: expect.stringContaining(`The store of backups ${s3.url} does not let this node in.\n    `),
       });
     } finally {
       await s3.stop();
@@ -129,7 +129,7 @@ describe('what goes wrong is told', () => {
       .exists(at(url, { credentials }), signal)
       .catch((thrown) => thrown);
     expect(error).toMatchObject({ code: 'unavailable' });
-    expect(error.message).toContain(`The store of backups ${url} does not answer: `);
+    expect(error.message).toContain(`The store of backups ${url} does not answer.\n    `);
     expect(error.message).toContain('connection refused');
     expect(`${error.message} ${error.cause}`).not.toMatch(/very(%20| )secret/);
   });
@@ -139,7 +139,9 @@ describe('what goes wrong is told', () => {
     await restic().create(repository, signal);
     await chmod(join(repository.url, 'config'), 0o600);
     await writeFile(join(repository.url, 'config'), 'x'.repeat(200));
-    await expect(restic().exists(repository, signal)).rejects.toThrow(`Backups at ${repository.url}: `);
+    await expect(restic().exists(repository, signal)).rejects.toThrow(
+      `restic failed on the backup store ${repository.url}.\n    `,
+    );
   });
 
   it('where somebody else is at work', async () => {
@@ -172,7 +174,7 @@ describe('what goes wrong is told', () => {
       const saved = restic().save(repository, what(), { signal: AbortSignal.timeout(100_000) });
       await expect(saved).rejects.toMatchObject({
         code: 'unavailable',
-        message: expect.stringContaining(`The store of backups ${repository.url} has no room: `),
+        message: expect.stringContaining(`The store of backups ${repository.url} has no room.\n    `),
       });
       const other = at(join(folder, `repo${count}`));
       await restic().create(other, signal);

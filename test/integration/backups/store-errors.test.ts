@@ -45,7 +45,7 @@ it('names RESTIC_CACERT if the certificate of the store is not trusted', async (
   const port = await listen(createTlsServer(tls, (_, response) => response.writeHead(404).end()));
   const url = `rest:https://127.0.0.1:${port}/`;
   await expect(restic.exists(repositoryAt(url), signal)).rejects.toMatchObject({
-    message: expect.stringContaining(`The TLS certificate of the backup store ${url} is not trusted: `),
+    message: expect.stringContaining(`The TLS certificate of the backup store ${url} is not trusted.\n    `),
     hint: expect.stringContaining('RESTIC_CACERT'),
   });
   expect(await restic.exists(repositoryAt(url, { RESTIC_CACERT: cert }), signal)).toBe(false);

@@ -59,7 +59,7 @@ describe('a machine', () => {
     expect(lines).toEqual(['a', 'b']);
     const failing = machine.run(['sh', '-c', 'echo no room >&2; exit 3'], { what: 'the copy', signal });
     await expect(failing).rejects.toMatchObject({
-      message: 'the copy on root@bench ended with 3: no room',
+      message: 'the copy on root@bench ended with 3.\n    no room',
     });
   });
 

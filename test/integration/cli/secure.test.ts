@@ -78,7 +78,9 @@ it('all nodes get from one state to the next, by one key, also when it broke off
   await cluster('a', 'b');
   await writeFile(at('b', 'fails'), '');
   await expect(close('a', 'b')).rejects.toMatchObject({
-    message: expect.stringContaining('b ready: node/install.sh on root@b ended with 3: install: no room'),
+    message: expect.stringContaining(
+      'b ready: node/install.sh on root@b ended with 3.\n    install: no room',
+    ),
     hint: expect.stringContaining('the same call goes on from this step'),
   });
   await rm(at('b', 'fails'));

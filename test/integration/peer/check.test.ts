@@ -211,7 +211,7 @@ test.each<[string, Record<string, string>, RegExp]>([
   [
     'one that is no YAML',
     { 'compose.yaml': 'services: [' },
-    /compose\.yaml is not a valid compose file: .*line 1/,
+    /compose\.yaml is not a valid compose file: .*\n {6}.*line 1/,
   ],
   [
     'one with a missing variable',

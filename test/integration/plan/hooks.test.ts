@@ -54,7 +54,9 @@ it('reports a failing pre_stop hook and still stops the container', async () => 
   await deploy(
     'pre_stop: [{command: [sh, -c, "echo no lock; exit 4"]}, {command: [sh, -c, "echo > /out/log"]}]',
   );
-  expect(await stop()).toEqual([`The pre_stop hook of ${project}-web-1 failed: exit status 4: no lock`]);
+  expect(await stop()).toEqual([
+    `The pre_stop hook of ${project}-web-1 failed: sh exited with 4.\n    no lock`,
+  ]);
   expect(await engine.containers({ project })).toMatchObject([{ state: 'exited' }]);
   expect(await written()).toBe('');
 });

@@ -43,14 +43,14 @@ describe('run', () => {
     });
     await expect(failing).rejects.toMatchObject({
       code: 'failed',
-      message: 'sh -c exited with 4: ***: no such thing',
+      message: 'sh -c exited with 4.\n    ***: no such thing',
     });
   });
 
   it('says what ended a command', async () => {
     await expect(run('sh', ['-c', 'kill -9 $$'])).rejects.toMatchObject({
       code: 'failed',
-      message: 'sh -c was ended by SIGKILL: it said nothing',
+      message: 'sh -c was ended by SIGKILL. There was no output.',
     });
   });
 
@@ -108,6 +108,6 @@ describe('feed', () => {
     await expect(feed('head', ['-c', '3'], endless(), about)).rejects.toThrow();
     await feed('head', ['-c', '3'], endless(), { ...about, knowsEnd: true });
     const failing = feed('sh', ['-c', 'echo why >&2; exit 3'], endless(), { ...about, knowsEnd: true });
-    await expect(failing).rejects.toThrow('head exited with 3: why');
+    await expect(failing).rejects.toThrow('head exited with 3.\n    why');
   });
 });

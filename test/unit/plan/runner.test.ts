@@ -83,9 +83,24 @@ describe('runPlan', () => {
     await expect(run(fake)).rejects.toMatchObject({
       code: 'failed',
       hint: 'mend it',
-      message: expect.stringMatching(/two on node1: broke.*Everything is as it was\./s),
+      message: 'broke. The step "two" failed on node1. Everything is as it was.',
     });
     expect(did).toEqual(['one', 'two', 'undo two (no result)', 'undo one (result of one)']);
+  });
+
+  it('reports the cause, its output, the step and the result of the undo in this order', async () => {
+    const failing: Performer = {
+      run: () => Promise.reject(new CoveyError('failed', 'web exited with 3.\n    no such table')),
+      undo: () => Promise.reject(new CoveyError('failed', 'rm exited with 1.\n    busy')),
+    };
+    await expect(run(failing)).rejects.toMatchObject({
+      message: [
+        'web exited with 3.',
+        '    no such table',
+        'The step "one" failed on node1. Not all of it is undone yet, and it is tried again: one on node1 could not be undone: rm exited with 1.',
+        '    busy',
+      ].join('\n'),
+    });
   });
 
   it('leaves what came before on the node where an undo fails, goes on with the others, and says so', async () => {

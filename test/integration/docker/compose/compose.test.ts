@@ -158,7 +158,7 @@ describe('a script of the release', () => {
     await write('update.sh', 'echo no database >&2; exit 3\n');
     await expect(runScript({ folder: dir, script: 'update.sh', args: [], project })).rejects.toMatchObject({
       code: 'failed',
-      message: 'update.sh exited with 3: no database',
+      message: 'update.sh exited with 3.\n    no database',
     });
     for (const script of ['../update.sh', '-c', '', '.hidden', '/bin/true']) {
       await expect(runScript({ folder: dir, script, args: [], project })).rejects.toMatchObject({

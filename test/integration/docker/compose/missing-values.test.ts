@@ -45,7 +45,7 @@ it('refuses a missing required env_file, without the log lines of compose', asyn
   const files = { 'compose.yaml': service('    env_file: prod.env\n    user: $UNSET\n') };
   await expect(warningsFor(files)).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringMatching(/exited with 1: env file \S+prod\.env not found/),
+    message: expect.stringMatching(/exited with 1\.\n {4}env file \S+prod\.env not found/),
     hint: expect.stringContaining('committed'),
   });
 });

@@ -88,7 +88,7 @@ describe('a backup that is to prove itself', () => {
     node.docker.fault = 'no database';
     await expect(prove()).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining('exited with 1. Its last output:\nno database'),
+      message: expect.stringContaining('exited with 1.\n    no database'),
     });
     expect(known()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 1 } });
     await expectNothingLeft();

@@ -86,7 +86,9 @@ describe('a restore', () => {
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
     expect(await inSnapshot(undone)).toBe('good+started');
     const told = `Everything is as it was. n1 keeps what ${DB} had got by then: covey restore ${APP} --snapshot ${undone} brings it back.`;
-    expect(failure).toMatchObject({ message: expect.stringMatching(/web exited with 3\. Everything/) });
+    expect(failure).toMatchObject({
+      message: expect.stringMatching(/^web exited with 3\. The step .* failed on n1\. Everything/),
+    });
     expect(failure).toMatchObject({ message: expect.stringContaining(told) });
     expect((await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value).toContain(told);
     expect([await read(), state(), await newest(), await journal()]).toEqual([

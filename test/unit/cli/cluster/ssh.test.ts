@@ -37,7 +37,8 @@ it.each([
 ])('says what to do where ssh says %j', (said, hint) => {
   const error = noWayIn('root@a', said);
   expect(error).toMatchObject({ code: 'unavailable', hint: expect.stringContaining(hint) });
-  expect(error.message).toContain(`SSH does not reach root@a: ${said || 'the connection broke'}`);
+  expect(error.message).toContain('SSH does not reach root@a');
+  expect(error.message).toContain(said.split('\n')[0] || 'the connection broke');
 });
 
 it('says how the file with the keys of machines calls one with another port', () => {

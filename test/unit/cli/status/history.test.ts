@@ -22,14 +22,16 @@ test('a history is a table, with the error below what failed, and what cannot be
   const failed = {
     ...move,
     outcome: 'failed',
-    errorMessage: 'health: web\nexited. Everything is as it was.',
+    errorMessage: 'web exited with 3.\n    no table\nEverything is as it was.',
   };
   expect(historyText({ operations: [row, failed], problems: ['The history in x cannot be read.'] })).toBe(
     [
       'ENDED                 APP   WHAT    NODES                       COMMIT      BY     TOOK  OUTCOME',
       '2026-03-01T09:00:00Z  shop  deploy  node1                       0123456789  alice  12 s  done',
       '2026-03-01T09:00:00Z  shop  move    node1/node2 -> node2/node1  0123456789  alice  12 s  failed',
-      '  health: web exited. Everything is as it was.',
+      '  web exited with 3.',
+      '      no table',
+      '  Everything is as it was.',
       'not known: The history in x cannot be read.',
     ].join('\n'),
   );

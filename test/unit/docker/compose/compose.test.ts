@@ -26,7 +26,7 @@ it.each([
     'a complaint',
     'echo "services.web: wrong" >&2; exit 15',
     'invalid',
-    'compose.yaml is not a valid compose file: docker compose config (project shop) exited with 15: services.web: wrong',
+    'compose.yaml is not a valid compose file: docker compose config (project shop) exited with 15.\n    services.web: wrong',
   ],
 ])('tells %s', async (_, script, code, message) => {
   const { dir, compose } = await composeBy(script);

@@ -211,7 +211,7 @@ it('a preview that has no secrets yet does not fail the pipeline of its branch',
 
 it("a failed preview's status is a failure, without the output of its containers", async () => {
   const summary = 'migrate exited with 1.';
-  const message = `${summary} Its last output:\npassword horse: shop asks for the secret db, and there is none`;
+  const message = `${summary}\n    password horse: shop asks for the secret db, and there is none`;
   const { reports, request } = start({}, { fails: { Deploy: 'failed' }, message });
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'a', why: message }));
   expect(reports.at(-1)).toMatchObject({ state: 'failure', text: summary });

@@ -109,17 +109,29 @@ it('another schedule counts from the deploy that brought it', async () => {
 });
 
 it.each([
-  ['a failure', async () => ({ exitCode: 3, stdout: '', stderr: 'no route' }), 'exit status 3: no route'],
-  ['silence', async () => ({ exitCode: 1, stdout: '', stderr: '' }), 'exit status 1: it said nothing'],
-])('%s is told in the history, and by the node until it works again', async (_, failing, text) => {
+  [
+    'a failure',
+    async () => ({ exitCode: 3, stdout: '', stderr: 'no route' }),
+    '3.\n    no route',
+    '3. [output: no route]',
+  ],
+  [
+    'silence',
+    async () => ({ exitCode: 1, stdout: '', stderr: '' }),
+    '1. There was no output.',
+    '1. There was no output.',
+  ],
+])('%s is told in the history, and by the node until it works again', async (_, failing, text, line) => {
   let answer = failing;
   const { on, history } = cluster(() => answer());
   const node = on('node1');
   const look = async () => (await node.checks[0]?.look(signal))?.found;
   const job = await only(node, viewOf(Date.now() - 5 * MINUTE));
   expect(await job.run(signal)).toBe('done');
-  expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail ended with ${text}` } }]);
-  expect(await look()).toBe(`${APP}: mail ended with ${text}`);
+  expect(history()).toMatchObject([
+    { outcome: 'failed', error: { message: `mail ended with exit status ${text}` } },
+  ]);
+  expect(await look()).toBe(`${APP}: mail ended with exit status ${line}`);
   answer = fine;
   await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
   expect(await look()).toBe('none has failed');
@@ -140,7 +152,7 @@ it('commands that are due at the same moment all run, and each failure is told',
   expect(await Promise.all(jobs.map((job) => job.run(signal)))).toEqual(['done', 'done', 'done']);
   expect(ran).toHaveLength(3);
   const found = (await node.checks[0]?.look(signal))?.found ?? '';
-  expect(found.match(/exit status 1: a b/g)).toHaveLength(3);
+  expect(found.match(/exit status 1\. \[output: a \| b\]/g)).toHaveLength(3);
 });
 
 it('omits the errors from a line that names several apps, if a tenant can read it', async () => {

@@ -134,7 +134,7 @@ it('is undone when the old release is up again, which has run before, and also w
   expect(up.said).toEqual([]);
   const down = node([], { exitCode: 3 });
   await down.undo();
-  expect(down.said).toEqual(['web exited with 3. Its last output:\nno such table']);
+  expect(down.said).toEqual(['web exited with 3.\n    no such table']);
   await expect(down.undo(AbortSignal.abort(new Error('too long')))).rejects.toThrow('too long');
 });
 

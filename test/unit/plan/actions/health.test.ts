@@ -26,9 +26,20 @@ function gate(containers: readonly Partial<Container>[]) {
 it('a container to which a site sends requests fails at once when it has ended, also with 0', async () => {
   await expect(gate([ended('foo-task-1', 0), ended('foo-web-1', 0)])).rejects.toMatchObject({
     code: 'failed',
-    message: 'foo-web-1 exited with 0. Its last output:\nlast words of foo-web-1',
+    message: 'foo-web-1 exited with 0.\n    last words of foo-web-1',
     hint: 'A site sends requests there, so it has to go on running. Correct the release and deploy again.',
   });
+});
+
+it('quotes the last health check of a container that does not become healthy', async () => {
+  const db = { id: 'db', name: 'db', state: 'running', health: 'unhealthy', complaint: 'no license' };
+  const engine = { containers: async () => [db] } as unknown as Engine;
+  const deps = { engine, health: { timeout: 1, steady: 0 } };
+  await expect(
+    untilUp(deps, { project: 'foo', sites: [] }, { signal, report: () => undefined }),
+  ).rejects.toThrow(
+    'db did not become healthy within 0 s. The last health check of db failed.\n    no license',
+  );
 });
 
 it('by whichever number compose made it', async () => {
