@@ -87,6 +87,8 @@ const shared = {
   'errors.ts': [],
   'problem.ts': [],
   'output-block.ts': [],
+  'warnings.ts': ['output-block.ts', 'problem.ts'],
+  'warning-schema.ts': ['problem.ts'],
   'node-ports.ts': [],
   'redact.ts': [],
   'logger.ts': ['redact.ts'],

@@ -5,6 +5,7 @@ import { rich, t } from './say.ts';
 import type { Cluster } from './state.ts';
 import { Trouble } from './trouble.tsx';
 import { type Act, type Fields, firstFields, type Wanted, wantedBy } from './wanted.ts';
+import { Warnings, warningsIn } from './warnings.tsx';
 import { length, many, moment, pageOf, quoted, size, titleOf } from './words.ts';
 
 export const TITLES: Record<Act['kind'], string> = {
@@ -344,7 +345,6 @@ function Preview({
   isOpen: boolean;
 }) {
   const steps = plan?.plan?.steps ?? [];
-  const warnings = new Set([...(plan?.warnings ?? []), ...(plan?.plan?.warnings ?? [])]);
   const { bytes = -1, holdMs = -1 } = plan?.plan?.expected ?? {};
   return (
     <>
@@ -354,11 +354,7 @@ function Preview({
         {holdMs >= 0 && (
           <p>{t('Visitors wait about {}, as the last time.', length(Math.max(holdMs, 1_000)))}</p>
         )}
-        {[...warnings].map((text) => (
-          <p key={text} class="warning">
-            {text}
-          </p>
-        ))}
+        <Warnings warnings={[...warningsIn(plan), ...warningsIn(plan?.plan)]} />
       </div>
       {plan && (
         <details open={isOpen}>

@@ -7,6 +7,7 @@ import { Output, Steps, titleOf, wordOf } from './running.tsx';
 import { t } from './say.ts';
 import { follow, useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
+import { Warnings } from './warnings.tsx';
 import { moment, pageOf } from './words.ts';
 
 /** It may still be told, by another peer or once there is a plan. */
@@ -71,11 +72,7 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
       {now && (
         <section class="sheet whole">
           {isRunning && <p role="status">{wordOf(now)}</p>}
-          {now.warnings.map((text) => (
-            <p key={text} class="warning">
-              {text}
-            </p>
-          ))}
+          <Warnings warnings={now.warnings} />
           <Steps operation={isRunning ? now : { ...now, ended: past?.ended ?? Date.now() }} />
           {now.output.length > 0 && <Output operation={now} />}
         </section>

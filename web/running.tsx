@@ -6,6 +6,7 @@ import { Charts } from './chart.tsx';
 import { rich, t, word } from './say.ts';
 import { useOperations } from './state.ts';
 import { Trouble } from './trouble.tsx';
+import { Warnings } from './warnings.tsx';
 import { length, many, numeral, stepsOf } from './words.ts';
 
 /**
@@ -104,11 +105,7 @@ function One({ operation }: { operation: Operation }) {
           {t('Close')}
         </button>
       )}
-      {warnings.map((text) => (
-        <p key={text} class="warning">
-          {text}
-        </p>
-      ))}
+      <Warnings warnings={warnings} />
       {error && output.length > 0 && <Output operation={operation} />}
       {operation.load && <Requests load={operation.load} />}
       <Steps operation={operation} />

@@ -65,7 +65,7 @@ export async function moves(book: GuestBook): Promise<void> {
   await act('node1 takes over from its replica', async () => {
     const { exitCode, said } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
     expect(exitCode === 0, 'the takeover to succeed');
-    const [, age = '?'] = /the newest replica on node1 is (.*?) old/.exec(said) ?? [];
+    const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(said) ?? [];
     const kept = book.notes.filter((note) => note !== late);
     await expectNotes('node3', kept);
     return `the app runs on node1 with data ${age} old; what was written later is on node2`;

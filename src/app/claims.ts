@@ -1,3 +1,5 @@
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import { furtherNodes } from './definition/balanced.ts';
 import { projectOf } from './identity.ts';
 import type { AppRecord } from './record.ts';
@@ -101,14 +103,20 @@ export function externalVolumes(...records: (AppRecord | undefined)[]): string[]
 }
 
 /** Folders of a machine that both apps write to. It may be meant: covey does not manage them. */
-export function sharedFolders(app: App, others: readonly App[]): string[] {
+export function sharedFolders(app: App, others: readonly App[]): Problem[] {
   const folders = app.record.outside?.folders ?? [];
   return others
     .filter((other) => areTogether(app, other))
     .flatMap((other) =>
       (other.record.outside?.folders ?? [])
         .filter((folder) => folders.includes(folder))
-        .map((folder) => `${other.name} writes to ${folder} of ${app.record.master} too.`),
+        .map((folder) =>
+          createWarning('directory-shared', {
+            node: app.record.master,
+            subject: folder,
+            message: `${other.name} also writes to directory ${folder} on ${app.record.master}.`,
+          }),
+        ),
     );
 }
 
@@ -249,23 +257,28 @@ export function whyApart(
   };
 }
 
-export function pairWarning(app: App, { value, other }: Taken, { before }: Course): string[] {
+export function pairWarning(app: App, { value, other }: Taken, { before }: Course): Problem[] {
   const isShared = [app, other].some(({ record }) =>
     record.outside?.external.some(({ name, use }) => name === value && use === 'shared'),
   );
   if (isShared) return [];
   const owners = [app, other].filter((each) => ownVolumes(each).includes(value));
   const user = [app, other].find((each) => !owners.includes(each));
-  const whose = user?.name ?? `one of the two, ${app.name} or ${other.name}`;
+  const whose = user?.name ?? `either ${app.name} or ${other.name}`;
   // It finds the volume taken there.
   const isLeft = before?.master !== app.record.master && before?.master === other.record.master && !user;
   const next = isLeft
-    ? ` Before ${other.name} can take over on ${app.record.master} too, it has to say so.`
+    ? ` ${other.name} needs this change before it can fail over to ${app.record.master} too.`
     : '';
   const isHere = other.record.master === app.record.master;
   const stays = isHere ? ', and no undo or rollback changes its data' : '';
   return [
-    `${value} is a volume of ${other.name} too. While both have it neither can move${stays}. To end that ${howToEnd(whose)}.${next}`,
+    createWarning('volume-shared', {
+      volume: value,
+      subject: other.name,
+      message: `Volume ${value} also belongs to ${other.name}. While both apps have it, neither can move${stays}.`,
+      fix: `In the compose file of ${whose}, declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\`.${next}`,
+    }),
   ];
 }
 

@@ -1,5 +1,7 @@
 import { relative } from 'node:path';
 import { z } from 'zod';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import { type ComposeConfig, composeSchema, replicas } from './definition/compose.ts';
 
 const names = z.array(z.string()).default([]);
@@ -25,18 +27,26 @@ export function stayingPlaces({ volumes, external, folders }: Outside): string[]
   return [...volumes, ...external.filter(({ use }) => use !== 'read').map(({ name }) => name), ...folders];
 }
 
-/** What has to be known of that, a line each. `driver`: that of volumes which move. */
-export function stayingWarnings(outside: Outside, driver: string): string[] {
-  return stayingPlaces(outside).map((place) => staying(`${place} is not replicated`, driver));
+/** Returns a warning for each of those. `driver` is the driver of replicated volumes. */
+export function stayingWarnings(outside: Outside, driver: string): Problem[] {
+  return stayingPlaces(outside).map((place) =>
+    outside.folders.includes(place)
+      ? notReplicated(`Directory ${place}`, { subject: place }, driver)
+      : notReplicated(`Volume ${place}`, { volume: place }, driver),
+  );
 }
 
-/** The same of volumes without a name: `service:/path` each. */
-export function unnamedWarnings(places: readonly string[], driver = 'anybox/buttervolume:latest'): string[] {
-  return places.map((place) => staying(`${place} is in a volume without a name, and not replicated`, driver));
+/** The same for anonymous volumes, each given as `service:/path`. */
+export function unnamedWarnings(places: readonly string[], driver = 'anybox/buttervolume:latest'): Problem[] {
+  return places.map((subject) => notReplicated(`The anonymous volume at ${subject}`, { subject }, driver));
 }
 
-function staying(what: string, driver: string): string {
-  return `${what}: it stays behind when the app moves. For data mount a new volume with "driver: ${driver}" there, and copy into it what this one holds.`;
+function notReplicated(what: string, object: Pick<Problem, 'volume' | 'subject'>, driver: string): Problem {
+  return createWarning('data-not-replicated', {
+    ...object,
+    message: `${what} is not replicated: its data stays behind when the app moves.`,
+    fix: `If the data matters, mount a new volume with \`driver: ${driver}\` there, and copy the data into it.`,
+  });
 }
 
 /** What no app keeps data in. */
@@ -93,7 +103,7 @@ export function outsideOf(
 export function ownFolderWarnings(
   { services }: ComposeConfig,
   { folder, files }: { folder: string | undefined; files: ReadonlySet<string> },
-): string[] {
+): Problem[] {
   if (folder === undefined) return [];
   return Object.entries(services).flatMap(([name, service]) =>
     replicas(service) === 0
@@ -102,13 +112,14 @@ export function ownFolderWarnings(
           const isOwn = type === 'bind' && source && (source === folder || source.startsWith(`${folder}/`));
           if (!isOwn || readOnly || files.has(source)) return [];
           const isAll = source === folder;
-          const place = isAll ? 'all' : `./${relative(folder, source)}`;
+          const place = isAll ? 'the whole repository' : `./${relative(folder, source)} of the repository`;
           // A volume in the place of the repository would hide its files.
-          const at = isAll ? `where it writes, below ${target}` : `at ${target}`;
-          return [
-            `${name} can write to ${place} of the repository (${target}), and the next release begins without what it has written. ` +
-              `For data declare a volume and mount that ${at}; for what is only read add ":ro".`,
-          ];
+          const at = isAll ? 'at the subdirectory that the service writes to' : 'at that path instead';
+          return createWarning('release-directory-writable', {
+            subject: `${name}:${target}`,
+            message: `Service ${name} can write to ${place}, mounted at ${target}. The next release starts without those changes.`,
+            fix: `To keep the data, mount a volume ${at}. If the service only reads the files, add \`:ro\`.`,
+          });
         }),
   );
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { warningDetailsSchema } from '../warning-schema.ts';
 import { backupSchema } from './definition/backup.ts';
 import { askedBalance } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';
@@ -77,6 +78,8 @@ export const releaseSchema = z.object({
   variables: z.array(z.object({ name: z.string(), services: z.array(z.string()) })).optional(),
   /** Faults that do not keep it from being deployed. Older peers tell none. */
   warnings: z.array(z.string()).default([]),
+  /** The same with fields. Use `readWarnings`. */
+  warningDetails: warningDetailsSchema,
   /** The driver of volumes that move. A peer of an older version does not tell. */
   driver: z.string().optional(),
   /** What it has outside of its project. A peer of an older version does not tell. */

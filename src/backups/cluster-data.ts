@@ -18,6 +18,7 @@ import {
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { asCoveyError } from '../errors.ts';
 import { readJson } from '../json.ts';
+import { problemText } from '../problem.ts';
 import { type Place, pathOf } from '../secrets/cipher.ts';
 import { placeOf } from '../secrets/kept.ts';
 import type { Vault } from '../secrets/vault.ts';
@@ -136,7 +137,7 @@ export function createClusterBackups(deps: {
       const at = Date.now();
       const what = { folder, paths: ['cluster.json', 'secrets'], host: node, at, limit: settings.limit };
       const { id } = await restic.save(repository, { ...what, tags: [consulDataTag(settings)] }, { signal });
-      warnings.push(...(await retention.afterBackup(OWN, signal)));
+      warnings.push(...(await retention.afterBackup(OWN, signal)).map(problemText));
       return { id, at, node, digest: digestOf({ entries, sealed }), warnings };
     });
 

@@ -17,6 +17,8 @@ import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from
 import { keyedLock } from '../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../volumes/snapshot-name.ts';
 import type { Store } from '../volumes/store.ts';
+import { warningDetailsSchema } from '../warning-schema.ts';
+import { createWarning, warningFields } from '../warnings.ts';
 import { type AppBackup, backupsOf, type Doubt, snapshotsOf } from './backup.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
 import { inMemory } from './in-memory.ts';
@@ -67,6 +69,7 @@ export const savedSchema = z.object({
   ...{ bytes: z.number(), volumes: z.array(z.string()) },
   /** What whoever asked should know, though the data is safe. */
   warnings: z.array(z.string()),
+  warningDetails: warningDetailsSchema,
 });
 
 export type Saved = z.output<typeof savedSchema>;
@@ -79,6 +82,7 @@ export const loadedSchema = z.object({
   /** That the release ran; here only where they were asked for. */
   images: releaseImagesSchema.optional(),
   warnings: z.array(z.string()).optional(),
+  warningDetails: warningDetailsSchema,
 });
 
 export type Loaded = z.output<typeof loadedSchema>;
@@ -232,12 +236,13 @@ export function createContents(deps: ContentsDeps): Contents {
           const what = { folder, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, what, { signal, report });
           report(100, `${(sent / MEGABYTE).toFixed(1)} MB were new`);
+          const message = `${node} does not have the files of the release, so a restore fetches them from git.`;
           const warnings = [
-            ...(hasRelease ? [] : [`${node} lacks the files of the release: a restore takes them from git.`]),
+            ...(hasRelease ? [] : [createWarning('backup-lacks-release', { node, message })]),
             ...ran.warnings,
             ...(await retention.afterBackup(app, signal)),
           ];
-          return { app, id, at, node, bytes, volumes: names, warnings };
+          return { app, id, at, node, bytes, volumes: names, ...warningFields(warnings) };
         });
       return inTurn('store', () => retention.retryIfFull(app, work, { signal, report }), signal);
     });
@@ -295,7 +300,7 @@ export function createContents(deps: ContentsDeps): Contents {
       if (!withImages || about.images === undefined) return { record, secrets, ...known };
       const ran = { app, owner: record.owner || undefined, images: about.images };
       const { warnings } = await images.load({ repository, settings }, ran, options);
-      return { record, secrets, ...known, warnings };
+      return { record, secrets, ...known, ...warningFields(warnings) };
     });
   }
 

@@ -15,6 +15,9 @@ import { keptName } from '../docker/images/image-name.ts';
 import type { Registry } from '../docker/images/registry.ts';
 import { PLAIN_LAYER, readStoredImage, type StoredImage } from '../docker/images/stored-images.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import { IMAGE } from './backup.ts';
 import type { Kept, Repository, Restic, ResticOptions } from './restic.ts';
 import { clusterTag, type StoreSettings } from './store.ts';
@@ -69,13 +72,13 @@ export interface BackupImages {
       pulled: Readonly<Record<string, string>>;
     },
     options: Required<ResticOptions>,
-  ): Promise<{ images: ReleaseImages; tags: string[]; warnings: string[] }>;
+  ): Promise<{ images: ReleaseImages; tags: string[]; warnings: Problem[] }>;
   /** Gives Docker those that it lacks; `warnings`: those that no one gives any more. */
   load(
     store: Store,
     what: { app: string; owner: string | undefined; images: ReleaseImages },
     options: Required<ResticOptions>,
-  ): Promise<{ warnings: string[] }>;
+  ): Promise<{ warnings: Problem[] }>;
 }
 
 /** Returns the IDs of the image snapshots that none of the backups among `snapshots` needs. */
@@ -128,7 +131,7 @@ export function createBackupImages(deps: {
     const kept = new Set((await list(store, signal)).flatMap(({ tags }) => tags));
     const given: Record<string, string> = {};
     const tags: string[] = [];
-    const warnings: string[] = [];
+    const warnings: Problem[] = [];
     for (const id of idsOf(images)) {
       const name = pulled[id];
       if (name !== undefined && (await registry.has(name, owner, signal))) {
@@ -147,7 +150,10 @@ export function createBackupImages(deps: {
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code !== 'not-found') throw thrown;
-        warnings.push(`An image is not in the backup, and would be made anew: ${message}`);
+        const text = `An image is not in the backup, so a restore would build or pull it again: ${message}`;
+        warnings.push(
+          createWarning('backup-lacks-image', { node, subject: id, message: joinSentences([text]) }),
+        );
       }
     }
     const { ids, services, architecture } = images;
@@ -209,7 +215,7 @@ export function createBackupImages(deps: {
   const load: BackupImages['load'] = async (store, { app, owner, images }, options) => {
     const { signal, report } = options;
     const kept = await list(store, signal);
-    const warnings: string[] = [];
+    const warnings: Problem[] = [];
     for (const id of idsOf({ ...images, node })) {
       const name = keptName(projectOf(app), id);
       if ((await engine.image(name, { signal })) !== undefined) continue;
@@ -227,7 +233,10 @@ export function createBackupImages(deps: {
         signal.throwIfAborted();
         const { code, message } = asCoveyError(thrown);
         if (code === 'refused') throw thrown;
-        warnings.push(`The image ${from ?? id} does not come, and is made anew: ${message}`);
+        const text = `Image ${from ?? id} cannot be restored, so it is built or pulled again: ${message}`;
+        warnings.push(
+          createWarning('image-not-restored', { node, subject: id, message: joinSentences([text]) }),
+        );
       }
     }
     return { warnings };

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { PROOF_PREFIX, readKey } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
 import { asCoveyError } from '../errors.ts';
+import { warningDetailsSchema } from '../warning-schema.ts';
 
 /** What a node says of a copy that has answered. */
 export const answeredSchema = z.object({
@@ -12,6 +13,7 @@ export const answeredSchema = z.object({
   found: z.string(),
   /** What whoever asked should know, though it answers. */
   warnings: z.array(z.string()),
+  warningDetails: warningDetailsSchema,
 });
 
 export type Answered = z.output<typeof answeredSchema>;

@@ -4,6 +4,8 @@ import type { Kv } from '../consul/kv.ts';
 import { parseRetention } from '../durations.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
 import { joinSentences } from '../output-block.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import { backupsOf, type Doubt, tooOld } from './backup.ts';
 import { unusedImages } from './images.ts';
 import { provenAt } from './proofs.ts';
@@ -18,7 +20,7 @@ import { type BackupStore, consulDataTag, OWN, type StoreSettings } from './stor
  */
 export interface Retention {
   /** Forgets the expired backups of an app after its backup. Returns a failure as a warning. */
-  afterBackup(app: string, signal: AbortSignal): Promise<string[]>;
+  afterBackup(app: string, signal: AbortSignal): Promise<Problem[]>;
   /**
    * Forgets the expired backups of these apps, then prunes. If retention is off for all of them,
    * nothing is written, as the store may be append-only. Errors: those of `Restic`, and `refused`
@@ -110,7 +112,11 @@ export function createRetention(deps: {
         (thrown: unknown) => [thrown],
       );
       if (errors.length > 0) signal.throwIfAborted();
-      return errors.map((error) => `Old backups stay for now: ${asCoveyError(error).message}`);
+      return errors.map((error) =>
+        createWarning('retention-failed', {
+          message: joinSentences([`Expired backups were not removed: ${asCoveyError(error).message}`]),
+        }),
+      );
     },
 
     prune: async (apps, signal) => {

@@ -4,6 +4,7 @@ import { createLogUpdate } from 'log-update';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { clock, isGoingOn, progressText, stepText } from './progress-text.ts';
+import type { WarningPrinter } from './warning-text.ts';
 
 /** A step that runs, or is being undone, and when that began (in milliseconds of the operation). */
 interface Running {
@@ -21,6 +22,7 @@ const beat = 120;
 export function liveView(
   terminal: WriteStream,
   elapsed: () => number,
+  warnings: WarningPrinter,
 ): { show(progress: Progress): void; close(): void } {
   const update = createLogUpdate(terminal);
   const running = new Map<string, Running>();
@@ -42,6 +44,7 @@ export function liveView(
   return {
     show(progress) {
       const { plan, step } = progress;
+      if (step) for (const line of warnings.flush()) keep(line);
       if (plan) {
         total = plan.steps.length;
         done.clear(); // what was done to make the plan
@@ -54,7 +57,7 @@ export function liveView(
           if (step.state === 'DONE') done.add(step.id);
           else done.delete(step.id);
         }
-        for (const text of progressText(progress, elapsed())) keep(painted(text, step, terminal));
+        for (const text of progressText(progress, elapsed(), warnings)) keep(painted(text, step, terminal));
       }
       draw();
     },

@@ -12,6 +12,7 @@ import { withApp } from './ask.ts';
 import { plain, print, printJson } from './output.ts';
 import { isGoingOn, progressText } from './progress-text.ts';
 import { type Session, withPeer } from './session.ts';
+import { createWarningPrinter, type WarningPrinter } from './warning-text.ts';
 
 /** An undo may take so long on each node, in milliseconds. */
 const PATIENCE = 10 * 60_000;
@@ -113,12 +114,13 @@ export async function operate<Request extends OperationRequest>(
  */
 export async function follow(
   stream: AsyncIterable<Progress>,
-  { json, verbose }: Pick<Session, 'json' | 'verbose'>,
+  { json, verbose, shownWarnings }: Pick<Session, 'json' | 'verbose' | 'shownWarnings'>,
   told: Told = {},
 ): Promise<Told> {
   const begun = performance.now();
   const elapsed = () => performance.now() - begun;
-  const live = json || verbose ? undefined : await liveOn(process.stdout, elapsed);
+  const warnings = createWarningPrinter(shownWarnings);
+  const live = json || verbose ? undefined : await liveOn(process.stdout, elapsed, warnings);
   try {
     for await (const progress of stream) {
       const { plan, step, outcome } = progress;
@@ -126,19 +128,21 @@ export async function follow(
       if (outcome) told.outcome = outcome;
       if (json) printJson(withoutEmpty(progress));
       else if (live) live.show(progress);
-      else if (verbose || !isGoingOn(step)) for (const text of progressText(progress, elapsed())) print(text);
+      else if (verbose || !isGoingOn(step))
+        for (const text of progressText(progress, elapsed(), warnings)) print(text);
     }
   } finally {
     live?.close();
+    for (const line of warnings.flush()) print(line);
   }
   return told;
 }
 
 /** The live view where the terminal can have one; its size is 0 where nobody knows it. */
-async function liveOn(out: typeof process.stdout, elapsed: () => number) {
+async function liveOn(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
   if (!out.isTTY || out.columns === 0 || isPlainTerminal()) return undefined;
   const { liveView } = await import('./live.ts');
-  return liveView(out, elapsed);
+  return liveView(out, elapsed, warnings);
 }
 
 /** Only what a message says: every field is there by default, most of them empty. */

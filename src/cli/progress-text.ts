@@ -4,21 +4,24 @@ import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.t
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { readProgressWarning, readWarnings } from '../warnings.ts';
 import { plain } from './output.ts';
+import type { WarningPrinter } from './warning-text.ts';
 
 /** All that one change of an operation says, as lines that stay; `elapsed` in milliseconds. */
-export function progressText(progress: Progress, elapsed: number): string[] {
-  const { plan, step, warning, outcome } = progress;
+export function progressText(progress: Progress, elapsed: number, warnings: WarningPrinter): string[] {
+  const { plan, step, outcome } = progress;
+  const warning = readProgressWarning(progress);
   const width = Math.max(0, ...(plan?.steps ?? []).map(({ node }) => node.length));
   return [
-    ...(plan === null ? [] : [planText(plan, width)]),
-    ...(step === null ? [] : [stepLine(step, elapsed)]),
-    ...(warning === '' ? [] : [`${clock(elapsed)} warning: ${plain(warning)}`]),
-    ...(outcome === null ? [] : [outcomeText(outcome, elapsed)]),
+    ...(plan === null ? [] : [...warnings.flush(), planText(plan, width, warnings)]),
+    ...(step === null ? [] : [...warnings.flush(), stepLine(step, elapsed)]),
+    ...(warning === undefined ? [] : warnings.next(warning, `${clock(elapsed)} `)),
+    ...(outcome === null ? [] : [...warnings.flush(), outcomeText(outcome, elapsed, warnings)]),
   ];
 }
 
-export function planText(plan: Plan, width: number): string {
+export function planText(plan: Plan, width: number, warnings: WarningPrinter): string {
   const lines = [`Plan: ${plan.operation} ${plan.app}`];
   for (const [index, step] of plan.steps.entries()) {
     if (step.afterCommit && !plan.steps[index - 1]?.afterCommit) {
@@ -27,7 +30,7 @@ export function planText(plan: Plan, width: number): string {
     lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${plain(step.title)}`);
   }
   if (plan.expected) lines.push(...expectedText(plan.expected));
-  return [...lines, ...plan.warnings.map((warning) => `warning: ${plain(warning)}`)].join('\n');
+  return [...lines, ...warnings.list(readWarnings(plan))].join('\n');
 }
 
 /** What is known of what a move will take. */
@@ -57,13 +60,13 @@ export function stepText(step: StepProgress): string {
   return `${step.node}  ${plain(step.title)}  ${state}${percent}${detail}`;
 }
 
-function outcomeText(outcome: Outcome, elapsed: number): string {
+function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter): string {
   const lines = [`${clock(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
   if (outcome.silentNodes.length > 0) {
     lines.push(`warning: not yet confirmed by ${outcome.silentNodes.join(', ')}; they follow when they can`);
   }
-  if (outcome.formerSlave !== '') {
+  if (outcome.formerSlave !== '' && !warnings.hasShown('slave-removed', outcome.app)) {
     lines.push(`warning: it has no slave any more (it was ${outcome.formerSlave}), so no replica is kept`);
   }
   lines.push(...outcome.snapshots.map((name) => `kept ${plain(name)}`));

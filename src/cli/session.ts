@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import type { Problem } from '../problem.ts';
 import { type Connection, connect } from '../rpc/connection.ts';
 import { formatTarget, type Target } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';
@@ -12,6 +13,8 @@ export interface Session {
   json: boolean;
   /** All that the steps of an operation say is shown. */
   verbose: boolean;
+  /** The warnings that this command has printed, so that it does not repeat them. */
+  shownWarnings: Problem[];
 }
 
 // Long enough for a lost packet, short enough to try the next peer while somebody waits.
@@ -34,7 +37,7 @@ export async function withPeer<T>(
     const signal = limit === undefined ? interrupt : AbortSignal.any([interrupt, limit]);
     const connection = await firstServing(asked, json, signal);
     try {
-      return await work({ connection, signal, json, verbose: isVerbose(command) });
+      return await work({ connection, signal, json, verbose: isVerbose(command), shownWarnings: [] });
     } finally {
       connection.close();
     }

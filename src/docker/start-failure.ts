@@ -52,6 +52,7 @@ export async function withFailedContainerLogs(
     });
     // Compose prints its progress first, and its error last.
     const reason = withOutput(withoutOutput(cause.message), outputLines(cause.message).at(-1) ?? '');
+    // Each failed container with its log, then the error of compose.
     throw new CoveyError('failed', [...(await Promise.all(reports)), reason].join('\n'), {
       cause,
       hint: 'Correct the release and deploy again.',

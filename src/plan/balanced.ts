@@ -2,6 +2,8 @@ import { furtherNodes, isBalancedWhole } from '../app/definition/balanced.ts';
 import { upstreamsOf } from '../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../app/record.ts';
 import { CoveyError } from '../errors.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
@@ -196,14 +198,16 @@ export function addFurtherClear(steps: Steps, input: DeployInput): void {
   }
 }
 
-/** What is said of nodes that take no part now: an old master, and those that cannot. */
-export function balanceWarnings({ record, further, existing }: DeployInput): string[] {
+/** Warns of the nodes that the plan skips: the old master, and those that are unreachable. */
+export function balanceWarnings({ record, further, existing }: DeployInput): Problem[] {
   const services = servicesOf(record).join(', ');
   return furtherNodes(record)
     .filter((node) => further[node] === undefined || node === existing?.record.master)
-    .map(
-      (node) =>
-        `${node} takes no part now: it starts ${services} of this release by itself, as soon as it can.`,
+    .map((node) =>
+      createWarning('node-skipped', {
+        node,
+        message: `${node} is skipped for now. It starts ${services} of this release automatically as soon as it can.`,
+      }),
     );
 }
 

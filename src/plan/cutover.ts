@@ -1,5 +1,7 @@
 import { asksForCertificates, hasOwnPorts, upstreamsOf } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Step, Steps } from './steps.ts';
 
@@ -38,28 +40,33 @@ export function addHold(steps: Steps, cutover: Cutover): void {
 /** So many seconds more requests wait for a slow stop: browsers give up after 5 minutes. */
 const MOST = 240;
 
-/** What visitors notice where steps stop containers that ask for a long time to do so. */
-export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): string[] {
+/** Warns if the plan stops containers that have a long `stop_grace_period`. */
+export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): Problem[] {
   if (slowStop === 0 || !steps.some(({ action }) => action.kind === 'stop')) return [];
-  const long = `The app's containers may take up to ${slowStop + 10} s to stop, as their stop_grace_period says. Nobody is answered meanwhile.`;
-  if (slowStop <= MOST) return [long];
-  const end = `Who has waited for ${MOST} s more than cutover.hold gives gets the maintenance page`;
-  return [`${long} ${end}: with a stop_grace_period of at most ${MOST + 10}s nobody does.`];
+  const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
+  if (slowStop <= MOST) return [createWarning('slow-stop', { message })];
+  return [
+    createWarning('slow-stop', {
+      message: `${message} Requests that are held for ${MOST} s longer than \`cutover.hold\` get the maintenance page.`,
+      fix: `To avoid that, set \`stop_grace_period\` to at most ${MOST + 10}s.`,
+    }),
+  ];
 }
 
-/** What visitors notice who show a certificate: nobody can show it for them. */
+/** Warns if a site requires client certificates, which a proxy cannot forward to another one. */
 export function certificateWarnings(
   steps: readonly Step[],
   { old, next }: { old: AppRecord; next: AppRecord },
-): string[] {
+): Problem[] {
   const isSame = old.master === next.master && old.caddyfile === next.caddyfile;
   if (isSame || !steps.some(({ action }) => action.kind === 'hold')) return [];
   if (![old, next].some(({ caddyfile }) => asksForCertificates(caddyfile))) return [];
-  const who =
+  const clients =
     old.master === next.master
-      ? 'who shows one while the app is stopped gets 421 once it is back, and has to connect anew, which browsers do by themselves'
-      : `who is connected to ${old.master} and has shown one gets 421 once, and has to connect anew, which browsers do by themselves`;
-  return [`Its site asks visitors for certificates, which nobody can pass on for them: ${who}.`];
+      ? 'that connects while the app is stopped'
+      : `that is connected to ${old.master}`;
+  const message = `The app's site requests client certificates, which cannot be forwarded. A client with a certificate ${clients} gets status 421 once and must reconnect. Browsers do that automatically.`;
+  return [createWarning('client-certificates', { message })];
 }
 
 function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boolean {
@@ -72,7 +79,7 @@ function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boo
 }
 
 /** Containers of others on the node that may write to a volume which is replaced, or put back. */
-export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Survey, 'others'>): string[] {
+export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Survey, 'others'>): Problem[] {
   const kept = new Set(steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])));
   const replaced = new Set(
     steps.flatMap(({ action }) =>
@@ -81,11 +88,14 @@ export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Sur
   );
   return others.flatMap(({ kind, value, writer }) => {
     if (kind !== 'volume' || writer === undefined || !(kept.has(value) || replaced.has(value))) return [];
-    const who = `${writer} is not of the app, and may write to ${value}`;
-    return [
-      replaced.has(value)
-        ? `${who}: that can't be replaced meanwhile, so this fails, and is undone. Let it end first, or docker stop ${writer}.`
-        : `${who}: if this fails, the undo waits until it has ended, and the app is down until then. Let it end first, or docker stop ${writer}.`,
-    ];
+    const effect = replaced.has(value)
+      ? 'The volume cannot be replaced while it runs, so the operation will fail and be undone.'
+      : 'If the operation fails, the undo waits for this container to exit, and the app is down until then.';
+    return createWarning('volume-in-use', {
+      volume: value,
+      subject: writer,
+      message: `Container ${writer} does not belong to the app and can write to volume ${value}. ${effect}`,
+      fix: `Wait for the container to exit, or run \`docker stop ${writer}\`.`,
+    });
   });
 }

@@ -1,8 +1,11 @@
 import { externalVolumes } from '../app/claims.ts';
 import { deploymentOf } from '../app/record.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Existing } from './deploy-input.ts';
 import { newSteps, type Plan, registerAction } from './steps.ts';
+import { notCleanedWarning } from './warnings.ts';
 
 export interface DestroyInput {
   coordinator: string;
@@ -47,11 +50,41 @@ export function planDestroy(input: DestroyInput): Plan {
   // Any node may have images: one that was away when its part ended has let go of none.
   for (const node of [...input.live].sort())
     steps.add(node, 'let go of its images', { kind: 'prune', project, keep: [], everything: true });
-  const missing = [record.master, record.slave].filter((node) => node && !input.live.includes(node));
+  const missing = [record.master, record.slave].flatMap((node) =>
+    node && !input.live.includes(node) ? [node] : [],
+  );
   return {
     app: name,
     operation: 'destroy',
     steps: steps.list,
-    warnings: missing.map((node) => `${node} is not alive: what it holds of ${name} stays there.`),
+    warnings: [...deletionWarnings(input, left), ...missing.map((node) => notCleanedWarning(node, name))],
   };
+}
+
+/** Warns of the volumes outside the BTRFS store. Only volumes in the store leave a snapshot. */
+function deletionWarnings(
+  { existing: { record }, survey }: DestroyInput,
+  spared: readonly string[],
+): Problem[] {
+  // Without the master, only the other nodes of a multi-node app have volumes to delete.
+  if (survey === null && !record.balanced) return [];
+  const deleted = (what: string, object: Pick<Problem, 'volume' | 'subject'> = {}) =>
+    createWarning('volume-deleted', {
+      ...object,
+      message: `${what} is deleted without a snapshot.`,
+      fix: 'Copy any data that you still need before you destroy the app.',
+    });
+  // An older record does not list these volumes.
+  if (!record.outside) return [deleted('Any volume of the app that is not replicated')];
+  const inStore = record.balanced?.volumes ?? [];
+  const declared = record.outside.volumes.filter((volume) => !inStore.includes(volume));
+  const volumes = new Set([...declared, ...Object.keys(survey?.outsideStore ?? {})]);
+  return [
+    ...[...volumes]
+      .filter((volume) => !spared.includes(volume))
+      .map((volume) => deleted(`Volume ${volume} is not replicated, so it`, { volume })),
+    ...(survey?.unnamed ?? record.unnamed ?? []).map((subject) =>
+      deleted(`The anonymous volume at ${subject}`, { subject }),
+    ),
+  ];
 }

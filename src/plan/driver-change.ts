@@ -1,6 +1,8 @@
 import type { Volume } from '../app/release.ts';
 import { CoveyError } from '../errors.ts';
+import type { Problem } from '../problem.ts';
 import { REMOVED } from '../volumes/snapshot-name.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { DeployInput } from './deploy-input.ts';
 import type { Steps } from './steps.ts';
@@ -118,33 +120,42 @@ function importAction(input: DeployInput) {
 }
 
 /** Returns warnings about volumes whose storage changes, or does not change as declared. */
-export function driverWarnings(input: DeployInput): string[] {
+export function driverWarnings(input: DeployInput): Problem[] {
   const { record, release, survey, further } = input;
   const imported = volumesToImport(input);
   const unnamed = imported.length > 0 ? (survey.unnamed ?? []) : [];
   const surveys: [string, Survey][] = [[record.master, survey], ...Object.entries(further)];
   const others = release.volumes.filter(({ replicated }) => !replicated);
   return [
-    ...imported.map(
-      ({ full }) =>
-        `${full} changes from the local driver to BTRFS. The app is stopped while its data is copied. The data stays on BTRFS even if the deploy fails later.`,
+    ...imported.map(({ full: volume }) =>
+      createWarning('volume-imported', {
+        volume,
+        message: `Volume ${volume} changes from the local driver to BTRFS. The app is stopped while the data is copied. The data stays on BTRFS even if the deploy fails later.`,
+      }),
     ),
-    ...volumesHidingReplicas(input).map(
-      (name) =>
-        `${record.master} has a local volume named ${name}, which would hide the replica. It is removed, and any data in it is saved as a snapshot @+${REMOVED}.`,
+    ...volumesHidingReplicas(input).map((volume) =>
+      createWarning('volume-hides-replica', {
+        node: record.master,
+        volume,
+        message: `${record.master} has a local volume ${volume}, which would hide the replica. It is removed, and any data in it is saved as a snapshot @+${REMOVED}.`,
+      }),
     ),
-    ...unnamed.map(
-      (place) =>
-        `${place} is in an anonymous volume, and starts empty if its container is recreated for the copy. Docker keeps the old volume.`,
+    ...unnamed.map((subject) =>
+      createWarning('anonymous-volume-reset', {
+        subject,
+        message: `${subject} is in an anonymous volume, and starts empty if its container is recreated for the copy. Docker keeps the old volume.`,
+      }),
     ),
     ...surveys.flatMap(([node, found]) =>
       others.flatMap((volume) => {
         const actual = actualStorage(volume, found, release.driver);
-        return actual === undefined
-          ? []
-          : [
-              `${volume.full} on ${node} keeps ${actual}: Docker does not change an existing volume. To change it, declare a volume under another name and copy the data.`,
-            ];
+        if (actual === undefined) return [];
+        return createWarning('volume-storage-unchanged', {
+          node,
+          volume: volume.full,
+          message: `Volume ${volume.full} on ${node} keeps ${actual}: Docker does not change an existing volume.`,
+          fix: 'To change it, declare a volume under another name and copy the data.',
+        });
       }),
     ),
   ];

@@ -3,10 +3,13 @@ import { replicateEvery } from '../app/definition/schedules.ts';
 import { normaliseRepo } from '../app/identity.ts';
 import { deployFolder } from '../app/record.ts';
 import type { Release } from '../app/release.ts';
+import type { Problem } from '../problem.ts';
 import { BEFORE_MIGRATE } from '../volumes/snapshot-name.ts';
+import { createWarning } from '../warnings.ts';
 import { writerWarnings } from './cutover.ts';
 import type { Existing } from './deploy-input.ts';
 import { type OnMaster, putAside, releaseSteps } from './keep.ts';
+import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
 import { type Action, newSteps, type Plan, type Steps } from './steps.ts';
 
 /** The target, and where its data comes from. It is in maintenance meanwhile. */
@@ -114,26 +117,33 @@ function makeNewest(steps: Steps, { existing, common, live }: MigrateInput): voi
 function warningsOf(
   { existing, source, survey, inMaintenance, live }: MigrateInput,
   common: Common,
-): string[] {
+): Problem[] {
   const { name, record } = existing;
   const { slave } = record;
   const aside = common.pairs.filter(({ target }) => survey.volumes.includes(target));
   const isAway = slave !== null && !live.includes(slave);
+  const skipped = (volume: string, effect: string) =>
+    createWarning('volume-skipped', { volume, message: `Volume ${volume} ${effect}.` });
+  const staysOn = createWarning('maintenance-stays-on', {
+    message: `${name} is already in maintenance mode, and stays in it afterwards.`,
+  });
   return [
-    ...common.pairs.map((pair) => `${pair.target} gets what ${pair.source} holds.`),
-    ...common.nonmigrable.map((volume) => `${volume} stays as it is: it is labelled as not migrable.`),
-    ...common.missing.map(
-      (volume) => `${volume} stays as it is: ${source.name} does not replicate one of that name.`,
+    ...common.pairs.map((pair) =>
+      createWarning('volume-replaced', {
+        volume: pair.target,
+        subject: pair.source,
+        message: `Volume ${pair.target} is replaced with a copy of volume ${pair.source}.`,
+      }),
     ),
-    ...common.unwanted.map((volume) => `${volume} is left out: ${name} does not replicate one of that name.`),
-    ...(aside.length > 0
-      ? [
-          `What is replaced is put aside as VOLUME@TIME@+${BEFORE_MIGRATE}, never the newest: covey restore ${name} --snapshot NAME brings it back.`,
-        ]
-      : []),
-    ...(inMaintenance ? [`${name} is in maintenance already, and stays so.`] : []),
-    ...(isAway
-      ? [`${slave} is not alive: until it is back, its newest replicas are of what is given up now.`]
-      : []),
+    ...common.nonmigrable.map((volume) => skipped(volume, 'keeps its data: it is labeled as not migrable')),
+    ...common.missing.map((volume) =>
+      skipped(volume, `keeps its data: ${source.name} has no replicated volume of that name`),
+    ),
+    ...common.unwanted.map((volume) =>
+      skipped(volume, `is not copied: ${name} has no replicated volume of that name`),
+    ),
+    ...(aside.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE)] : []),
+    ...(inMaintenance ? [staysOn] : []),
+    ...(isAway ? [outdatedReplicaWarning(slave)] : []),
   ];
 }

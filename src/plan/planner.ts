@@ -102,17 +102,17 @@ function swapOf(input: DeployInput): ReturnType<typeof startFirstOf> {
   if (typeof found !== 'object') return found;
   if (runsScript(input)) return 'update.sh runs';
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
-  if (input.record.trial) return 'it is a preview';
+  if (input.record.trial) return 'the app is a preview';
   if (volumesToImport(input).length > 0) return 'a volume is copied to BTRFS';
-  if (input.newest && found.isPart) return 'all others get newer images too';
-  if (data.from === 'snapshots' && data.choices.length > 0) return 'its data goes back too';
+  if (input.newest && found.isPart) return 'the other services get newer images too';
+  if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
   const staying = survey.containers.filter(({ service }) => release.swap?.kept.includes(service));
   const others = staying.filter(({ service, image, imageId }) => {
     const wanted = images?.services?.[service] ?? images?.ids[image];
     return wanted !== undefined && wanted !== (imageId ?? survey.images[image]);
   });
   if (others.length === 0) return found;
-  return `that release had another image of ${others.map(({ service }) => service).join(', ')}`;
+  return `the target release has another image of ${others.map(({ service }) => service).join(', ')}`;
 }
 
 /** Stops what runs, and starts the release in its place. */

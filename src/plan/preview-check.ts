@@ -7,6 +7,7 @@ import { readTrial } from '../docker/compose/trial.ts';
 import { liveEndpoints } from '../docker/preview/endpoints.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../docker/preview/model.ts';
 import { CoveyError } from '../errors.ts';
+import type { Problem } from '../problem.ts';
 
 /**
  * Checks that a preview cannot reach live data, and returns warnings about what it runs without.
@@ -20,7 +21,7 @@ export async function checkPreview(options: {
   config: () => Promise<unknown>;
   release: Pick<Release, 'caddyfile' | 'containers'>;
   nodes: readonly string[] | undefined;
-}): Promise<string[]> {
+}): Promise<Problem[]> {
   const { folder, config, release, nodes = [] } = options;
   if ((await readTrial(folder)) === undefined) return [];
   const model = previewModelSchema.parse(await config());

@@ -1,7 +1,9 @@
 import { replicateEvery } from '../app/definition/schedules.ts';
 import type { AppRecord } from '../app/record.ts';
 import { formatAge } from '../durations.ts';
+import type { Problem } from '../problem.ts';
 import { BEFORE_RESTORE } from '../volumes/snapshot-name.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Choice } from './choose.ts';
 import { stopWarnings, writerWarnings } from './cutover.ts';
@@ -33,8 +35,8 @@ export function planRestore(input: RestoreInput): Plan {
     operation: 'restore',
     steps: steps.list,
     warnings: [
-      ...choices.map((choice) => ages(choice, choice.volume, input.now)),
-      aside(name),
+      ...choices.map((choice) => restoredWarning(choice, input.now)),
+      safetySnapshotWarning(name, BEFORE_RESTORE),
       ...olderReplicas({ record, choices, live }),
       ...stopWarnings(steps.list, input.survey),
       ...writerWarnings(steps.list, input.survey),
@@ -55,8 +57,15 @@ export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string
     operation: 'restore',
     steps: steps.list,
     warnings: [
-      ages(choice, to, input.now),
-      ...(isThere ? [`${to} is there: what it holds is put aside as ${to}@TIME@+${BEFORE_RESTORE}.`] : []),
+      restoredWarning({ ...choice, volume: to }, input.now),
+      ...(isThere
+        ? [
+            createWarning('safety-snapshot', {
+              volume: to,
+              message: `Volume ${to} already exists. Its data is saved as the safety snapshot ${to}@TIME@+${BEFORE_RESTORE}.`,
+            }),
+          ]
+        : []),
       ...writerWarnings(steps.list, survey),
     ],
     restores: [choice.snapshot.name],
@@ -107,22 +116,34 @@ export function addNewest(steps: Steps, restored: Restored): void {
   steps.add(master, `send it to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1, from });
 }
 
-/** What is to be said where that does not reach the slave. */
-export function olderReplicas(restored: Restored): string[] {
+/** Warns if the restored data cannot be sent to the slave. */
+export function olderReplicas(restored: Restored): Problem[] {
   const { slave } = restored.record;
   if (slave === null || restored.live.includes(slave) || replicated(restored).length === 0) return [];
-  return [`${slave} is not alive: until it is back, its newest replicas are of what is given up now.`];
+  return [outdatedReplicaWarning(slave)];
 }
+
+export const outdatedReplicaWarning = (slave: string): Problem =>
+  createWarning('replica-outdated', {
+    node: slave,
+    message: `The slave ${slave} is down. Until it returns, its newest replicas contain the data that is being replaced.`,
+  });
 
 function replicated({ record, choices }: Restored): string[] {
   return choices.map(({ volume }) => volume).filter((volume) => replicateEvery(record, volume) > 0);
 }
 
-function ages({ snapshot }: Choice, volume: string, now: number): string {
+export function restoredWarning({ volume, snapshot }: Choice, now: number): Problem {
   const age = snapshot.at === null ? 'of unknown age' : formatAge(now - snapshot.at / 1000);
-  return `${volume} goes back to ${snapshot.name}, ${age}.`;
+  return createWarning('volume-restored', {
+    volume,
+    subject: snapshot.name,
+    message: `Volume ${volume} is restored from snapshot ${snapshot.name}, which is ${age}.`,
+  });
 }
 
-function aside(app: string): string {
-  return `What was written since is put aside as VOLUME@TIME@+${BEFORE_RESTORE}, never the newest: covey restore ${app} --snapshot NAME brings it back.`;
-}
+export const safetySnapshotWarning = (app: string, label: string): Problem =>
+  createWarning('safety-snapshot', {
+    message: `The current data is saved as safety snapshots named VOLUME@TIME@+${label}. covey never restores them automatically.`,
+    fix: `To get that data back, run \`covey restore ${app} --snapshot NAME\`.`,
+  });

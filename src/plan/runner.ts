@@ -1,5 +1,7 @@
 import { asCoveyError, CoveyError } from '../errors.ts';
 import { joinSentences } from '../output-block.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import type { Report } from './actions/action.ts';
 import { remarksOf } from './actions/given-up.ts';
 import { kindOf } from './actions/table.ts';
@@ -45,10 +47,10 @@ export interface RunOptions {
 export async function runPlan(
   plan: Plan,
   options: RunOptions,
-): Promise<{ warnings: string[]; results: Results }> {
+): Promise<{ warnings: Problem[]; results: Results }> {
   const { journal } = options;
   const begun: Begun[] = [];
-  const warnings: string[] = [];
+  const warnings: Problem[] = [];
   const results = new Map<string, unknown>();
   for (const step of plan.steps) {
     if (step.afterCommit) {
@@ -88,8 +90,8 @@ export async function finishStep(
   step: Step,
   options: Pick<RunOptions, 'performer' | 'onChange' | 'signal' | 'journal'>,
   results: Map<string, unknown>,
-): Promise<{ failed: boolean; warnings: string[] }> {
-  const warnings: string[] = [];
+): Promise<{ failed: boolean; warnings: Problem[] }> {
+  const warnings: Problem[] = [];
   try {
     const result = await runStep(step, options, results);
     results.set(step.id, result);
@@ -97,18 +99,19 @@ export async function finishStep(
     await options.journal.end(step, result);
     return { failed: false, warnings };
   } catch (thrown) {
-    const warning = `${step.title} on ${step.node}: ${asCoveyError(thrown).message}`;
-    if (!kindOf(step.action).leftToOthers)
-      return { failed: true, warnings: [...warnings, `${warning.trimEnd()} (It is tried again.)`] };
-    await options.journal.end(step, null).catch(() => undefined); // then it is tried once more, by who comes next
-    return { failed: true, warnings: [...warnings, warning] };
+    const { id, title, node, action } = step;
+    const { leftToOthers } = kindOf(action);
+    const failed = `The step "${title}" failed on ${node}${leftToOthers ? '' : ', and is retried later'}.`;
+    const message = joinSentences([asCoveyError(thrown).message, failed]);
+    warnings.push(createWarning('step-failed', { node, subject: id, message }));
+    if (leftToOthers) await options.journal.end(step, null).catch(() => undefined); // then it is tried once more, by who comes next
+    return { failed: true, warnings };
   }
 }
 
-/** What a step that has ended well has to say for longer than it runs. */
-export function warningsOf({ title, node, action }: Step, result: unknown): string[] {
-  const warnings = kindOf(action).warnings?.(result) ?? [];
-  return warnings.map((warning) => `${title} on ${node}: ${warning}`);
+/** Returns the warnings in the result of a step that has succeeded. */
+export function warningsOf({ node, action }: Step, result: unknown): Problem[] {
+  return kindOf(action).warnings?.(result, node) ?? [];
 }
 
 /** Runs one step, reporting its life. */

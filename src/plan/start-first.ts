@@ -1,6 +1,8 @@
 import { upstreamsOf } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
 import { canStandIn } from '../app/stand-ins.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { DeployInput, Existing } from './deploy-input.ts';
 import { type ReleaseSources, registerAction, type Steps } from './steps.ts';
@@ -30,34 +32,34 @@ export function startFirstOf(input: DeployInput): StartFirst | string | undefine
   const { record: old } = existing;
   const { services, kept, changed } = swap;
   const list = (names: readonly string[]) => names.join(', ');
-  if (changed.length > 0) return `${list(changed)} would not stay the same for sure`;
-  if ([old, record].some(({ balanced }) => balanced)) return 'it runs on several nodes';
-  if ([old, record].some(({ haproxy }) => Object.keys(haproxy).length > 0)) return 'it has HAPROXY';
-  if (!hasSameVolumes(old, input)) return 'its volumes are not the same';
+  if (changed.length > 0) return `${list(changed)} may change too`;
+  if ([old, record].some(({ balanced }) => balanced)) return 'the app runs on several nodes';
+  if ([old, record].some(({ haproxy }) => Object.keys(haproxy).length > 0)) return 'the app uses HAPROXY';
+  if (!hasSameVolumes(old, input)) return "the app's volumes change";
   const staying = survey.containers.filter(({ service }) => kept.includes(service));
   const replaced = survey.containers.filter(({ service }) => !kept.includes(service));
   const away = kept.filter((service) => !staying.some((each) => each.service === service));
   const unfit = staying.filter((each) => !each.lasting || !isCalled(each, record));
   const lacking = [...away, ...unfit.map(({ service }) => service)];
-  if (lacking.length > 0) return `${list(lacking)} does not run, or has to be made anew`;
+  if (lacking.length > 0) return `${list(lacking)} is not running or must be recreated`;
   if (replaced.length === 0 || !isReplaceable(replaced, old))
-    return 'what it replaces does not run as it should';
+    return 'the running containers cannot be replaced side by side';
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
-  if (!canStandIn({ caddyfile: record.caddyfile, ct })) return 'a site asks its container not by plain HTTP';
+  if (!canStandIn({ caddyfile: record.caddyfile, ct }))
+    return 'a site does not use plain HTTP to reach its container';
   const ids = replaced.map(({ id }) => id);
   return { before: existing, services, old: ids, ct, isPart: kept.length > 0 };
 }
 
-/** Who has asked for it by a label is told why it is not so. */
+/** Explains why a deploy is not start-first although a label requests it. */
 export function startFirstWarnings(
   { release: { swap } }: DeployInput,
   startFirst: ReturnType<typeof startFirstOf>,
-): string[] {
+): Problem[] {
   if (!swap?.asked || typeof startFirst !== 'string') return [];
   const services = swap.services.join(', ');
-  return [
-    `All of it is stopped for the deploy, though ${services} could be replaced while it runs: ${startFirst}.`,
-  ];
+  const message = `The app is stopped for this deploy. Start-first is not possible for ${services}, because ${startFirst}.`;
+  return [createWarning('start-first-unavailable', { message })];
 }
 
 /** None is to be made, and none goes. */

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { checksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
+import type { Problem } from '../problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
 /** What is to be done, as plain data: one of the kinds. */
@@ -36,7 +37,7 @@ export interface Plan {
   app: string;
   operation: OperationName;
   steps: Step[];
-  warnings: string[];
+  warnings: Problem[];
   /** Of a restore: the snapshots that it puts in place. */
   restores?: readonly string[];
   /** Of a rollback: the deploy id of the release that it goes back to. */

@@ -1,64 +1,81 @@
 import { furtherNodes, ownVolumesOn } from '../app/definition/balanced.ts';
-import { stayingWarnings } from '../app/outside.ts';
 import { type AppRecord, parseDeployDate } from '../app/record.ts';
 import type { PastRelease } from '../app/releases.ts';
 import { formatAge } from '../durations.ts';
+import type { Problem } from '../problem.ts';
+import { createWarning, hasReason, readWarnings } from '../warnings.ts';
 import type { Choice } from './choose.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';
 import { goneVolumes, short } from './release-steps.ts';
-import { olderReplicas } from './restore.ts';
+import { olderReplicas, restoredWarning } from './restore.ts';
 
-/** What is said before a release takes another one's place: what is given up, or lacking. */
-export function warningsOf(input: DeployInput): string[] {
+/** Returns warnings about the data and the redundancy that a deploy loses or lacks. */
+export function warningsOf(input: DeployInput): Problem[] {
   const { existing, record, live, target } = input;
   const { slave } = record;
   const old = existing?.record;
   const left = old && !target ? leftVolumes(input, old) : [];
   const dropped = old && old.slave !== slave && old.slave !== record.master ? old.slave : null;
+  // `deployWarnings` has a more specific warning for the volumes that this move leaves behind.
+  const isReplaced = (warning: Problem) =>
+    hasReason(warning, 'data-not-replicated') && left.includes(warning.volume ?? '');
   return [
     ...(old && input.data.from === 'replicas' ? takeoverWarnings(input, old) : []),
     ...(old && target ? rollbackWarnings(input, old, target) : []),
     ...(old && !target ? deployWarnings(input, old, left) : []),
     ...(old?.slave && !slave ? [withoutSlave(old.slave, record)] : []),
-    ...(dropped && !live.includes(dropped)
-      ? [`${dropped} is not alive: what it holds of the app stays there.`]
-      : []),
+    ...(dropped && !live.includes(dropped) ? [notCleanedWarning(dropped, input.identity.name)] : []),
     ...imageWarnings(input),
-    ...releaseWarnings(input.release, left),
-    ...(slave && !live.includes(slave) ? [`${slave} is not alive: the release can't be brought there.`] : []),
+    ...readWarnings(input.release).filter((warning) => !isReplaced(warning)),
+    ...(slave && !live.includes(slave) ? [slaveDown(slave)] : []),
   ];
 }
 
-/** Who leaves out the slave may only have forgotten it. */
-function withoutSlave(former: string, { master, volumes }: AppRecord): string {
-  const kept =
-    volumes.length > 0 ? `no replica of ${volumes.join(', ')} is kept` : 'no other node can take over';
-  const again = former === master ? 'NODE' : former;
-  return `${former} was the slave, and none is named: from now on ${kept}. To have one deploy with --slave ${again}.`;
+export const notCleanedWarning = (node: string, app: string): Problem =>
+  createWarning('node-not-cleaned', {
+    node,
+    message: `${node} is down, so the containers and data of ${app} are not removed from it now.`,
+  });
+
+const slaveDown = (node: string): Problem =>
+  createWarning('slave-down', {
+    node,
+    message: `The slave ${node} is down, so it does not receive this release now.`,
+  });
+
+const volumeList = (volumes: readonly string[]): string =>
+  `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.join(', ')}`;
+
+/** The user may only have forgotten to name the slave. */
+function withoutSlave(former: string, { master, volumes }: AppRecord): Problem {
+  const loss =
+    volumes.length > 0 ? `there is no replica of ${volumeList(volumes)}` : 'the app cannot fail over';
+  return createWarning('slave-removed', {
+    node: former,
+    message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
+    fix: `To keep a slave, deploy with \`--slave ${former === master ? 'NODE' : former}\`.`,
+  });
 }
 
-/** Where a release does not run with the very images that it is to have, or not on each node. */
-function imageWarnings({ record, live, further, target, images, insecure }: DeployInput): string[] {
+/** Warns if the release may not run with the same images as before, or not on every node. */
+function imageWarnings({ record, live, further, target, images, insecure }: DeployInput): Problem[] {
   const { master, slave } = record;
-  const isAnew = images ? images.areLost : target !== undefined;
-  const which = target ? 'that release' : 'the release that runs';
+  const isRebuilt = images ? images.areLost : target !== undefined;
   const others = [slave, ...furtherNodes(record).filter((node) => node in further)];
   const isSpread = others.some((node) => node !== null && node !== master && live.includes(node));
+  const rebuilt = createWarning('images-rebuilt', {
+    node: master,
+    message: `${master} is missing images of the ${target ? 'target' : 'running'} release, and no other node can send them. They are built again and may differ.`,
+  });
+  const notShared = createWarning('images-not-shared', {
+    message:
+      'The peers have no certificates, so they cannot send images to each other. Each node builds or pulls its own, and they may differ.',
+  });
   return [
-    ...(isAnew && (target || !insecure)
-      ? [`${master} lacks images of ${which}, and no node gives them: they are built anew, and may differ.`]
-      : []),
-    ...(insecure && (isSpread || (isAnew && !target))
-      ? ['Without certificates no image goes from node to node: each makes its own, and they may differ.']
-      : []),
+    ...(isRebuilt && (target || !insecure) ? [rebuilt] : []),
+    ...(insecure && (isSpread || (isRebuilt && !target)) ? [notShared] : []),
   ];
-}
-
-/** What the release says of itself, but for volumes that are `left`: they go now. */
-function releaseWarnings({ warnings, driver = '' }: DeployInput['release'], left: string[]): string[] {
-  const told = stayingWarnings({ volumes: left, external: [], networks: [], folders: [] }, driver);
-  return warnings.filter((warning) => !told.includes(warning));
 }
 
 /** Volumes that do not come along to another master. */
@@ -71,77 +88,100 @@ function leftVolumes({ record, oldSurvey, release, data }: DeployInput, old: App
   return others.filter((volume) => !staying.includes(volume));
 }
 
-function deployWarnings({ record }: DeployInput, old: AppRecord, left: readonly string[]): string[] {
+function deployWarnings({ record }: DeployInput, old: AppRecord, left: readonly string[]): Problem[] {
   return [
-    ...goneVolumes(record, old).map(
-      (volume) => `${volume} is no longer declared: it goes, a snapshot stays.`,
-    ),
-    ...left.map(
-      (volume) =>
-        `${volume} is not replicated: it is removed from ${old.master}, and ${record.master} gets an empty one.`,
+    ...goneVolumes(record, old).map((volume) => removed(volume, 'is no longer declared')),
+    ...left.map((volume) =>
+      createWarning('volume-not-moved', {
+        node: old.master,
+        volume,
+        message: `Volume ${volume} is not replicated: it is removed from ${old.master}, and starts empty on ${record.master}.`,
+      }),
     ),
   ];
 }
 
-/** How old the data is, volume by volume, and what becomes of the old master's. */
-function takeoverWarnings(input: DeployInput, old: AppRecord): string[] {
+const removed = (volume: string, cause: string): Problem =>
+  createWarning('volume-removed', {
+    volume,
+    message: `Volume ${volume} ${cause}, so it is removed. A snapshot of it stays.`,
+  });
+
+/** Reports the age of each replica, and what happens to the old master's data. */
+function takeoverWarnings(input: DeployInput, old: AppRecord): Problem[] {
   const { record, survey, now } = input;
   const { master } = record;
-  const ages = arrivingVolumes(input).flatMap((volume) => {
+  const warnings = arrivingVolumes(input).flatMap((volume) => {
     const replica = survey.replicas[volume];
     if (!replica) return [];
-    const age = formatAge(now - replica.at);
-    return [
-      `${volume}: the newest replica on ${master} is ${age} (${replica.snapshot}); later data is lost to the app.`,
-    ];
+    return createWarning('failover-data-loss', {
+      node: master,
+      volume,
+      subject: replica.snapshot,
+      message: `The newest replica of volume ${volume} on ${master} is ${formatAge(now - replica.at)} (${replica.snapshot}). The app loses all later writes.`,
+    });
   });
-  return [
-    ...ages,
-    ...(old.slave && old.slave !== master ? [`The slave is ${old.slave}: its replica may be newer.`] : []),
-    `${old.master} is not alive: when it is back, its copy is stopped, and its data kept as a snapshot that covey status names.`,
-  ];
+  if (old.slave && old.slave !== master) {
+    const message = `The app's slave is ${old.slave}, which may have newer replicas than ${master}.`;
+    warnings.push(createWarning('failover-other-replica', { node: old.slave, message }));
+  }
+  const message = `${old.master} is down. When it returns, its copy of the app is stopped, and its data is saved as a snapshot that \`covey status\` lists.`;
+  return [...warnings, createWarning('failover-old-master', { node: old.master, message })];
 }
 
-/** From what to what it goes, and what that means for its data. */
-function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastRelease): string[] {
-  const { identity, record, data, survey, live, now } = input;
-  const { name } = identity;
+/** Names both releases of a rollback, and what happens to each volume. */
+function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastRelease): Problem[] {
+  const { identity, record, data, survey, live } = input;
   const choices = data.from === 'snapshots' ? data.choices : [];
   const others = record.volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
   const staying = others.filter((volume) => survey.volumes.includes(volume));
   const empty = others.filter((volume) => !survey.volumes.includes(volume));
+  const allSkipped = createWarning('volume-skipped', {
+    message: 'The data is not rolled back, so the older release must be able to read it.',
+  });
+  const skipped = (volume: string) =>
+    createWarning('volume-skipped', {
+      volume,
+      message: `Volume ${volume} is not rolled back with the release: it keeps its current data.`,
+    });
   return [
-    `${name} goes from ${what(old)} back to ${what(target.record)}.`,
-    ...choices.map((choice) => loss(choice, survey.volumes.includes(choice.volume), name, now)),
-    ...(data.from === 'volumes'
-      ? ['The data stays as it is: the older release has to be able to read it.']
-      : staying.map((volume) => `${volume} does not go back with that release: its data stays as it is.`)),
+    createWarning('release-rolled-back', {
+      subject: target.record.deploy_id ?? '',
+      message: `${identity.name} is rolled back from ${describeCommit(old)} to ${describeCommit(target.record)}.`,
+    }),
+    ...choices.map((choice) => rolledBack(choice, input)),
+    ...(data.from === 'volumes' ? [allSkipped] : staying.map(skipped)),
     ...empty.map((volume) => startsEmpty(volume, input, target)),
-    ...goneVolumes(record, old).map(
-      (volume) => `${volume} is not declared by that release: it goes, a snapshot stays.`,
-    ),
+    ...goneVolumes(record, old).map((volume) => removed(volume, 'is not declared by the target release')),
     ...olderReplicas({ record, choices, live }),
   ];
 }
 
-function startsEmpty(volume: string, { data, identity }: DeployInput, { ended }: PastRelease): string {
-  const kept = ended?.snapshots[volume];
-  const begins = `${volume} is not there: the release begins with an empty one`;
-  if (data.from !== 'volumes' || kept === undefined) return `${begins}.`;
-  return `${begins}. covey restore ${identity.name} --snapshot ${kept} then puts its data back.`;
+function startsEmpty(volume: string, { data, identity }: DeployInput, { ended }: PastRelease): Problem {
+  const snapshot = data.from === 'volumes' ? ended?.snapshots[volume] : undefined;
+  return createWarning('volume-starts-empty', {
+    volume,
+    message: `Volume ${volume} does not exist, so the release starts with an empty one.`,
+    ...(snapshot !== undefined && {
+      fix: `To get its data back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
+    }),
+  });
 }
 
-function what({ commit, deploy_date }: AppRecord): string {
+function describeCommit({ commit, deploy_date }: AppRecord): string {
   const at = parseDeployDate(deploy_date);
   const day = at === null ? '' : ` (deployed ${new Date(at).toISOString().slice(0, 19)}Z)`;
   return `${commit === undefined ? 'an unknown commit' : short(commit)}${day}`;
 }
 
-function loss({ volume, snapshot }: Choice, isThere: boolean, app: string, now: number): string {
-  const at = snapshot.at === null ? null : snapshot.at / 1000;
-  const age = at === null ? 'of unknown age' : formatAge(now - at);
-  const back = `${volume} goes back to ${snapshot.name}, ${age}`;
-  if (!isThere) return `${back}.`;
-  const since = at === null ? 'What it holds now' : `What was written since ${new Date(at).toISOString()}`;
-  return `${back}. ${since} is given up, and kept as a snapshot: covey rollback ${app} then brings it back.`;
+function rolledBack(choice: Choice, { identity, survey, now }: DeployInput): Problem {
+  const warning = restoredWarning(choice, now);
+  if (!survey.volumes.includes(choice.volume)) return warning;
+  const { at } = choice.snapshot;
+  const lost = at === null ? 'its current data' : `the writes since ${new Date(at / 1000).toISOString()}`;
+  return {
+    ...warning,
+    message: `${warning.message} The app loses ${lost}.`,
+    fix: `The current data is saved as a snapshot first. To get it back, run \`covey rollback ${identity.name}\` again.`,
+  };
 }

@@ -6,7 +6,10 @@ import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/Nod
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { joinSentences } from '../output-block.ts';
+import { createWarning, readProgressWarning } from '../warnings.ts';
 import { type Move, planDrain } from './drain-plan.ts';
+import { planWarnings, warned } from './warnings.ts';
 
 /** What the pages ask for; as options of `covey drain`. */
 const wanted = z.object({
@@ -37,18 +40,32 @@ export async function drainSteps(
     ask<NodesReply>('Nodes', {}, signal),
   ]);
   const { moves, replicas, services, unreadable } = planDrain({ node, ...options }, { apps, nodes });
-  const warnings = [
-    ...(replicas.length === 0 ? [] : [`${node} keeps the replicas of: ${replicas.join(', ')}.`]),
-    ...(services.length === 0
+  const stays = (subject: string, apps: readonly string[], what: string) =>
+    apps.length === 0
       ? []
-      : [`${node} goes on running services, by covey.nodes, of: ${services.join(', ')}.`]),
-    ...unreadable.map(({ app, error }) => `${app} stays where it is: ${error}`),
+      : [
+          createWarning('node-not-drained', {
+            node,
+            subject,
+            message: `${node} ${what}: ${apps.join(', ')}.`,
+          }),
+        ];
+  const warnings = [
+    ...stays('replicas', replicas, 'keeps the replicas of these apps'),
+    ...stays('services', services, 'keeps running services of these apps, because of `covey.nodes`'),
+    ...unreadable.map(({ app, error }) =>
+      createWarning('app-not-moved', {
+        app,
+        node,
+        message: joinSentences([`${app} is not moved: ${error}`]),
+      }),
+    ),
   ];
   const steps = moves.map((move) => ({
     ...{ id: move.app, node: move.to.master, title: titleOf(move), afterCommit: false },
   }));
   const about = { app: node, operation: 'drain', snapshots: [], target: '', from: '', expected: null };
-  return { plan: { ...about, steps, warnings }, moves };
+  return { plan: { ...about, steps, ...planWarnings(warnings) }, moves };
 }
 
 const titleOf = ({ app, from, to }: Move): string =>
@@ -74,18 +91,24 @@ export async function* drain(calls: Calls, request: object, signal: AbortSignal)
       if (await isThere(calls, move, plan.app, signal)) {
         const { repo, branch, to } = move;
         const deploy = { repo, branch, ...to, sameCommit: true, requestId: randomUUID() };
-        for await (const { step: its, warning } of calls.deploy(deploy, signal)) {
+        for await (const progress of calls.deploy(deploy, signal)) {
+          const { step: its } = progress;
+          const warning = readProgressWarning(progress);
           if (its) yield step('RUNNING', `${its.title} on ${its.node}`);
-          if (warning) yield said({ warning: `${move.app}: ${warning}` });
+          if (warning) yield warned(move.app, { ...warning, message: `${move.app}: ${warning.message}` });
         }
       }
       yield step('DONE');
     } catch (thrown) {
       if (signal.aborted) throw thrown;
       failed.push(move.app);
-      yield step('FAILED');
       const { message, hint } = asCoveyError(thrown);
-      yield said({ warning: `${move.app}: ${message}${hint ? `\n${hint}` : ''}` });
+      yield step('FAILED', message);
+      const text = {
+        message: joinSentences([`${move.app} is not moved: ${message}`]),
+        ...(hint && { fix: hint }),
+      };
+      yield warned(move.app, createWarning('app-not-moved', { node: plan.app, ...text }));
     }
   }
   if (failed.length === 0) return;

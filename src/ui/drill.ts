@@ -10,9 +10,11 @@ import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/Nod
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { createWarning } from '../warnings.ts';
 import type { Calls } from './drain.ts';
 import { type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
 import { bringHome, type Driller, runDrill } from './drill-run.ts';
+import { planWarnings, warned } from './warnings.ts';
 
 /** Requests a second, as `covey drill` sends them unless it is told otherwise. */
 const RATE = 50;
@@ -76,9 +78,10 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
   const steps = drill.phases.map(({ phase, master }) => ({
     ...{ id: phase, node: master, title: titles[phase], afterCommit: false },
   }));
+  const message = `The drill sends ${RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
   const plan: Plan = {
     ...{ app: name, operation: 'drill', steps, snapshots: [], target: '', from: '', expected: null },
-    warnings: [`${RATE} requests a second go to ${drill.sites.join(' and ')} meanwhile, through every node.`],
+    ...planWarnings([createWarning('drill-load', { app: name, message })]),
   };
   return { plan, drill, app, targets: targetsOf(drill, sites, nodes) };
 }
@@ -137,7 +140,8 @@ export async function* drill(
   }
   const failure = await running;
   for (const { atMs, node, way, problem } of drill.failures) {
-    yield said({ warning: `After ${(atMs / 1000).toFixed(1)} s through ${node}, ${way}: ${problem}` });
+    const message = `A request through ${node} (${way}) failed after ${(atMs / 1000).toFixed(1)} s: ${problem}.`;
+    yield warned(drill.app, createWarning('drill-request-failed', { node, message }));
   }
   if (failure) throw await bringHome(drill, app, failure, driller);
 }

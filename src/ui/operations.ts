@@ -4,6 +4,8 @@ import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.t
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import type { Problem } from '../problem.ts';
+import { readProgressWarning } from '../warnings.ts';
 import { createWatched, type Watched } from '../watched.ts';
 import type { Load } from './drill.ts';
 
@@ -20,7 +22,7 @@ export interface Operation {
   steps: Record<string, StepProgress>;
   /** What its steps wrote last, the newest last. */
   output: string[];
-  warnings: string[];
+  warnings: Problem[];
   outcome?: Outcome;
   /** Of a drill. */
   load?: Load;
@@ -101,7 +103,9 @@ export function createOperations(
 }
 
 /** The operation with one more thing that it says. */
-export function told(operation: Operation, { plan, step, warning, outcome, load }: Said): Operation {
+export function told(operation: Operation, said: Said): Operation {
+  const { plan, step, outcome, load } = said;
+  const warning = readProgressWarning(said);
   return {
     ...operation,
     ...(plan && { plan }),

@@ -154,7 +154,9 @@ afterAll(async () => {
 
 it('on one node brings the common volumes over, with both scripts, while the source is written to', async () => {
   const plan = await covey('node3', 'migrate', `${prod.http}#prod`, `${prod.http}#qualif`, '--plan');
-  expect(plan.stdout).toContain(`${qualif.project}_data gets what ${prod.project}_data holds.`);
+  expect(plan.stdout).toContain(
+    `${qualif.project}_data is replaced with a copy of volume ${prod.project}_data.`,
+  );
   expect(plan.stdout).toContain(`${qualif.project}_config stays as it is`);
   const { kept } = await migrateBusily('node1');
   expect(kept).toEqual([expect.stringMatching(new RegExp(`^${qualif.project}_data@.*@\\+before-migrate$`))]);

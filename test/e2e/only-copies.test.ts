@@ -25,7 +25,7 @@ it('a move keeps what a local volume held, also one that the release no longer d
   await publish('forgotten', { compose: composeFile('forgotten.lab').replaceAll(/\bdata:/g, 'rows:') });
   const { stdout, stderr } = await deploy('node3', app.http, '--master', 'node2');
   const [, kept = ''] =
-    /did not go along: what it held is in the snapshot (\S+)\./.exec(stdout + stderr) ?? [];
+    /did not move with the app\. Its data is saved in snapshot (\S+)\./.exec(stdout + stderr) ?? [];
   expect(kept).toMatch(`${app.project}_data@`);
   expect(await must('node1', 'cat', `${SNAPSHOTS}/${kept}/row`)).toBe('the only copy\n');
   await eventually(

@@ -92,7 +92,9 @@ describe('a rollback', () => {
     expect(rows.every(({ missing, hasImages }) => missing.length === 0 && hasImages)).toBe(true);
     const plan = await run('rollback', app.name, '--plan');
     expect(plan).toMatch(new RegExp(`${app.name} goes from [0-9a-f]{10} .*back to [0-9a-f]{10} `));
-    expect(plan).toMatch(new RegExp(`${app.project}_data goes back to ${app.project}_data@.* is given up`));
+    expect(plan).toMatch(
+      new RegExp(`${app.project}_data is restored from snapshot ${app.project}_data@.* loses the writes`),
+    );
     expect(plan).not.toContain('built anew');
     expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Nobody is there to confirm/);
     await serves('two', 'first', 'second');

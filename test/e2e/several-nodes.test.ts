@@ -142,7 +142,7 @@ describe('a node that is lost', () => {
       (members) => /^node3 .* failed /m.test(members),
     );
     const { stdout } = await deploy('node1', app.http, '--master', 'node2');
-    expect(stdout).toContain('node3 takes no part now');
+    expect(stdout).toContain('node3 is skipped for now');
     expect((await record(app.name))?.balanced).toMatchObject({ nodes: ['node2', 'node1', 'node3'] });
     await expect(through('node1', { host: HOST, path: '/release' })).resolves.toMatchObject({ status: 200 });
   });

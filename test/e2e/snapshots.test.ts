@@ -81,7 +81,7 @@ describe('a restore', () => {
     await sign('node3', HOST, 'two');
     const before = await record(app.name);
     const plan = await run('restore', app.name, '--snapshot', first, '--plan');
-    expect(plan).toMatch(new RegExp(`${volume} goes back to ${volume}@.* old\\.`));
+    expect(plan).toMatch(new RegExp(`${volume} is restored from snapshot ${volume}@.* old\\.`));
     const asked = await covey('node3', 'restore', app.name);
     expect(asked.stderr).toMatch(/Nobody is there to confirm/);
     await serves('one', 'two');

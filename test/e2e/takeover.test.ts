@@ -85,7 +85,7 @@ describe('a takeover from the replica', () => {
     const asked = await takeOver('node3', 'node1');
     expect(asked.stderr).toMatch(/Nobody is there to confirm/);
     const { stdout } = await takeOver('node3', 'node1', '--plan');
-    expect(stdout).toMatch(/the newest replica on node1 is .* old \(.*_data@/);
+    expect(stdout).toMatch(/The newest replica of volume \S+ on node1 is .* old \(.*_data@/);
     expect(await record(app.name)).toEqual(before);
     const other = await takeOver('node1', 'node3', '--yes');
     expect(other.stderr).toMatch(/node3 holds no replica[\s\S]*The slave is node1/);
@@ -97,7 +97,7 @@ describe('a takeover from the replica', () => {
     const { exitCode, stderr, stdout } = await takeOver('node3', 'node1', '--yes');
     await joinGit(['node1', 'node3']);
     expect([exitCode, stderr]).toEqual([0, '']);
-    expect(stdout).toContain('node1 runs the release that it has');
+    expect(stdout).toContain('node1 runs the release that it already has');
     expect((await record(app.name))?.commit).toBe(before?.commit);
     expect(await record(app.name)).toMatchObject({ master: 'node1', slave: null });
     await sign('node3', HOST, 'two');

@@ -1,3 +1,6 @@
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
+
 /**
  * The keys of the Compose specification: which of them the nodes honour, and which they refuse.
  * `covey check` applies the same tables to the model of whichever compose is installed locally.
@@ -141,16 +144,19 @@ export function keyProblems(config: unknown): string[] {
 }
 
 /** Returns one warning for each service with keys that `docker compose up` ignores. */
-export function swarmKeyWarnings(config: unknown): string[] {
+export function swarmKeyWarnings(config: unknown): Problem[] {
   return select(config, 'services.*.deploy').flatMap(({ owner, value: deploy }) => {
     const keys = entriesOf(deploy)
       .filter(([key, value]) => SWARM_KEYS.includes(key) && isSet(value) && value !== 'replicated')
       .map(([key]) => `deploy.${key}`);
     if (keys.length === 0) return [];
     const verb = keys.length === 1 ? 'takes' : 'take';
-    return [
-      `${owner}${keys.join(', ')} only ${verb} effect in Docker Swarm. Use the labels covey.nodes and covey.beside instead.`,
-    ];
+    const service = owner.replace(/: $/, '');
+    return createWarning('key-ignored', {
+      subject: `${owner}${keys.join(', ')}`,
+      message: `In ${service}, ${keys.map((key) => `\`${key}\``).join(', ')} only ${verb} effect in Docker Swarm.`,
+      fix: 'Use the labels `covey.nodes` and `covey.beside` instead.',
+    });
   });
 }
 

@@ -1,5 +1,7 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
+import type { Problem } from '../../problem.ts';
 import { renderCaddyPart } from '../../render/caddy.ts';
 import { domainsOf, siteAddresses, urlsOf } from '../../render/caddyfile/address.ts';
 import { joinCaddyfiles, readCaddyfile } from '../../render/caddyfile/app.ts';
@@ -9,6 +11,7 @@ import { renderHaproxyApp } from '../../render/haproxy/config.ts';
 import { mergeHaproxy, parseHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
 import { hostsOf } from '../../render/haproxy/domains.ts';
 import { type HaproxyDefinition, type HaproxyPart, isBuiltIn } from '../../render/haproxy/sections.ts';
+import { createWarning, readWarnings, warningFields } from '../../warnings.ts';
 import { outsideOf, ownFolderWarnings, stayingWarnings } from '../outside.ts';
 import type { Release, Volume } from '../release.ts';
 import { withOwnContainers } from '../stand-ins.ts';
@@ -36,7 +39,17 @@ import { describeVolumeOptions } from './volume-options.ts';
 
 const CONTAINER = '$CONTAINER';
 
-const UNREACHABLE = 'no service has a CADDYFILE or HAPROXY: nothing of it will be reachable';
+const UNREACHABLE = createWarning('no-routes', {
+  message: 'No service has a `CADDYFILE` or `HAPROXY` variable, so the proxies send no requests to the app.',
+});
+
+/** Returns the warning for a fault that is tolerated only because the commit has already run. */
+export const noLongerAllowedWarning = (fault: string): Problem =>
+  createWarning('no-longer-allowed', {
+    subject: fault,
+    message: joinSentences([`A new commit would be rejected for this: ${fault}`]),
+    fix: 'Correct this before you deploy the next commit.',
+  });
 
 export interface Source {
   /** What `docker compose config --format json` prints, parsed. */
@@ -184,8 +197,8 @@ export function examineRelease(source: Source): { release?: Release; problems: s
     unchanged: unchangedServices(config, source.config, before),
     host,
     ...(variables.length > 0 && { variables }),
-    warnings: [
-      ...kept.map((fault) => `A new commit could not have this any more: ${fault}`),
+    ...warningFields([
+      ...kept.map(noLongerAllowedWarning),
       ...(caddyfile === '' && Object.keys(haproxy).length === 0 ? [UNREACHABLE] : []),
       ...swarmKeyWarnings(source.config),
       ...ownFolderWarnings(config, { folder, files }),
@@ -193,7 +206,7 @@ export function examineRelease(source: Source): { release?: Release; problems: s
         { ...outside, volumes: outside.volumes.filter((name) => !apart.has(name)) },
         source.driver,
       ),
-    ],
+    ]),
     driver: source.driver,
     outside,
   };
@@ -273,7 +286,7 @@ export interface Examined {
   /** Everything that keeps it from being deployed; with any of them there is no release. */
   problems: string[];
   /** What keeps nobody from deploying it, but may not be meant. */
-  warnings: string[];
+  warnings: Problem[];
   release?: Release;
 }
 
@@ -286,7 +299,7 @@ export function examine(source: Source, name: string): Examined {
   // Who its slave is, is said by the deploy.
   return {
     problems: [],
-    warnings: [...release.warnings, ...takeoverCaveats(release, 'any')],
+    warnings: [...readWarnings(release), ...takeoverCaveats(release, 'any')],
     release,
   };
 }

@@ -1,6 +1,8 @@
 import { z } from 'zod';
 import { formatDuration, parseInterval, parseRetention } from '../../durations.ts';
 import { asCoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import type { Release, Volume } from '../release.ts';
 import { type Balanced, ownVolumesOn } from './balanced.ts';
 import { takeoverBounds } from './takeover.ts';
@@ -135,23 +137,48 @@ function ownOf({ schedules }: Scheduled, volume: string): Schedule | undefined {
 export function takeoverCaveats(
   { takeover, volumes }: Pick<Release, 'takeover' | 'volumes'>,
   slave: string | null,
-): string[] {
+): Problem[] {
   const bounds = takeoverBounds({ takeover });
   if (bounds === undefined) return [];
   const schedules = schedulesOf(volumes);
-  const none =
-    slave === null ? ['There is no automatic takeover without a slave: deploy it with --slave.'] : [];
-  const each = volumes.flatMap(({ full, replicated }) => {
-    if (!replicated)
-      return [`${full} is not replicated: after an automatic takeover the app begins with an empty one.`];
-    const every = replicateEvery({ slave: 'any', schedules }, full);
+  const needsSlave = createWarning('failover-no-slave', {
+    message: 'Automatic failover is not possible, because the app has no slave.',
+    fix: 'Deploy with `--slave NODE`.',
+  });
+  const none = slave === null ? [needsSlave] : [];
+  const each = volumes.flatMap(({ full: volume, replicated }) => {
+    if (!replicated) {
+      const message = `Volume ${volume} is not replicated, so it starts empty after an automatic failover.`;
+      return createWarning('failover-volume-empty', { volume, message });
+    }
+    const every = replicateEvery({ slave: 'any', schedules }, volume);
     if (every === 0)
-      return [`${full} is never replicated (covey.replicate), so no slave can take over by itself.`];
+      return createWarning('failover-no-replica', {
+        volume,
+        message: `Automatic failover is not possible, because replication is off for volume ${volume}.`,
+        fix: 'Set an interval in the label `covey.replicate`.',
+      });
     if (every < bounds.maxAge) return [];
-    return [
-      `${full} is replicated every ${formatDuration(every)}, and an automatic takeover wants data younger than ` +
-        `${formatDuration(bounds.maxAge)}: it will often be refused. Replicate it more often (covey.replicate).`,
-    ];
+    return createWarning('failover-replica-interval', {
+      volume,
+      message: `Volume ${volume} is replicated every ${formatDuration(every)}, but automatic failover requires replicas newer than ${formatDuration(bounds.maxAge)}, so it will often be refused.`,
+      fix: 'Set a shorter interval in the label `covey.replicate`.',
+    });
   });
   return [...none, ...each];
+}
+
+/** Warns if the app has automatic failover, and Consul would have no majority after a loss. */
+export function majorityWarnings(
+  { takeover }: Pick<Release, 'takeover'>,
+  members: readonly { server: boolean; state: string }[],
+): Problem[] {
+  const servers = members.filter(({ server, state }) => server && state !== 'left').length;
+  if (!takeover || servers - 1 > servers / 2) return [];
+  return [
+    createWarning('failover-no-majority', {
+      message: `Automatic failover is not possible with ${servers} Consul ${servers === 1 ? 'server' : 'servers'}: losing one leaves no majority.`,
+      fix: 'Add a witness. See docs/guides/failover.md, "Two nodes and a witness".',
+    }),
+  ];
 }

@@ -18,7 +18,10 @@ import { filesAmong, readServiceJson } from '../../docker/compose/release-files.
 import { formatDuration } from '../../durations.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import { joinSentences } from '../../output-block.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning, type WarningFields, warningFields } from '../../warnings.ts';
 import { indented, plain } from '../output.ts';
+import { createWarningPrinter } from '../warning-text.ts';
 import { type AsOptions, limitsOf } from './check-as.ts';
 import { ignoredComposeInputs, ignoredFilesWarning, withNodeView } from './ignored-files.ts';
 
@@ -29,7 +32,7 @@ export interface CheckOptions extends AsOptions {
 }
 
 /** What `covey check` tells; with `--json` as it is. */
-interface Checked extends Examined {
+interface Checked extends Omit<Examined, 'warnings'>, WarningFields {
   dir: string;
   /** Name of the app and its compose project, where repository and branch are given. */
   name?: string;
@@ -64,10 +67,16 @@ export async function checkFolder(
   const judged = options.as && (await judgedAs(local, { driver, options, problems }));
   problems.push(...(judged?.refusals.map(formatRefusal) ?? []));
   // What would be read from outside of the repository may be anything.
-  const onWarning = (warning: string) => void warnings.push(warning);
+  const onWarning = (warning: Problem) => void warnings.push(warning);
   const config =
     judged?.isRead === false ? undefined : await found(problems, () => composeConfig(local, { onWarning }));
-  warnings.push(...engineRequirements(config).map(({ message }) => `${message} on the nodes.`));
+  for (const { message } of engineRequirements(config))
+    warnings.push(
+      createWarning('engine-too-old', {
+        subject: message,
+        message: `The nodes must meet this requirement: ${message}.`,
+      }),
+    );
   const tooMuch = judged && config !== undefined && excess(judged.tenant, takesOf(config), []);
   if (tooMuch) problems.push(`${tooMuch.message} ${tooMuch.hint}`);
   const hasUpdateScript = await access(join(dir, 'update.sh')).then(
@@ -97,7 +106,7 @@ export async function checkFolder(
     project,
     ...examined,
     problems: [...problems, ...examined.problems],
-    warnings: [...warnings, ...examined.warnings],
+    ...warningFields([...warnings, ...examined.warnings]),
     caddyfiles: caddyfilesInV2(config),
     serviceJson: serviceJson !== undefined,
     checks: examined.release === undefined ? [] : checkLines(examined.release),
@@ -177,7 +186,7 @@ async function assertCurrentCompose(symptom: string, signal: AbortSignal): Promi
 /** Loads the model from the files that a node would have. */
 async function composeConfig(
   { dir, project, ignored, signal }: LocalProject,
-  options: { whole?: boolean; onWarning?: (warning: string) => void },
+  options: { whole?: boolean; onWarning?: (warning: Problem) => void },
 ): Promise<unknown> {
   const load = (from: string) => localCompose().config(from, project, { ...options, signal });
   const loadWithout = (omitted: readonly string[]) =>
@@ -232,7 +241,7 @@ function isFolder(dir: string): Promise<boolean> {
 
 /** Problems, or what a deploy would make of the folder; then the CADDYFILEs, if asked for. */
 export function checkedText(checked: Checked, showCaddyfile: boolean): string {
-  const { problems, warnings, caddyfiles } = checked;
+  const { problems, warningDetails, caddyfiles } = checked;
   const lines =
     problems.length > 0
       ? [`${problems.length === 1 ? '1 problem' : `${problems.length} problems`} in ${checked.dir}:`]
@@ -240,7 +249,7 @@ export function checkedText(checked: Checked, showCaddyfile: boolean): string {
   lines.push(...problems.map(indented));
   if (problems.length === 0 && checked.release !== undefined)
     lines.push(...releaseLines(checked, checked.release));
-  lines.push(...warnings.map((warning) => `warning: ${plain(warning)}`));
+  lines.push(...createWarningPrinter().list(warningDetails));
   if (showCaddyfile) {
     for (const { service, caddyfile } of caddyfiles) lines.push('', `== ${service}`, caddyfile.trimEnd());
   }

@@ -1,7 +1,9 @@
 import { Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { readWarnings } from '../../warnings.ts';
 import { ask } from '../ask.ts';
+import { createWarningPrinter } from '../warning-text.ts';
 
 const help = `
 The app's master asks git every five minutes for the newest commit of the branch, and deploys it as covey deploy does.
@@ -49,7 +51,8 @@ export function follow(): Command {
 
 const endText = ({ app, branch }: FollowReply): string => `${app} follows ${branch} no more.`;
 
-function beginText({ app, branch, notBetween, url, secret, report, trials }: FollowReply): string {
+function beginText(reply: FollowReply): string {
+  const { app, branch, notBetween, url, secret, report, trials } = reply;
   const hours = notBetween === '' ? '' : `, but not in ${notBetween}`;
   const lines = [`${app} follows ${branch}: what is pushed is deployed by itself${hours}.`];
   if (report !== '') lines.push(`${report} is told how each deploy goes.`);
@@ -57,6 +60,7 @@ function beginText({ app, branch, notBetween, url, secret, report, trials }: Fol
     lines.push(
       `Each merge request that a webhook tells of is tried out for ${trials}, with a copy of its data.`,
     );
+  lines.push(...createWarningPrinter().list(readWarnings(reply)));
   if (url !== '')
     lines.push('', `Webhook  ${url}`, `Secret   ${secret}`, '', 'The secret is not shown again.');
   return lines.join('\n');

@@ -15,6 +15,8 @@ import path from 'node:path';
 import { run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
 import { asCoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 
 /** The names of the compose files and override files that compose finds without being told. */
 export const COMPOSE_FILE = /^(docker-)?compose(\.override)?\.ya?ml$/;
@@ -39,8 +41,12 @@ export async function ignoredComposeInputs(dir: string, signal: AbortSignal): Pr
   return inputs.filter((file) => ignored.includes(file)).sort();
 }
 
-export const ignoredFilesWarning = (files: readonly string[]): string =>
-  `ignored by git, so not deployed, but used by the compose project: ${files.join(', ')}. Commit settings, and set passwords with "covey secret set".`;
+export const ignoredFilesWarning = (files: readonly string[]): Problem =>
+  createWarning('file-not-deployed', {
+    subject: files.join(', '),
+    message: `The compose project uses files that git ignores, so they are not deployed: ${files.join(', ')}.`,
+    fix: 'Commit settings, and set passwords with `covey secret set`.',
+  });
 
 /**
  * Returns `.env`, the compose files, and the existing files that those name. It searches their

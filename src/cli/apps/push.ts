@@ -5,6 +5,7 @@ import type { PushEnd__Output as PushEnd } from '../../generated/covey/v1/PushEn
 import type { PushInput } from '../../generated/covey/v1/PushInput.ts';
 import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
 import type { PushThere__Output as PushThere } from '../../generated/covey/v1/PushThere.ts';
+import { problemText } from '../../problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { operateBy } from '../operate.ts';
 import { plain, print, printJson } from '../output.ts';
@@ -42,7 +43,7 @@ export function push(): Command {
         async (session) => {
           const checkout = await checkoutAt(process.cwd(), { name, branch }, session.signal);
           if (checkout.subdirectory !== '') warn(subdirectoryWarning(checkout), session);
-          if (checkout.ignored.length > 0) warn(ignoredFilesWarning(checkout.ignored), session);
+          if (checkout.ignored.length > 0) warn(problemText(ignoredFilesWarning(checkout.ignored)), session);
           tellUncommitted(checkout, session);
           const about = { repo: `covey:${checkout.name}`, branch: checkout.branch };
           const { master, slave } = options;

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
 import { type ModelSource, missingValueWarnings } from './missing-values.ts';
 import { parseModel } from './model.ts';
 import { findComposeFile } from './release-files.ts';
@@ -7,7 +8,7 @@ import { findComposeFile } from './release-files.ts';
 export interface LoadOptions {
   profiles?: readonly string[] | undefined;
   /** Receives a warning for each value that compose silently replaces with nothing. */
-  onWarning?: ((warning: string) => void) | undefined;
+  onWarning?: ((warning: Problem) => void) | undefined;
 }
 
 /** Returns the model with `$` escaped, ready to be passed to compose. Errors: as `Compose`. */

@@ -4,6 +4,8 @@ import { z } from 'zod';
 import type { RunOutcome } from '../../command.ts';
 import { asCoveyError } from '../../errors.ts';
 import { hasCode } from '../../files.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import { parseModel } from './model.ts';
 import { isSealed, STARTS } from './release-files.ts';
 
@@ -22,7 +24,7 @@ export interface ModelSource {
 export async function missingValueWarnings(
   source: ModelSource,
   loaded: { model: unknown; log: string },
-): Promise<string[]> {
+): Promise<Problem[]> {
   const unset = [...unsetVariableWarnings(loaded.log), ...(await unsetSourceWarnings(source, loaded.model))];
   const written = await loadUninterpolated(source);
   if (written === undefined) return unset;
@@ -35,13 +37,17 @@ export async function missingValueWarnings(
   ];
 }
 
-function unsetVariableWarnings(log: string): string[] {
+function unsetVariableWarnings(log: string): Problem[] {
   const found = log.matchAll(/The \\?"(\w+)\\?" variable is not set/g);
   const names = [...new Set([...found].map(([, name]) => name))].sort();
   if (names.length === 0) return [];
   const subject = names.length === 1 ? `variable ${names[0]} is` : `variables ${names.join(', ')} are`;
   return [
-    `The ${subject} not set, so compose uses an empty string. Nodes read variables only from a committed .env. For a password, write "NAME:" without a value under environment and run "covey secret set".`,
+    createWarning('variable-unset', {
+      subject: names.join(', '),
+      message: `The ${subject} not set, so compose uses an empty string. Nodes read variables only from a committed .env.`,
+      fix: 'For a password, write `NAME:` without a value under `environment`, and run `covey secret set`.',
+    }),
   ];
 }
 
@@ -49,7 +55,7 @@ const fileSources = z.record(z.string(), z.object({ environment: z.string().opti
 const secretsAndConfigs = z.object({ secrets: fileSources, configs: fileSources });
 
 /** Compose reads the variable of such a secret or config only when it starts the container. */
-async function unsetSourceWarnings({ config }: ModelSource, model: unknown): Promise<string[]> {
+async function unsetSourceWarnings({ config }: ModelSource, model: unknown): Promise<Problem[]> {
   const declared = secretsAndConfigs.parse(model);
   const sources = (['secret', 'config'] as const).flatMap((kind) =>
     Object.entries(declared[`${kind}s`] ?? {}).flatMap(([name, { environment: variable }]) =>
@@ -64,9 +70,12 @@ async function unsetSourceWarnings({ config }: ModelSource, model: unknown): Pro
   if (!printed) return [];
   return sources
     .filter(({ variable }) => !`\n${printed.stdout}`.includes(`\n${variable}=`))
-    .map(
-      ({ kind, name, variable }) =>
-        `The ${kind} ${name} has no value: the variable ${variable} is not set in a committed .env. For a password, use a secret with "external: true" and "covey secret set".`,
+    .map(({ kind, name, variable }) =>
+      createWarning('secret-source-unset', {
+        subject: `${kind} ${name}`,
+        message: `The ${kind} ${name} has no value: the variable ${variable} is not set in a committed .env.`,
+        fix: 'For a password, use a secret with `external: true`, and run `covey secret set`.',
+      }),
     );
 }
 
@@ -100,7 +109,7 @@ async function loadUninterpolated({ dir, config }: ModelSource): Promise<Uninter
   return printed ? uninterpolated.safeParse(parseModel(printed.stdout)).data : undefined;
 }
 
-function unusedSecretWarnings({ services, secrets: declared }: Uninterpolated): string[] {
+function unusedSecretWarnings({ services, secrets: declared }: Uninterpolated): Problem[] {
   const used = Object.values(services).flatMap((each) => [
     ...(each.secrets ?? []),
     ...(each.build?.secrets ?? []),
@@ -108,21 +117,29 @@ function unusedSecretWarnings({ services, secrets: declared }: Uninterpolated): 
   if (used.some((name) => name.includes('$'))) return [];
   return Object.keys(declared ?? {})
     .filter((name) => !used.includes(name))
-    .map(
-      (name) =>
-        `No service receives the secret ${name}. Add "secrets: [${name}]" to the service that needs it.`,
+    .map((name) =>
+      createWarning('secret-unused', {
+        subject: name,
+        message: `The compose file declares the secret ${name}, but no service receives it.`,
+        fix: 'List the secret under `secrets` in the service that needs it.',
+      }),
     );
 }
 
-function ignoredKeyWarnings({ services, networks }: Uninterpolated): string[] {
+function ignoredKeyWarnings({ services, networks }: Uninterpolated): Problem[] {
   return [
     ...Object.entries(services).flatMap(([name, each]) =>
-      each.pull_refresh_after ? [`service ${name}: pull_refresh_after`] : [],
+      each.pull_refresh_after ? [[`service ${name}`, 'pull_refresh_after']] : [],
     ),
     ...Object.entries(networks ?? {}).flatMap(([name, each]) =>
-      each?.ipam?.options ? [`network ${name}: ipam.options`] : [],
+      each?.ipam?.options ? [[`network ${name}`, 'ipam.options']] : [],
     ),
-  ].map((key) => `${key} has no effect: docker compose does not implement it.`);
+  ].map(([owner, key]) =>
+    createWarning('key-ignored', {
+      subject: `${owner}: ${key}`,
+      message: `In ${owner}, \`${key}\` has no effect: docker compose does not implement it.`,
+    }),
+  );
 }
 
 /** A node creates an empty `.env` if the commit has none, so empty counts as missing. */
@@ -130,17 +147,17 @@ async function envFileWarnings(
   dir: string,
   { services }: Uninterpolated,
   active: readonly string[],
-): Promise<string[]> {
+): Promise<Problem[]> {
   const uses = active
     .flatMap((name) => (services[name]?.env_file ?? []).map((file) => ({ service: name, file })))
     .filter(({ file }) => !file.includes('$'));
-  const warnings: string[] = [];
+  const warnings: Problem[] = [];
   for (const [file, users] of Map.groupBy(uses, (use) => use.file)) {
     if ((await stat(path.resolve(dir, file)).catch(ignoreMissing))?.size) continue;
     const names = users.map(({ service }) => service).join(', ');
-    warnings.push(
-      `The env_file ${path.relative(dir, path.resolve(dir, file))} of ${names} is empty or not committed, so it sets no variables.`,
-    );
+    const subject = path.relative(dir, path.resolve(dir, file));
+    const message = `The \`env_file\` ${subject} of ${names} is empty or not committed, so it sets no variables.`;
+    warnings.push(createWarning('env-file-empty', { subject, message }));
   }
   return warnings;
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { warningSchema } from '../../warning-schema.ts';
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();
@@ -36,7 +37,7 @@ const resource = z
 export const PREVIEW_NOTES = 'x-preview';
 
 export const previewNotesSchema = z.object({
-  warnings: z.array(z.string()).default([]),
+  warnings: z.array(warningSchema).default([]),
   refusals: z.array(z.string()).default([]),
   /** The preview's own domains. They resolve to the cluster's nodes, like the live app's. */
   domains: z.array(z.string()).default([]),

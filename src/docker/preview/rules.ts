@@ -1,6 +1,9 @@
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
+
 /** What isolating a preview has changed, and what makes it unsafe to deploy. One sentence each. */
 interface IsolationReport {
-  warnings: string[];
+  warnings: Problem[];
   refusals: string[];
 }
 
@@ -29,7 +32,8 @@ export const omit: KeyRule = () => undefined;
 export const omitWithWarning =
   (reason: string): KeyRule =>
   (value, { path, warnings }) => {
-    if (!isUnset(value)) warnings.push(`${path} is left out of the preview: ${reason}.`);
+    const message = `The preview omits \`${path}\`: ${reason}.`;
+    if (!isUnset(value)) warnings.push(createWarning('preview-key-omitted', { subject: path, message }));
   };
 
 export const refuse =

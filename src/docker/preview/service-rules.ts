@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { createWarning } from '../../warnings.ts';
 import { previewMountSchema } from './model.ts';
 import {
   allow,
@@ -63,7 +64,10 @@ const mount =
     const path = posix.normalize(source ?? '');
     const isSafe = readOnly ? mayRead(path, paths) : isWithin(path, paths.dir);
     if (type === 'bind' && isSafe) return mountKeys(value, context);
-    context.warnings.push(`${context.path}: the preview gets an empty volume at ${target}, not ${source}.`);
+    const message = `The preview mounts an empty volume at ${target} instead of ${source} (\`${context.path}\`).`;
+    context.warnings.push(
+      createWarning('preview-mount-replaced', { subject: `${context.path}:${target}`, message }),
+    );
     return { type: 'volume', target };
   };
 

@@ -2,6 +2,8 @@ import { furtherNodes } from '../../app/definition/balanced.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { CoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import type { Nodes } from '../deps.ts';
 
 const LOOKUP_TIMEOUT_MS = 3_000;
@@ -42,7 +44,7 @@ export async function checkArchitectures(
   nodes: Pick<Nodes, 'architecture'>,
   { record, old, live }: { record: AppRecord; old: AppRecord | undefined; live: readonly string[] },
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<Problem[]> {
   const { master, slave } = record;
   const further = furtherNodes(record);
   const involved = new Set([master, slave, old?.master, ...further]);
@@ -55,21 +57,33 @@ export async function checkArchitectures(
     Boolean(found.get(node) && found.get(master)) && found.get(node) !== found.get(master);
   const named = (node: string) => `${node} (${found.get(node)})`;
 
-  const warnings: string[] = [];
+  const warnings: Problem[] = [];
+  const warn = (fields: Pick<Problem, 'node' | 'subject' | 'message' | 'fix'>) =>
+    warnings.push(createWarning('architecture-differs', fields));
   if (slave && differs(slave)) {
     const message = `The slave ${named(slave)} cannot run the images of the master ${named(master)}.`;
     const hint = `Choose a slave with the architecture ${found.get(master)}.`;
     const isExistingPair = [master, slave].every((node) => node === old?.master || node === old?.slave);
     if (!isExistingPair) throw new CoveyError('refused', message, { hint });
-    warnings.push(`${message} A failover has to build or pull them first. ${hint}`);
+    warn({
+      node: slave,
+      subject: 'slave',
+      message: `${message} A failover has to build or pull them first.`,
+      fix: hint,
+    });
   }
   if (old && differs(old.master)) {
-    warnings.push(
-      `The app moves from ${named(old.master)} to ${named(master)}. Its images are built or pulled again, ` +
-        'and may differ. Check that its data files are portable between these architectures.',
-    );
+    warn({
+      node: master,
+      subject: 'master',
+      message: `The app moves from ${named(old.master)} to ${named(master)}. Its images are built or pulled again, and may differ.`,
+      fix: 'Check that its data files are portable between these architectures.',
+    });
   }
   for (const node of further.filter(differs))
-    warnings.push(`${named(node)} cannot run the images of ${named(master)}, so it builds or pulls its own.`);
+    warn({
+      node,
+      message: `${named(node)} cannot run the images of ${named(master)}, so it builds or pulls its own.`,
+    });
   return warnings;
 }

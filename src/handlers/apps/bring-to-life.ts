@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { createSight } from '../../access/sight.ts';
+import { createSight, withTexts } from '../../access/sight.ts';
 import {
   chosenNames,
   ownVolumes,
@@ -8,7 +8,7 @@ import {
   sparingOthers,
   volumesOfBoth,
 } from '../../app/claims.ts';
-import { takeoverCaveats } from '../../app/definition/schedules.ts';
+import { majorityWarnings, takeoverCaveats } from '../../app/definition/schedules.ts';
 import { parseApi } from '../../app/follow.ts';
 import type { Identity } from '../../app/identity.ts';
 import { type AppRecord, assertNoVolumeLost, deployFolder } from '../../app/record.ts';
@@ -19,6 +19,7 @@ import type { ViewedApp } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { DeployInput, Existing } from '../../plan/deploy-input.ts';
 import { planDeploy } from '../../plan/planner.ts';
+import { warningProgress } from '../../warnings.ts';
 import { seenApp, seenError } from '../access/seen.ts';
 import type { Deps } from '../deps.ts';
 import type { Committed } from '../operations/coordinate.ts';
@@ -28,7 +29,6 @@ import { committing, releasesOrNew } from '../releases/kept-releases.ts';
 import { locateImages } from '../releases/releases.ts';
 import { withChangedSecrets } from '../secrets/changed.ts';
 import { secretWarnings } from '../secrets/unreceived.ts';
-import { majorityCaveats } from '../status/takeover-readiness.ts';
 import { checkArchitectures, withArchitecture } from './architectures.ts';
 import {
   claimant,
@@ -125,7 +125,13 @@ export async function bringToLife(
     await operation.forget(master, 'fetch', fetch);
     throw hint.explain(sight ? seenError(error, sight.text) : error);
   });
-  if (sight) plan.warnings = plan.warnings.map(sight.text);
+  if (sight) {
+    // Kind, reason and severity are fixed values, even if another app has a volume of that name.
+    plan.warnings = plan.warnings.map(({ kind, reason, severity, ...texts }) => ({
+      ...{ kind, reason, severity },
+      ...withTexts(texts, sight.text),
+    }));
+  }
   const { record } = change;
   // Others may have come while the images were built. Who takes over can't wait for them to go.
   if (!course.isTakeover && claimsAnew(record, course.before))
@@ -164,7 +170,7 @@ async function prepare(deps: Deps, operation: Operation, prepared: Prepared) {
   const old = existing?.record;
   const stored = await releasesOrNew(deps.kv, name, {
     signal,
-    warn: (warning) => operation.emit({ warning }),
+    warn: (warning) => operation.emit(warningProgress(name, warning)),
   });
   // A takeover waits for no other node. The commit stores the architectures that are added here.
   const reachable = { live: data.from === 'replicas' ? [] : live, signal };
@@ -307,7 +313,7 @@ async function prepare(deps: Deps, operation: Operation, prepared: Prepared) {
     ...mixed,
     ...sharedFolders({ name, record }, others),
   );
-  plan.warnings.push(...takeoverCaveats(release, record.slave), ...majorityCaveats(record, members));
+  plan.warnings.push(...takeoverCaveats(release, record.slave), ...majorityWarnings(record, members));
   // A takeover waits for nothing that it does not need.
   if (!replicas)
     plan.warnings.push(

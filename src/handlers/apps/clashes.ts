@@ -17,6 +17,7 @@ import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Survey } from '../../plan/actions/survey.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { comingRecords } from '../../plan/journal.ts';
+import type { Problem } from '../../problem.ts';
 import { type Claimant, findClashes } from '../../render/haproxy/clashes.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOf } from '../../render/haproxy/domains.ts';
@@ -40,7 +41,7 @@ export function refuseClashes(
   others: readonly App[],
   seen: Survey['others'] = [],
   course: Course = { before: undefined, isTakeover: false },
-): string[] {
+): Problem[] {
   const claims = others.flatMap((other) => claimsOf(other) ?? []);
   const clashes = tellClashes(claimant(app), claims);
   const recorded = takenNames(app, others, course.before);
@@ -89,7 +90,7 @@ export async function newcomers(
 }
 
 /** @throws CoveyError `refused` where they can't */
-function goOn(app: App, pairs: readonly Taken[], course: Course): string[] {
+function goOn(app: App, pairs: readonly Taken[], course: Course): Problem[] {
   const apart = pairs.flatMap(({ value, other }) => whyApart(app, other, value, course) ?? []);
   if (apart.length === 0) return pairs.flatMap((pair) => pairWarning(app, pair, course));
   const message = `${app.name} can't run on ${app.record.master}: ${apart.map(({ what }) => what).join('; ')}.`;

@@ -5,6 +5,7 @@ import { idsOf } from '../../app/releases.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import { buildResult } from '../../plan/actions/images.ts';
 import { sealOf, titleOfTaking } from '../../plan/release-steps.ts';
+import { type Problem, problemText } from '../../problem.ts';
 import type { Deps } from '../deps.ts';
 import { operateByItself } from '../operations/operation.ts';
 import { prepareByItself, type StepHere } from '../operations/prepare-by-itself.ts';
@@ -129,7 +130,7 @@ async function wantedHere({ node, kv, logger, deployRoot }: Deps, app: string, s
   const needs = existing && needsOf(node, existing.record);
   if (!needs) return undefined;
   const { record, index } = existing;
-  const warn = (warning: string) => logger.warn({ app }, warning);
+  const warn = (warning: Problem) => logger.warn({ app }, problemText(warning));
   const releases = await releasesOrNew(kv, app, { signal, warn });
   return {
     ...{ app, index, record, needs },

@@ -8,8 +8,10 @@ import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../errors.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Vault } from '../../secrets/vault.ts';
+import { createWarning } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import { findApp, loadRecords } from '../records/records.ts';
 
@@ -85,8 +87,17 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       ...about,
       ...(next && saidOf(next)),
       ...(made && { url: `https://${node}:${port}${HOOKS}${encodeURIComponent(app)}`, secret: made.secret }),
+      ...(record.follow && { warningDetails: [overriddenWarning(app, next?.webhook !== undefined)] }),
     };
   };
+}
+
+function overriddenWarning(app: string, hasWebhook: boolean): Problem {
+  return createWarning('follow-overridden', {
+    app,
+    message: `This command overrides \`x-covey.follow\` in the compose file of ${app}. Later changes to that key have no effect.`,
+    fix: `To use the compose file's settings again, run \`covey follow ${app} --as-declared\`.${hasWebhook ? ' That also removes the webhook.' : ''}`,
+  });
 }
 
 const saidOf = ({ hours, report = '', trials = '' }: Follow) => ({

@@ -5,6 +5,7 @@ import { deployFolder } from '../../app/record.ts';
 import { idsOf } from '../../app/releases.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import type { Action } from '../../plan/steps.ts';
+import { problemText } from '../../problem.ts';
 import type { Deps } from '../deps.ts';
 import { type Operation, operateByItself } from '../operations/operation.ts';
 import { isOfBackup, knownOf } from '../records/disputes.ts';
@@ -71,7 +72,7 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
 }
 
 const releasesOf = ({ kv, logger }: Deps, { app, signal }: Operation) =>
-  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, warning) });
+  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
 /** An older backup of Consul has older releases, too: nobody goes by them until people do. */
 async function clearOlder(deps: Deps, { name, record }: Existing, operation: Operation): Promise<void> {

@@ -1,5 +1,7 @@
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
+import { joinSentences } from '../../output-block.ts';
+import { createWarning, warningProgress } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import type { Operation } from '../operations/operation.ts';
 import { loadRecord } from '../records/records.ts';
@@ -21,7 +23,10 @@ export async function isNewest(
   const asked = { app, now: true, withinMs: PATIENCE };
   const images = await nodes.outdated(existing.record.master, asked, signal).catch((thrown: unknown) => {
     signal.throwIfAborted();
-    emit({ warning: `What is newer is not known before it is pulled: ${asCoveyError(thrown).message}` });
+    const message = joinSentences([
+      `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,
+    ]);
+    emit(warningProgress(app, createWarning('images-not-checked', { message })));
     return [];
   });
   if (images.length === 0 || images.some(mayBeNewer)) return false;
@@ -36,7 +41,8 @@ export async function isNewest(
       },
     );
   }
-  emit({ warning: `Nothing is deployed: the images of ${app} are the newest that there are.` });
+  const message = `Nothing is deployed: the images of ${app} are up to date.`;
+  emit(warningProgress(app, createWarning('images-up-to-date', { message })));
   repeated(existing.record.deploy_id ?? '', existing.index);
   return true;
 }

@@ -4,10 +4,12 @@ import { furtherNodes } from '../../app/definition/balanced.ts';
 import { deployFolder } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { fetchResult } from '../../plan/actions/fetch.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { short } from '../../plan/release-steps.ts';
 import type { Action } from '../../plan/steps.ts';
+import { createWarning, warningProgress } from '../../warnings.ts';
 import type { Nodes } from '../deps.ts';
 import type { Operation } from '../operations/operation.ts';
 import { tooOld } from './ownership.ts';
@@ -15,7 +17,7 @@ import { tooOld } from './ownership.ts';
 type Fetch = Extract<Action, { kind: 'fetch' }>;
 
 export interface Obtain {
-  operation: Pick<Operation, 'prepare' | 'forget' | 'emit' | 'signal'>;
+  operation: Pick<Operation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
   nodes: Pick<Nodes, 'version'>;
   /** The node that needs the release. */
   master: string;
@@ -59,6 +61,12 @@ export async function obtain(input: Obtain): Promise<Obtained> {
     }
   };
 
+  const warnUnreachable = (effect: string) => {
+    const message = joinSentences([effect, refusals[0]?.error.message ?? '']);
+    const warning = createWarning('repository-unreachable', { node: master, message });
+    operation.emit(warningProgress(operation.app, warning));
+  };
+
   const own = await fetched(master);
   if (own !== undefined) return own;
   // If it is the master's peer that does not answer, nobody can help it.
@@ -68,8 +76,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
     try {
       const found = await fetched(node);
       if (found === undefined) continue;
-      const warning = `${master} does not reach the repository: takes the release from ${node}.`;
-      operation.emit({ warning });
+      warnUnreachable(`${master} cannot reach the repository, so it gets the release from ${node}.`);
       const { commit } = found;
       const taking = { ...fetch, commit, from: node };
       await operation.prepare(master, `fetch ${short(commit)} from ${node}`, taking);
@@ -80,7 +87,9 @@ export async function obtain(input: Obtain): Promise<Obtained> {
     }
   }
   if (!input.orRan || !fetch.ran) throw unreached(refusals);
-  operation.emit({ warning: `No live node reaches the repository: ${master} runs the release that it has.` });
+  warnUnreachable(
+    `No live node can reach the repository, so ${master} runs the release that it already has.`,
+  );
   const { commit, release } = fetch.ran;
   const taking = { ...fetch, commit, from: master, release };
   await operation.prepare(master, `take ${short(commit)} as it is here`, taking);

@@ -9,6 +9,8 @@ import { excess, type Takes } from '../../app/tenant/takes.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import { known, loadRecord, loadRecords, type Records } from '../records/records.ts';
 
@@ -71,7 +73,7 @@ export function takenBy(others: readonly Existing[], owner: Tenant): string[] {
 export function assertJudged(
   owner: Tenant,
   about: { takes: Release['takes']; others: readonly Existing[]; hasRun: boolean; master: string },
-): string[] {
+): Problem[] {
   const { takes, others, hasRun, master } = about;
   if (!takes) {
     if (hasRun) return [];
@@ -84,7 +86,9 @@ export function assertJudged(
     own.map(({ record }) => record.takes),
   );
   if (fault && !hasRun) throw fault;
-  return fault ? [fault.message] : [];
+  return fault
+    ? [createWarning('quota-exceeded', { message: fault.message, ...(fault.hint && { fix: fault.hint }) })]
+    : [];
 }
 
 /**

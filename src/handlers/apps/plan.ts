@@ -13,10 +13,11 @@ type Planned = Pick<
 /** What an operation would do: it is asked itself, and so refuses what it refuses. */
 export function plan(operations: Planned): Handler<PlanRequest__Output, PlanReply> {
   return async (request, call) => {
-    const reply: PlanReply = { warnings: [] };
+    const reply: PlanReply = { warnings: [], warningDetails: [] };
     for await (const progress of asked(operations, request, call)) {
       if (progress.plan) reply.plan = progress.plan;
       if (progress.warning) reply.warnings?.push(progress.warning);
+      if (progress.warningDetail) reply.warningDetails?.push(progress.warningDetail);
     }
     return reply;
   };

@@ -3,6 +3,8 @@ import type { AppRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import { isMaintained } from './maintenance.ts';
 
 interface App {
@@ -28,7 +30,7 @@ export async function refuseSplitHosts(
   app: App,
   others: readonly App[],
   { kv, course, live, signal }: SplitHostContext,
-): Promise<string[]> {
+): Promise<Problem[]> {
   const { name, record } = app;
   const before = course.before && { name, record: course.before };
   const splits = siteHosts(app).flatMap((host) =>
@@ -43,9 +45,13 @@ export async function refuseSplitHosts(
   const describe = ({ host, other }: (typeof splits)[number]) =>
     `${host} with ${other.name} on ${other.record.master}`;
   if (blocking.length === 0) {
-    return splits.map(
-      (split) =>
-        `${name} shares ${describe(split)}. Only one of them is reachable there until both run on one node.`,
+    return splits.map((split) =>
+      createWarning('host-split', {
+        node: split.other.record.master,
+        subject: split.host,
+        message: `${name} shares ${describe(split)}. Only one of the two apps is reachable at that host.`,
+        fix: 'Run both apps on the same node.',
+      }),
     );
   }
   const blockers = [...new Set(blocking.map(({ other }) => other))];

@@ -6,9 +6,11 @@ import type { Saved } from '../../backups/contents.ts';
 import { noteBackup, recordUploadStart } from '../../backups/last.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
+import { joinSentences } from '../../output-block.ts';
 import { planSnapshot } from '../../plan/keep.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
+import { createWarning, readWarnings, warningProgress } from '../../warnings.ts';
 import { planOnMaster } from '../apps/on-master.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
@@ -43,7 +45,7 @@ export async function backUp(deps: Deps, app: string, asked: Asked): Promise<Sav
     const pulled = await pulledImages(deps, app, signal);
     await recordUploadStart(deps.kv, app);
     const saved = await send(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, asked);
-    for (const warning of saved.warnings) emit({ warning });
+    for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
     await noteBackup(deps.kv, app, saved);
     emit({ outcome });
     return saved;
@@ -81,9 +83,12 @@ async function keep(deps: Deps, app: string, asked: Asked): Promise<Made> {
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code === 'locked' || asked.signal.aborted) throw thrown;
-      asked.emit({
-        warning: `${master} sends the backup itself, since ${other} does not have the data: ${message}`,
-      });
+      const text = joinSentences([
+        `${master} uploads the backup, because ${other} did not receive the snapshots: ${message}`,
+      ]);
+      asked.emit(
+        warningProgress(app, createWarning('backup-sent-by-master', { node: other, message: text })),
+      );
     }
   }
   return snapshot(deps, app, { ...asked, requestId: randomUUID(), node: master });

@@ -2,8 +2,11 @@ import { PROOF_LOCK } from '../../app/keys.ts';
 import { type Answered, noteProof, PARTS, type Part } from '../../backups/proofs.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
+import type { Problem } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
+import { createWarning, readWarnings, warningProgress } from '../../warnings.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { heard, streamed } from '../operations/progress.ts';
@@ -29,7 +32,7 @@ export async function prove(deps: Deps, app: string, asked: Asked): Promise<Answ
   const { signal, emit, by } = asked;
   if ((await deps.backups.find(signal)) === undefined)
     throw new CoveyError('refused', 'Nobody has said where backups go.', { hint: 'covey backup-store URL' });
-  const lock = await takeTurn(deps, asked);
+  const lock = await takeTurn(deps, app, asked);
   const until = AbortSignal.any([signal, lock.signal]);
   try {
     const existing = findApp(await loadRecords(deps.kv, until), app);
@@ -37,7 +40,7 @@ export async function prove(deps: Deps, app: string, asked: Asked): Promise<Answ
     if (backup === undefined)
       throw new CoveyError('not-found', `There is no backup of ${app} yet.`, { hint: `covey backup ${app}` });
     const answered = await somewhere(deps, existing, backup.id, { ...asked, signal: until });
-    for (const warning of answered.warnings) emit({ warning });
+    for (const warning of readWarnings(answered)) emit(warningProgress(app, warning));
     await noteProof(deps.kv, app, { ...answered, at: backup.at });
     deps.logger.info({ app, by, ...answered }, 'The newest backup was restored, and answers');
     emit({ outcome: { app, elapsedMs: answered.took } });
@@ -55,14 +58,15 @@ export async function prove(deps: Deps, app: string, asked: Asked): Promise<Answ
 }
 
 /** Errors: `locked` where another backup is being proven, and nobody is to wait for that. */
-function takeTurn(deps: Deps, { requestId, by, wait = false, signal, emit }: Asked) {
+function takeTurn(deps: Deps, app: string, { requestId, by, wait = false, signal, emit }: Asked) {
   const holder = { node: deps.node, operation: 'prove', requestId, since: new Date().toISOString(), by };
-  let waiting = '';
+  let waiting: Problem | undefined;
   const say = () => {
-    if (waiting !== '') emit({ warning: waiting });
+    if (waiting) emit(warningProgress(app, waiting));
   };
   const onWaiting: Parameters<Deps['acquire']>[2]['onWaiting'] = (other) => {
-    waiting = `Another proof is ${describeHolder(other)}: waiting.`;
+    const message = `Waiting for another test restore, which is ${describeHolder(other)}.`;
+    waiting = createWarning('waiting-for-lock', { subject: other?.requestId ?? '', message });
     say();
   };
   return heard(say, () => deps.acquire(PROOF_LOCK, holder, { wait, signal, onWaiting }));
@@ -79,7 +83,10 @@ async function somewhere(deps: Deps, existing: Existing, id: string, asked: Aske
       const next = nodes[index + 1];
       const isNodes = code === 'refused' || code === 'not-found';
       if (!isNodes || next === undefined || asked.signal.aborted) throw thrown;
-      asked.emit({ warning: `${next} tries it, since ${node} can't: ${message}` });
+      const text = joinSentences([`${node} cannot run the test restore, so ${next} runs it: ${message}`]);
+      asked.emit(
+        warningProgress(existing.name, createWarning('verify-node-skipped', { node, message: text })),
+      );
     }
   }
   throw new CoveyError('refused', `No node is alive that could have a copy of ${existing.name}.`, {

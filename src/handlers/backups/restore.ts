@@ -10,6 +10,7 @@ import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreReq
 import type { Existing } from '../../plan/deploy-input.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
+import { createWarning, readWarnings, warningProgress } from '../../warnings.ts';
 import { bringToLife } from '../apps/bring-to-life.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
@@ -51,8 +52,10 @@ async function* fromBackup(
   const volumes = volumesOf(existing, request, backup);
   const snapshots = snapshotsOf({ ...backup, volumes });
   const without = existing.record.volumes.filter((volume) => !backup.volumes.includes(volume));
-  if (without.length > 0 && request.volumes.length === 0)
-    yield { warning: `The backup has no ${without.join(', ')}: what the app has there stays.` };
+  for (const volume of request.volumes.length === 0 ? without : []) {
+    const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
+    yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
+  }
   if (!planOnly)
     yield* streamed(async (emit) => {
       await load(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
@@ -171,13 +174,14 @@ async function bringBack(
       hint: 'Name another one: --master NODE',
     });
   const coming = planOnly ? [] : backup.volumes;
-  const {
-    record,
-    secrets,
-    images,
-    warnings = [],
-  } = await load(deps, { node, backup, volumes: coming, whole: true, images: !planOnly }, call.signal, emit);
-  for (const warning of warnings) emit({ warning });
+  const loaded = await load(
+    deps,
+    { node, backup, volumes: coming, whole: true, images: !planOnly },
+    call.signal,
+    emit,
+  );
+  const { record, secrets, images } = loaded;
+  for (const warning of readWarnings(loaded)) emit(warningProgress(app, warning));
   // The master of that time reports the images' architecture if the backup has none.
   const source = record?.master ?? node;
   const ran = images && Object.keys(images.ids).length > 0 ? { ...images, node: source } : null;

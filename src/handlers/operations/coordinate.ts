@@ -22,6 +22,7 @@ import type { Existing } from '../../plan/deploy-input.ts';
 import { type Journal, lost } from '../../plan/journal.ts';
 import type { Results } from '../../plan/results.ts';
 import type { Performer } from '../../plan/runner.ts';
+import type { Problem } from '../../problem.ts';
 import { maintained } from '../apps/maintenance.ts';
 import { leftBy } from '../apps/ownership.ts';
 import { liveNames } from '../apps/targets.ts';
@@ -39,7 +40,7 @@ export interface Committed {
   record: AppRecord;
   releases?(results: Results): string;
   /** What the steps have found out about the app, for its record, and for whoever asked. */
-  found?(results: Results): { more: Partial<AppRecord>; warnings: string[] };
+  found?(results: Results): { more: Partial<AppRecord>; warnings: Problem[] };
   /**
    * What has to hold besides when it is written, looked up just before. Throws where it does not.
    */
@@ -79,8 +80,8 @@ export function coordinate(deps: Deps, context: Context) {
   let generation = context.generation ?? GONE;
   let heldFor: number | undefined;
   let silent: string[] = [];
-  const warnings: string[] = [];
-  const warn = (warning: string) => void warnings.push(warning);
+  const warnings: Problem[] = [];
+  const warn = (warning: Problem) => void warnings.push(warning);
   const hold = newHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
@@ -183,7 +184,7 @@ export function coordinate(deps: Deps, context: Context) {
     /** For how long requests were held back until the commit, in milliseconds. */
     heldFor: () => heldFor,
     silentNodes: () => silent,
-    warnings: (): readonly string[] => warnings,
+    warnings: (): readonly Problem[] => warnings,
     performer: {
       run: async (step, options) => {
         await deps.faults.reach(`begin:${step.id}`, options.signal);

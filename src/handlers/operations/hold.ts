@@ -2,7 +2,10 @@ import { formatHold, type Hold, type HoldState, hasEnded, holdKey, parseHold } f
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { lost } from '../../plan/journal.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 
@@ -34,7 +37,7 @@ type Ends = Pick<Hold, 'node' | 'from' | 'longer'>;
 
 export function newHold(
   deps: Deps,
-  about: { app: string; lock: Lock; requestId: string; warn: (warning: string) => void },
+  about: { app: string; lock: Lock; requestId: string; warn: (warning: Problem) => void },
 ): RequestHold {
   const { app, lock, requestId: operation, warn } = about;
   const key = holdKey(app);
@@ -68,7 +71,10 @@ export function newHold(
       const { node, from } = wanted;
       const ends = [...new Set([from, node])];
       const before = (await ask(generation, ends, [], signal)).filter(({ isSilent }) => !isSilent);
-      if (before.length > 0) return warn(`Requests are not held: ${problemsOf(before)}.`);
+      if (before.length > 0) {
+        const message = joinSentences([`Requests are not held during this operation: ${problemsOf(before)}`]);
+        return warn(createWarning('requests-not-held', { message }));
+      }
       const ready = async (index: number) => {
         const problems = problemsOf(await ask(index, ends, ends, signal));
         if (problems === '') return;
@@ -87,8 +93,13 @@ export function newHold(
       const others = turning.filter((each) => !ends.includes(each));
       ask(index, others, [], signal).then(
         (missing) => {
-          for (const { problem } of missing)
-            warn(`${problem}. What reaches it goes to ${from}, which passes it on.`);
+          for (const { node: late, problem } of missing) {
+            const message = joinSentences([
+              problem,
+              `${late} still sends requests to ${from}, which forwards them.`,
+            ]);
+            warn(createWarning('requests-forwarded', { node: late, message }));
+          }
         },
         () => undefined, // the operation has ended, and nobody is told any more
       );

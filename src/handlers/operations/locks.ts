@@ -3,6 +3,8 @@ import type { Lock } from '../../consul/lock.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
 import type { Performer } from '../../plan/runner.ts';
 import type { Step } from '../../plan/steps.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning, warningProgress } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import { heard } from './progress.ts';
 import type { OperationRequest } from './request.ts';
@@ -56,9 +58,9 @@ export async function takeLocks(deps: Deps, request: OperationRequest): Promise<
 
 async function take(deps: Deps, app: string, request: OperationRequest): Promise<AppLock> {
   const { kind, requestId, by, emit } = request;
-  let waiting = '';
+  let waiting: Problem | undefined;
   const say = () => {
-    if (waiting !== '') emit({ warning: waiting });
+    if (waiting) emit(warningProgress(app, waiting));
   };
   const lock = await heard(say, () =>
     deps.acquire(
@@ -72,7 +74,8 @@ async function take(deps: Deps, app: string, request: OperationRequest): Promise
         wait: request.wait ?? false,
         signal: request.signal,
         onWaiting: (holder) => {
-          waiting = `${app} is ${describeHolder(holder)}: waiting.`;
+          const message = `Waiting for ${app}, which is ${describeHolder(holder)}.`;
+          waiting = createWarning('waiting-for-lock', { subject: holder?.requestId ?? '', message });
           say();
         },
       },

@@ -3,10 +3,14 @@ import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { asCoveyError, type CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { remarksOf } from '../../plan/actions/given-up.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { runPlan, runStep, sentBytes, snapshotsMade, warningsOf } from '../../plan/runner.ts';
 import type { Action, Plan, Step } from '../../plan/steps.ts';
+import type { Problem } from '../../problem.ts';
+import { problemText } from '../../problem.ts';
+import { createWarning, groupWarnings, warningProgress } from '../../warnings.ts';
 import { assertOwn } from '../apps/ownership.ts';
 import type { Deps } from '../deps.ts';
 import { lastDestroyed, writeBack } from '../records/disputes.ts';
@@ -67,17 +71,19 @@ export async function operate(
   /** Whether something was prepared that could not be undone. */
   let isLeft = false;
   let failure: CoveyError | undefined;
-  const tell = (warnings: readonly string[]) => {
-    for (const warning of warnings) {
-      logger.warn(warning);
-      emit({ warning });
+  const tell = (warnings: readonly Problem[]) => {
+    for (const warning of groupWarnings(warnings)) {
+      logger.warn(problemText(warning));
+      emit(warningProgress(app, warning));
     }
   };
   const forget = async (prepared: Step): Promise<void> => {
     try {
       const bounded = AbortSignal.timeout(deps.bounds.undo);
       const undone = await remote.undo(prepared, undefined, { signal: bounded, report: () => {} });
-      tell(remarksOf(undone).map((remark) => `${prepared.node} ${remark}.`));
+      const { node } = prepared;
+      const notes = remarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
+      tell(notes.map((message) => createWarning('undo-note', { node, message })));
       journal.forget(prepared);
     } catch (thrown) {
       const { node, title } = prepared;
@@ -89,8 +95,10 @@ export async function operate(
     const isAll = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
       await recover(deps, { ...each, isMasterLost, isAll, onChange, logger });
-    if (!dryRun && !isByItself(kind) && (await writeBack(deps, app, lock)))
-      tell([`Consul had no record of ${app}, or an older one: the last known one was written back first.`]);
+    if (!dryRun && !isByItself(kind) && (await writeBack(deps, app, lock))) {
+      const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
+      tell([createWarning('record-restored', { message })]);
+    }
     const { tenant } = request;
     // Somebody else may have got it while he waited for the lock.
     if (tenant)

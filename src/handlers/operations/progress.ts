@@ -1,6 +1,7 @@
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StepChange } from '../../plan/runner.ts';
 import type { Plan } from '../../plan/steps.ts';
+import { warningFields } from '../../warnings.ts';
 import { createWatched } from '../../watched.ts';
 
 /** Takes what an operation says of itself. */
@@ -11,7 +12,7 @@ export const emitPlan = (emit: Emit, plan: Plan): void =>
     plan: {
       app: plan.app,
       operation: plan.operation,
-      warnings: plan.warnings,
+      ...warningFields(plan.warnings.map((warning) => ({ app: plan.app, ...warning }))),
       snapshots: [...(plan.restores ?? [])],
       target: plan.target ?? '',
       from: plan.current ?? '',

@@ -11,6 +11,7 @@ import { kindOf } from '../../plan/actions/table.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../../plan/journal.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../../plan/runner.ts';
 import type { Step } from '../../plan/steps.ts';
+import { problemText } from '../../problem.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { isOfBackup, knownOf } from '../records/disputes.ts';
@@ -77,7 +78,7 @@ export async function recover(
     const results = new Map(Object.entries(entry.results));
     for (const step of unfinished(entry).filter((each) => isOurs(each) || !hasGone(each.node))) {
       const { failed, warnings } = await finishStep(step, options, results);
-      for (const warning of warnings) logger.warn(warning);
+      for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
     }
     if (!isFinished && isAll)

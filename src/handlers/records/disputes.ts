@@ -26,6 +26,7 @@ import { readJournal } from '../../plan/journal.ts';
 import { runningOn } from '../../plan/release-steps.ts';
 import { runStep, warningsOf } from '../../plan/runner.ts';
 import type { Action } from '../../plan/steps.ts';
+import { problemText } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import { leftBy } from '../apps/ownership.ts';
 import { liveMember, liveNames } from '../apps/targets.ts';
@@ -114,7 +115,7 @@ async function releasesWith(
 }
 
 const keptOf = ({ kv, logger }: Pick<BackDeps, 'kv' | 'logger'>, app: string, { signal }: Lock) =>
-  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, warning) });
+  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
 /** Has the app's master do a step. Undefined: it does not; then the next deploy makes up for it. */
 async function askMaster(
@@ -129,7 +130,7 @@ async function askMaster(
   const signal = AbortSignal.any([lock.signal, AbortSignal.timeout(bounds.examine)]);
   try {
     const result = await runStep(step, { performer, onChange: () => undefined, signal });
-    for (const warning of warningsOf(step, result)) logger.warn({ app }, warning);
+    for (const warning of warningsOf(step, result)) logger.warn({ app }, problemText(warning));
     return result;
   } catch (thrown) {
     lock.signal.throwIfAborted();

@@ -17,6 +17,8 @@ import type { Existing } from '../../plan/deploy-input.ts';
 import { pastFolders, runningOn } from '../../plan/release-steps.ts';
 import { snapshotResult } from '../../plan/results.ts';
 import type { Plan } from '../../plan/steps.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning } from '../../warnings.ts';
 import type { Committed } from '../operations/coordinate.ts';
 
 /** The releases of an app, from Consul's leader. Errors: `invalid` for what can't be read. */
@@ -34,14 +36,18 @@ export async function loadReleases(
 export async function releasesOrNew(
   kv: Pick<Kv, 'get'>,
   app: string,
-  { signal, warn }: { signal: AbortSignal; warn: (warning: string) => void },
+  { signal, warn }: { signal: AbortSignal; warn: (warning: Problem) => void },
 ): Promise<PastRelease[]> {
   try {
     return await loadReleases(kv, app, signal);
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'invalid') throw thrown;
-    warn(`${message} They are kept anew from now on.`);
+    warn(
+      createWarning('releases-unreadable', {
+        message: `${message} A new list is started, without the earlier releases.`,
+      }),
+    );
     return [];
   }
 }

@@ -1,7 +1,10 @@
 import type { Release } from '../../app/release.ts';
 import { CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
+import type { Problem } from '../../problem.ts';
 import type { Holder } from '../../secrets/cipher.ts';
 import type { Vault } from '../../secrets/vault.ts';
+import { createWarning } from '../../warnings.ts';
 import { API_TOKEN } from '../apps/follow.ts';
 
 /**
@@ -13,7 +16,7 @@ export async function secretWarnings(
   { host, variables = [] }: Pick<Release, 'host' | 'variables'>,
   holder: Holder,
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<Problem[]> {
   // An older peer does not report what the release requests.
   if (host === undefined) return [];
   let stored: ReadonlyMap<string, unknown>;
@@ -22,21 +25,29 @@ export async function secretWarnings(
   } catch (thrown) {
     // An unreadable secret must not block an app that does not use it.
     if (!(thrown instanceof CoveyError) || signal.aborted) throw thrown;
-    return [`Cannot check which secrets the services receive: ${thrown.message}`];
+    const message = joinSentences([`Cannot check which secrets the services receive: ${thrown.message}`]);
+    return [createWarning('secrets-unreadable', { message })];
   }
   const files = host.external.filter(({ kind }) => kind === 'secret');
   const requested = new Set([API_TOKEN, ...[...files, ...variables].map(({ name }) => name)]);
   const unreceived = [...stored.keys()].filter((name) => !requested.has(name)).sort();
   const unset = variables
     .filter(({ name }) => !stored.has(name))
-    .map(
-      ({ name, services }) =>
-        `The variable ${name} of ${services.join(', ')} is not set: it has no value, and the app has no secret of that name. Set it with "covey secret set".`,
+    .map(({ name, services }) =>
+      createWarning('secret-unset', {
+        subject: name,
+        message: `The variable ${name} of ${services.join(', ')} is not set: it has no value, and the app has no secret of that name.`,
+        fix: `Set it with \`covey secret set ${holder.app} NAME\`.`,
+      }),
     );
   if (unreceived.length === 0) return unset;
   const subject = `${unreceived.length === 1 ? 'secret' : 'secrets'} ${unreceived.join(', ')}`;
   return [
-    `No service receives the ${subject}. Secrets do not fill \${NAME}, and .env takes precedence. Write "NAME:" without a value under environment, or list an external secret under the service's secrets.`,
+    createWarning('secret-not-received', {
+      subject: unreceived.join(', '),
+      message: `No service receives the ${subject}. Secrets do not fill \`\${NAME}\`, and .env takes precedence.`,
+      fix: "Write `NAME:` without a value under `environment`, or list an external secret under the service's `secrets`.",
+    }),
     ...unset,
   ];
 }

@@ -22,9 +22,11 @@ import type { Logger } from '../../logger.ts';
 import type { ActionDeps } from '../../plan/actions/action.ts';
 import { bringUp } from '../../plan/actions/containers.ts';
 import { untilUp } from '../../plan/actions/health.ts';
+import type { Problem } from '../../problem.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume } from '../../volumes/btrfs.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
 import type { Store } from '../../volumes/store.ts';
+import { createWarning, warningFields } from '../../warnings.ts';
 import type { NodeSecretFiles } from '../secrets/files.ts';
 import { type Amount, amountIn, lookAtPage, pageOf, pageText } from './looks.ts';
 
@@ -109,7 +111,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
       put: Parameters<Lent>[1];
     },
     signal: AbortSignal,
-  ): Promise<{ folder: string; warnings: string[] }> {
+  ): Promise<{ folder: string; warnings: Problem[] }> {
     const was = deployFolder(deployRoot, app, record);
     const folder = join(place, 'release', basename(was));
     const read = await readSealed(folder);
@@ -139,8 +141,11 @@ export function createProofs(deps: ProofDeps): NodeProofs {
         });
     }
     await writeSealed(folder, COPY, copy.config);
-    const warnings = copy.missing.map(
-      (path) => `${path} of the node is in no backup: the copy has nothing there.`,
+    const warnings = copy.missing.map((path) =>
+      createWarning('backup-lacks-path', {
+        subject: path,
+        message: `The host path ${path} is not in any backup, so the test restore runs without its contents.`,
+      }),
     );
     return { folder, warnings };
   }
@@ -195,7 +200,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     { app, id }: { app: string; id: string },
     { signal, report }: Parameters<TryBackup>[1],
     [memory, put]: Parameters<Lent>,
-  ): Promise<Pick<Answered, 'found' | 'warnings'>> {
+  ): Promise<Pick<Answered, 'found' | 'warnings' | 'warningDetails'>> {
     const { repository } = await where.open(signal);
     await assertRoom(repository, id, signal);
     await mkdir(join(store.root, 'backups'), { recursive: true, mode: 0o700 });
@@ -226,7 +231,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     );
     const pages = await answersOf(record, { containers, sites }, signal);
     report('ask', pages);
-    return { found: `${pages}; ${data}`, warnings };
+    return { found: `${pages}; ${data}`, ...warningFields(warnings) };
   }
 
   async function prove(

@@ -3,8 +3,13 @@ import { wantsNoSnapshots } from '../../app/definition/schedules.ts';
 import { ownUnnamed } from '../../docker/containers.ts';
 import { type Left, removeFolders } from '../../docker/git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
+import type { Problem } from '../../problem.ts';
+import { problemText } from '../../problem.ts';
 import { DIVERGED, REMOVED } from '../../volumes/snapshot-name.ts';
 import { isMadeOf, isUnchangedSince, removeKept } from '../../volumes/unchanged.ts';
+import { warningDetailsSchema } from '../../warning-schema.ts';
+import { createWarning, readWarnings, warningOnNode } from '../../warnings.ts';
 import type { ActionDeps } from './action.ts';
 import { removeContainers } from './containers.ts';
 import { deployment, onNode } from './kind.ts';
@@ -13,6 +18,8 @@ const clearResult = z.object({
   left: z.array(z.object({ place: z.string(), mounted: z.array(z.string()).optional() })),
   /** What has become of volumes of Docker's own driver, for people. */
   local: z.array(z.string()).default([]),
+  /** The same as `local`, with fields. */
+  warningDetails: warningDetailsSchema,
 });
 
 /** Removes what an app no longer needs. Live volumes leave snapshots. Result: `clearResult`. */
@@ -61,7 +68,7 @@ export const clear = onNode({
     const provisional = await store.provisional();
     const own = provisional.filter((volume) => volume.startsWith(`${project}_`));
     const others = everything ? [...(await engine.volumes({ project, signal })), ...own] : [];
-    const local: string[] = [];
+    const local: Problem[] = [];
     for (const volume of new Set([...volumes, ...others, ...nameless])) {
       if (spared.includes(volume)) continue;
       report(-1, volume);
@@ -71,26 +78,39 @@ export const clear = onNode({
       if (isData) await keepState(deps, volume, { leftTo, isHeld: holders.length > 0, signal });
       if (holders.length > 0) throw heldBy(volume, holders);
       const copied = copies && !isData ? await keepCopy(deps, volume, signal) : undefined;
-      if (copied) local.push(copied.text);
+      if (copied) local.push(copied.warning);
       if (copied?.stays) continue;
       if (present.has(volume)) await removeKept(volume, () => engine.removeVolume(volume, { signal }));
       await store.remove(volume, { signal });
     }
     report(-1, 'folders');
-    return { left: await removeFolders(deployRoot, name, { keep: folder, past }, signal), local };
+    const left = await removeFolders(deployRoot, name, { keep: folder, past }, signal);
+    return { left, local: local.map(problemText), ...(local.length > 0 && { warningDetails: local }) };
   },
   undo: null, // it comes after the commit
   // A peer of version 0.1.0 gives no result.
-  warnings: (result) => {
-    const { left = [], local = [] } = clearResult.safeParse(result).data ?? {};
-    return [...local, ...left.map(tellOf)];
+  warnings: (result, node) => {
+    const { left = [], local, warningDetails } = clearResult.safeParse(result).data ?? {};
+    const warnings = [
+      ...readWarnings({ warnings: local, warningDetails }),
+      ...left.map(keptDirectoryWarning),
+    ];
+    return warnings.map((warning) => warningOnNode(node, warning));
   },
 });
 
-function tellOf({ place, mounted }: Left): string {
-  return mounted === undefined
-    ? `what was written into the folder of an earlier release is in ${place} now. Take what is needed from there, then remove it.`
-    : `${place} stays, since something is mounted in it. umount ${mounted.join(' ')}, then remove it, or let the next deploy do so.`;
+function keptDirectoryWarning({ place, mounted }: Left): Problem {
+  const text =
+    mounted === undefined
+      ? {
+          message: `Files that were written to the directory of an earlier release are now in ${place}.`,
+          fix: 'Copy the files that you need, then remove the directory.',
+        }
+      : {
+          message: `${place} was not removed, because something is mounted in it.`,
+          fix: `Run \`umount ${mounted.join(' ')}\`. Then remove the directory, or let the next deploy remove it.`,
+        };
+  return createWarning('release-directory-kept', { subject: place, ...text });
 }
 
 /**
@@ -101,21 +121,25 @@ async function keepCopy(
   { engine, store }: Pick<ActionDeps, 'engine' | 'store'>,
   volume: string,
   signal: AbortSignal,
-): Promise<{ text: string; stays: boolean } | undefined> {
+): Promise<{ warning: Problem; stays: boolean } | undefined> {
   const found = await engine.localVolume(volume, { signal });
   if (found === undefined || wantsNoSnapshots(found.labels)) return undefined;
   try {
     const kept = await store.keepFolder(volume, found.folder, { label: REMOVED, signal });
     if (kept === null) return undefined;
-    return { text: `${volume} did not go along: what it held is in the snapshot ${kept}.`, stays: false };
+    const message = `Volume ${volume} did not move with the app. Its data is saved in snapshot ${kept}.`;
+    return { warning: createWarning('volume-saved', { volume, subject: kept, message }), stays: false };
   } catch (thrown) {
     signal.throwIfAborted();
-    const why = asCoveyError(thrown).message;
-    const cure = `It is the only copy: back it up before you run docker volume rm ${volume}. If it stays, the app uses it again when it returns to this node.`;
-    return {
-      text: `${volume} did not go along, and stays, since no copy can be kept (${why}). ${cure}`,
-      stays: true,
-    };
+    const warning = createWarning('volume-not-saved', {
+      volume,
+      message: joinSentences([
+        `Volume ${volume} did not move with the app, and stays because it cannot be saved as a snapshot: ${asCoveyError(thrown).message}`,
+        'The app uses it again if it returns to this node.',
+      ]),
+      fix: `This is the only copy of the data. Back it up before you run \`docker volume rm ${volume}\`.`,
+    });
+    return { warning, stays: true };
   }
 }
 

@@ -12,6 +12,9 @@ import { keptId } from '../../docker/images/image-name.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { stopOrder } from '../../docker/stop-order.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { warningDetailsSchema } from '../../warning-schema.ts';
+import { createWarning, readWarnings, warningFields, warningOnNode } from '../../warnings.ts';
 import { images } from '../results.ts';
 import { type ActionDeps, type ActionOptions, lines } from './action.ts';
 import { removeAdded } from './given-up.ts';
@@ -25,9 +28,11 @@ const underscores = z.boolean().optional();
 /** The release before ran here too, and is to have again what its containers held: `takeBack`. */
 const inherits = z.boolean().optional();
 
+const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
+
 /** Returns the failed `pre_stop` hooks in the result of a step that stops containers. */
-export const hookWarnings = (result: unknown): string[] =>
-  z.object({ warnings: z.array(z.string()) }).safeParse(result).data?.warnings ?? [];
+export const hookWarnings = (result: unknown, node: string): Problem[] =>
+  readWarnings(hookResult.safeParse(result).data ?? {}).map((warning) => warningOnNode(node, warning));
 
 /** Stops what runs; the containers stay for an undo, which starts them if they ran. */
 export const stop = onNode({
@@ -42,7 +47,7 @@ export const stop = onNode({
   }),
   run: async ({ engine }, { project }, options) => {
     const warnings = await stopContainers(engine, project, options);
-    return warnings.length > 0 ? { warnings } : undefined;
+    return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
   warnings: hookWarnings,
   undo: async (deps, { folder, project, running, underscores, services }, _result, { signal, report }) => {
@@ -147,9 +152,9 @@ export async function stopContainers(
   engine: ActionDeps['engine'],
   project: string,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-): Promise<string[]> {
+): Promise<Problem[]> {
   const containers = await engine.containers({ project, signal });
-  const warnings: string[] = [];
+  const warnings: Problem[] = [];
   const beforeStop = async (container: Container) => {
     report(-1, `stop ${container.name}`);
     warnings.push(...(await runPreStopHooks(engine, container, { signal, report })));
@@ -166,12 +171,12 @@ export async function runPreStopHooks(
   engine: Pick<Engine, 'runPreStop'>,
   { id, name, hasPreStop, oneOff }: Container,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-): Promise<string[]> {
+): Promise<Problem[]> {
   const failure = hasPreStop && !oneOff ? await engine.runPreStop(id, { signal }) : undefined;
   if (failure === undefined) return [];
-  const warning = `The pre_stop hook of ${name} failed: ${failure}`;
-  report(-1, warning);
-  return [warning];
+  const message = `The \`pre_stop\` hook of container ${name} failed: ${failure}`;
+  report(-1, message);
+  return [createWarning('hook-failed', { subject: name, message })];
 }
 
 /** In seconds, for what is taken back: people wait for the release before. */

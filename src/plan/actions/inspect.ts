@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { type Limits, limitsSchema } from '../../access/people.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
-import { describeRelease } from '../../app/definition/describe.ts';
+import { describeRelease, noLongerAllowedWarning } from '../../app/definition/describe.ts';
 import { mountedPaths } from '../../app/outside.ts';
 import { examineOwned } from '../../app/tenant/examine.ts';
 import { formatRefusal, refusedTo } from '../../app/tenant/refusal.ts';
@@ -18,6 +18,8 @@ import {
 import { scriptService } from '../../docker/compose/script-inside.ts';
 import { exists } from '../../docker/folder.ts';
 import { CoveyError } from '../../errors.ts';
+import type { Problem } from '../../problem.ts';
+import { createWarning, readWarnings, warningFields } from '../../warnings.ts';
 import { checkPreview } from '../preview-check.ts';
 import type { ActionDeps } from './action.ts';
 import { deployment, onNode } from './kind.ts';
@@ -49,7 +51,7 @@ export const inspect = onNode({
     const warnings = owned ? await judged(compose, { folder, project, driver, owned, signal }) : [];
     const serviceJson = await readServiceJson(folder);
     if (serviceJson !== undefined) assertServiceJson(serviceJson, { isOld });
-    const onWarning = (warning: string) => void warnings.push(warning);
+    const onWarning = (warning: Problem) => void warnings.push(warning);
     const config = await compose.config(folder, project, { signal, onWarning });
     const release = describeRelease({
       config,
@@ -68,13 +70,13 @@ export const inspect = onNode({
     const allProfiles = () => compose.config(folder, project, { signal, whole: true });
     warnings.push(...(await checkPreview({ folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
-    if (!owned) return { ...release, warnings: [...release.warnings, ...warnings] };
+    const inspected = { ...release, ...warningFields([...readWarnings(release), ...warnings]) };
+    if (!owned) return inspected;
     if (await hasScript(folder)) scriptService(config);
     return {
-      ...release,
+      ...inspected,
       takes: takesOf(config),
       takesBeside: takesOf(config, release.balanced?.services ?? []),
-      warnings: [...release.warnings, ...warnings],
     };
   },
   undo: null,
@@ -88,15 +90,16 @@ async function checkEngineVersion(
   engine: ActionDeps['engine'],
   config: unknown,
   { isOld, signal }: { isOld: boolean; signal: AbortSignal },
-): Promise<string[]> {
+): Promise<Problem[]> {
   const requirements = engineRequirements(config);
   if (requirements.length === 0) return [];
   const { version, api } = await engine.version({ signal });
   const unmet = requirements.filter((each) => each.api > Number(api.split('.')[1]));
   if (unmet.length === 0) return [];
   const message = `This node has Docker Engine ${version}, but ${unmet.map((each) => each.message).join('; ')}.`;
-  if (isOld) return [message];
-  throw new CoveyError('refused', message, { hint: 'Upgrade Docker on the node, or remove the key.' });
+  const hint = 'Upgrade Docker on the node, or remove the key.';
+  if (isOld) return [createWarning('engine-too-old', { message, fix: hint })];
+  throw new CoveyError('refused', message, { hint });
 }
 
 /** Whether it has one that runs in a container, for which a service has to be known. */
@@ -106,7 +109,7 @@ async function hasScript(folder: string): Promise<boolean> {
 }
 
 /**
- * What is to be said of a tenant's release.
+ * Checks a tenant's release, and returns warnings if it has already run.
  * @throws CoveyError `denied` with all that it may not have
  */
 async function judged(
@@ -118,7 +121,7 @@ async function judged(
     owned: { name: string; limits: Limits; taken: string[]; ran: boolean };
     signal: AbortSignal;
   },
-): Promise<string[]> {
+): Promise<Problem[]> {
   const { folder, project, driver, owned, signal } = about;
   const { name, limits, taken, ran } = owned;
   // Else a repository could bring the file that is read in the place of all others.
@@ -126,7 +129,7 @@ async function judged(
   const reading = openCheckout(folder, () => compose.config(folder, project, { signal, whole: true }));
   const { refusals } = await examineOwned(reading, { limits, project, folder, driver, taken });
   if (refusals.length > 0 && !ran) throw refusedTo(name, refusals);
-  return refusals.map((refusal) => `A new commit could not have this any more: ${formatRefusal(refusal)}`);
+  return refusals.map((refusal) => noLongerAllowedWarning(formatRefusal(refusal)));
 }
 
 /** Undefined where nobody can read it any more: then nothing is known of what has changed. */

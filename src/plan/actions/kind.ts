@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Problem } from '../../problem.ts';
 import { type Results, snapshotsOf } from '../results.ts';
 import type { ActionDeps, ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
 
@@ -28,8 +29,8 @@ interface Traits<A> {
   undoneAlone?(action: A, node: string): boolean;
   /** Whether its result is snapshots that people want to know the names of. */
   names?(action: A): boolean;
-  /** What people have to know of what it has done, by its result. */
-  warnings?(result: unknown): string[];
+  /** Returns the warnings in its result. `node` ran the step. */
+  warnings?(result: unknown, node: string): Problem[];
   /** How much of volumes went to another node, by its result. */
   bytes?(result: unknown): number;
 }

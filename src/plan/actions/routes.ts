@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import { fromServiceJson, ownedBy } from '../../consul/registration.ts';
 import { asCoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
+import { createWarning } from '../../warnings.ts';
 import type { ActionDeps } from './action.ts';
 import { onNode } from './kind.ts';
 
@@ -66,10 +68,13 @@ export const register = onNode({
     await registerChecks(deps, name, { urls: before, definition: definitionBefore }, signal);
   },
   // A peer of version 0.1.0 may give none.
-  warnings: (result) => {
+  warnings: (result, node) => {
     const refused = registerResult.safeParse(result).data?.refused;
     if (refused === undefined) return [];
-    return [`the checks of service.json are not made, but those of the app's addresses: ${refused}`];
+    const message = joinSentences([
+      `Consul rejected service.json, so it checks the app's URLs instead: ${refused}`,
+    ]);
+    return [createWarning('service-json-rejected', { node, message })];
   },
 });
 

@@ -3,6 +3,8 @@ import { hasUpstreamName, upstreamName } from '../../app/stand-ins.ts';
 import type { StandIns } from '../../cluster/view.ts';
 import type { Container } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
+import type { Problem } from '../../problem.ts';
+import { warningFields } from '../../warnings.ts';
 import { type ActionDeps, lines } from './action.ts';
 import { tellCaddy } from './balance.ts';
 import { hookWarnings, runPreStopHooks } from './containers.ts';
@@ -65,14 +67,14 @@ export const retire = onNode({
     const { signal } = options;
     await standInFor(deps, action, signal);
     await untilQuiet(deps, { project, only: old }, options);
-    const warnings: string[] = [];
+    const warnings: Problem[] = [];
     const beforeStop = async (container: Container) => {
       warnings.push(...(await runPreStopHooks(engine, container, options)));
     };
     await removeThose(engine, project, ({ id }) => old.includes(id), signal, beforeStop);
     await settleNames(engine, project, signal);
     await told(deps, name, undefined, signal);
-    return warnings.length > 0 ? { warnings } : undefined;
+    return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
   warnings: hookWarnings,
   undo: null, // it comes after the commit

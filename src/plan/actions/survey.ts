@@ -4,8 +4,12 @@ import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { type Container, unnamedVolumes } from '../../docker/containers.ts';
 import { ownName } from '../../docker/own-names.ts';
 import { slowStop } from '../../docker/stop-order.ts';
-import { tellSubvolumes, tellTrouble } from '../../volumes/tell.ts';
+import type { Problem } from '../../problem.ts';
+import { problemText } from '../../problem.ts';
+import type { Trouble } from '../../volumes/tell.ts';
 import { estimateLacking, statesOf } from '../../volumes/transfer/estimate.ts';
+import { warningDetailsSchema } from '../../warning-schema.ts';
+import { createWarning, readWarnings, warningOnNode } from '../../warnings.ts';
 import { images } from '../results.ts';
 import type { ActionDeps } from './action.ts';
 import { writersOf } from './given-up.ts';
@@ -77,6 +81,8 @@ export const surveyResult = z.object({
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
   /** What is in the way of the volumes, for people. */
   troubles: z.array(z.string()).optional(),
+  /** The same as `troubles`, with fields. */
+  warningDetails: warningDetailsSchema,
   /** Volume -> what identifies the states of it that are here. */
   states: z.record(z.string(), z.array(z.string())).optional(),
   /** About how many bytes of its volumes another node lacks; absent: that takes long to say. */
@@ -115,6 +121,9 @@ export const survey = onNode({
     const here = new Set([...inDocker, ...(await store.list())]);
     for (const volume of await store.provisional()) here.delete(volume);
     const containers = await engine.containers({ project, signal });
+    const blocked = (await store.troubles())
+      .filter(({ volume }) => volumes.includes(volume))
+      .map(blockedWarning);
     return {
       volumes: volumes.filter((volume) => here.has(volume)),
       outsideStore: await volumesOutsideStore(
@@ -151,7 +160,8 @@ export const survey = onNode({
       creates: containers.length === 0,
       unnamed: unnamedVolumes(containers),
       ...(names && { others: await othersWith(deps, { project, ...names }, signal) }),
-      troubles: (await store.troubles()).filter(({ volume }) => volumes.includes(volume)).map(tellTrouble),
+      troubles: blocked.map(problemText),
+      warningDetails: blocked,
       subvolumes: Object.fromEntries(
         [...(await store.subvolumes())].filter(([volume]) => volumes.includes(volume)),
       ),
@@ -160,11 +170,32 @@ export const survey = onNode({
     };
   },
   undo: null,
-  warnings: (result) => {
-    const { subvolumes = {}, troubles = [] } = surveyResult.parse(result);
-    return [...troubles, ...Object.entries(subvolumes).map((each) => tellSubvolumes(...each))];
+  warnings: (result, node) => {
+    const { subvolumes = {}, troubles, warningDetails } = surveyResult.parse(result);
+    return [
+      ...readWarnings({ warnings: troubles, warningDetails }).map((each) => warningOnNode(node, each)),
+      ...Object.entries(subvolumes).map(([volume, paths]) => ({ ...subvolumeWarning(volume, paths), node })),
+    ];
   },
 });
+
+const blockedWarning = ({ volume, path, error }: Trouble): Problem =>
+  createWarning('volume-blocked', {
+    volume,
+    subject: path,
+    message: `Volume ${volume} cannot be replaced, because the leftover ${path} cannot be removed (${error}).`,
+    fix: 'Save anything that you need from the leftover. Then move it out of the volume store, or remove it with `btrfs subvolume delete` or `rm -r`.',
+  });
+
+function subvolumeWarning(volume: string, paths: readonly string[]): Problem {
+  const shown = paths.slice(0, 3).map((path) => JSON.stringify(path));
+  const list = `${shown.join(', ')}${paths.length > shown.length ? ' and others' : ''}`;
+  return createWarning('volume-has-subvolumes', {
+    volume,
+    message: `Volume ${volume} contains BTRFS subvolumes: ${list}. Each snapshot copies them file by file, and they become plain directories after a move or a restore.`,
+    fix: 'To convert them to directories permanently, see docs/guides/volumes.md.',
+  });
+}
 
 async function volumesOutsideStore(
   { engine, driver: storeDriver }: Pick<ActionDeps, 'engine' | 'driver'>,

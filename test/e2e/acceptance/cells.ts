@@ -84,7 +84,7 @@ export async function acceptance(repo: string, project: Project) {
       }
       if (outcome === 'deployed' || outcome === 'from a peer') {
         expect([result.exitCode, result.stderr]).toEqual([0, '']);
-        const helped = `${to.master} does not reach the repository: takes the release from node`;
+        const helped = `${to.master} cannot reach the repository, so it gets the release from node`;
         expect(result.stdout.includes(helped)).toBe(outcome === 'from a peer');
         await expectEverywhere(app, { ...to, release: next.text, commit: next.app.commit, notes });
         if (from && from.master !== to.master && notes !== undefined)

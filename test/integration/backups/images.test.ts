@@ -11,6 +11,7 @@ import { createRestic } from '../../../src/backups/restic.ts';
 import type { ImageLayers } from '../../../src/docker/images/images.ts';
 import { CoveyError } from '../../../src/errors.ts';
 import { installRestic } from '../../support/restic.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const options = { signal: new AbortController().signal, report: () => undefined };
 const APP = 'shop_master.ddb14';
@@ -143,15 +144,15 @@ it('what is gone from the node is told of, in a backup and in a restore', async 
     { app: APP, owner: undefined, images, pulled: {} },
     options,
   );
-  expect(saved.warnings).toEqual([
-    `An image is not in the backup, and would be made anew: n1 has no image ${id}`,
-  ]);
+  expect(saved.warnings).toEqual([aWarning('backup-lacks-image', { subject: id })]);
   const { warnings } = await on(docker('other'), 'n2').load(
     store,
     { app: APP, owner: undefined, images: saved.images },
     options,
   );
-  expect(warnings).toEqual([`The image ${id} does not come, and is made anew: it is not in the backup`]);
+  expect(warnings).toEqual([
+    aWarning('image-not-restored', { subject: id, message: expect.stringContaining('not in the backup') }),
+  ]);
   expect(await list()).toEqual([]);
 });
 
@@ -218,7 +219,9 @@ it('is neither sent nor taken where it is not what it was', async () => {
   };
   const { warnings } = await on(other, 'n2').load(store, { app: APP, owner: undefined, images }, options);
   expect(warnings).toEqual([
-    expect.stringContaining(`${keptAs(id)} is not what the backup has, after Docker took it`),
+    aWarning('image-not-restored', {
+      message: expect.stringContaining(`${keptAs(id)} is not what the backup has, after Docker took it`),
+    }),
   ]);
   expect(other.images.size).toBe(0);
 });

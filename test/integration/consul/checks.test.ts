@@ -7,6 +7,7 @@ import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { register } from '../../../src/plan/actions/routes.ts';
 import type { Action } from '../../../src/plan/steps.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 type Register = Extract<Action, { kind: 'register' }>;
 const APP = 'foo_master.12345';
@@ -136,7 +137,9 @@ it.each([
 ])('has the addresses checked and says why where the agent refuses checks that %s', async (_, check, why) => {
   const refused = own({ checks: [check] });
   const result = await run(refused);
-  expect(register.warnings?.(result)).toEqual([expect.stringMatching(`not made, .* addresses: .*${why}`)]);
+  expect(register.warnings?.(result, 'n1')).toEqual([
+    aWarning('service-json-rejected', { message: expect.stringMatching(why) }),
+  ]);
   expect((await checks()).map(({ Name }) => Name)).toEqual(['HTTP http://a.invalid']);
   await run(sites, refused);
   await undo(sites, refused);
@@ -144,5 +147,5 @@ it.each([
 });
 
 it('has nothing to say of a definition that the agent takes', async () => {
-  expect(register.warnings?.(await run(own()))).toEqual([]);
+  expect(register.warnings?.(await run(own()), 'n1')).toEqual([]);
 });

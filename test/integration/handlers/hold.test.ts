@@ -192,7 +192,7 @@ it('a node that is silent is named, and does not hinder a move between two other
   const { deploy, warnings } = cluster({ silent: ['n3'] });
   await deploy('n2');
   expect(warnings).toEqual([
-    expect.stringMatching(/^n3 has not acknowledged: .* What reaches it goes to n1, which passes it on/),
+    expect.stringMatching(/^n3 has not acknowledged: .* n3 still sends requests to n1/),
     expect.stringContaining('n3 has not acknowledged'),
   ]);
   expect(await stateOf()).toBe('open');

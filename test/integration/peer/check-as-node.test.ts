@@ -30,9 +30,9 @@ it('reads the project without the files that git ignores, and names them and wha
   });
   expect([problems, Object.keys(release?.containers ?? {})]).toEqual([[], ['web']]);
   expect(warnings.slice(0, 3)).toEqual([
-    expect.stringContaining('used by the compose project: .env, compose.override.yaml.'),
+    expect.stringContaining('so they are not deployed: .env, compose.override.yaml.'),
     expect.stringContaining('The variable DB_PASSWORD is not set'),
-    expect.stringContaining('The env_file .env of web is empty or not committed'),
+    expect.stringContaining('The `env_file` .env of web is empty or not committed'),
   ]);
   expect(warnings.join()).toContain('can write to ./data of the repository');
 });
@@ -50,7 +50,7 @@ it('a missing .env is only a warning, as on a node, and the expected secrets are
   expect(checked.problems).toEqual([]);
   expect(checkedText(checked, false)).toContain(
     'needs from "covey secret set":\n  key  file for web\n  TOKEN  variable for web; not set without it\n' +
-      'warning: The env_file .env of web',
+      'warning: The `env_file` .env of web',
   );
 });
 

@@ -100,7 +100,8 @@ volumes:
   PROJECT_data  replicated every 5 min, snapshots every 90 s, retention 1h:1d
 checks:
   GET http://shop.example.com
-warning: PROJECT_cache is not replicated: it stays behind when the app moves. For data mount a new volume with "driver: anybox/buttervolume:latest" there, and copy into it what this one holds.
+warning: Volume PROJECT_cache is not replicated: its data stays behind when the app moves.
+    fix: If the data matters, mount a new volume with \`driver: anybox/buttervolume:latest\` there, and copy the data into it.
 
 == web
 http://shop.example.com {
@@ -171,6 +172,7 @@ test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
     expect.stringMatching(/^1 problem in /),
     expect.stringContaining('check.interval: no duration'),
     expect.stringMatching(/^ *warning: .*_cache is not replicated/),
+    expect.stringMatching(/^ *fix: /),
   ]);
 });
 

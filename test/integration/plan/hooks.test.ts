@@ -6,6 +6,7 @@ import { makeEngine } from '../../../src/docker/engine.ts';
 import { runInService } from '../../../src/docker/run-in-service.ts';
 import { stopContainers } from '../../../src/plan/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
+import { aWarning } from '../../support/warnings.ts';
 import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
 
 useCompose();
@@ -55,7 +56,10 @@ it('reports a failing pre_stop hook and still stops the container', async () => 
     'pre_stop: [{command: [sh, -c, "echo no lock; exit 4"]}, {command: [sh, -c, "echo > /out/log"]}]',
   );
   expect(await stop()).toEqual([
-    `The pre_stop hook of ${project}-web-1 failed: sh exited with 4.\n    no lock`,
+    aWarning('hook-failed', {
+      subject: `${project}-web-1`,
+      message: expect.stringContaining('sh exited with 4. [output: no lock]'),
+    }),
   ]);
   expect(await engine.containers({ project })).toMatchObject([{ state: 'exited' }]);
   expect(await written()).toBe('');
@@ -85,5 +89,5 @@ it('only the exit status decides whether a cron or backup command failed, howeve
     return runInService(engine, job, { signal, timeoutMs: 100_000 });
   };
   expect(await runJob(`${FLOOD}; echo done`)).toMatch(/^0{1996}done$/);
-  await expect(runJob(`exec >&2; ${FLOOD}; echo broken; exit 5`)).rejects.toThrow(/status 5: 0+broken$/);
+  await expect(runJob(`exec >&2; ${FLOOD}; echo broken; exit 5`)).rejects.toThrow(/status 5\.\n {4}0+broken$/);
 });

@@ -37,9 +37,7 @@ it('tells all that is refused at once, also behind a profile', async () => {
 
 it('only says so of a commit that has run', async () => {
   const { warnings, takes } = await inspected(bad, { ran: true });
-  expect(warnings.filter((warning) => warning.startsWith('A new commit could not have this'))).toHaveLength(
-    2,
-  );
+  expect(warnings.filter((warning) => warning.startsWith('A new commit would be rejected'))).toHaveLength(2);
   // The service behind the profile does not run.
   expect(takes).toEqual({ cpus: 1, memory: 512 * 1024 ** 2 });
 });

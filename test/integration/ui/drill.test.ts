@@ -64,7 +64,9 @@ test('of requests that fail it says when and through which node', async () => {
     node2.status = 200;
   });
   expect(failed).toBeGreaterThan(0);
-  expect(warnings[0]).toMatch(/^After \d+\.\d s through node2, https?, .+: 503 instead of 200$/);
+  expect(warnings[0]).toMatch(
+    /^A request through node2 \(https?, .+\) failed after \d+\.\d s: 503 instead of 200\.$/,
+  );
 });
 
 test('its page shows a chart while it goes', async () => {

@@ -8,6 +8,7 @@ import { makeEngine } from '../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { clear } from '../../../src/plan/actions/clear.ts';
 import { store, useStore } from '../../support/one-store.ts';
+import { warningTexts } from '../../support/warnings.ts';
 
 useStore();
 
@@ -47,7 +48,7 @@ async function appWith(...more: string[]) {
         options,
       );
       return {
-        said: clear.warnings?.(result),
+        said: warningTexts(clear.warnings?.(result, 'n1')),
         stays: (await engine.volumes({ project })).includes(volume),
         kept: (await store.snapshots(volume)).map(({ name }) => name),
       };
@@ -62,7 +63,9 @@ it('what a node has in a volume that does not go along is kept as a snapshot, wi
   await chown(path.join(folder, '.base'), 999, 999);
   const { said, stays, kept } = await leave();
   expect({ stays, kept }).toEqual({ stays: false, kept: [expect.stringMatching(/@\+removed$/)] });
-  expect(said).toEqual([`${volume} did not go along: what it held is in the snapshot ${kept[0]}.`]);
+  expect(said).toEqual([
+    `n1: Volume ${volume} did not move with the app. Its data is saved in snapshot ${kept[0]}.`,
+  ]);
   const base = path.join(store.snapshotPath(`${kept[0]}`), '.base');
   expect(await readFile(path.join(base, 'row'), 'utf8')).toBe('the only copy');
   expect(await stat(base)).toMatchObject({ uid: 999, mode: 0o40700 });
@@ -87,7 +90,7 @@ it('it stays where its copy would fill the store', async () => {
   expect(await leave()).toEqual({
     said: [
       expect.stringMatching(
-        /stays, since no copy can be kept \(A copy of .* would take more than half of the room in the store/,
+        /stays because it cannot be saved as a snapshot: A copy of .* would take more than half of the room in the store/,
       ),
     ],
     stays: true,

@@ -4,6 +4,7 @@ import { describeRelease } from '../../../src/app/definition/describe.ts';
 import { projectOf } from '../../../src/app/identity.ts';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import { nextRecord } from '../../../src/handlers/apps/next-record.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const driver = 'anybox/buttervolume:latest';
 const OTHER = 'bakery_master.1a2b3';
@@ -117,7 +118,9 @@ it('tells of a folder of the machine that both write to', () => {
     web({ volumes: [{ type: 'bind', source, target: '/x', ...more }] });
   const told = (mine: object, theirs: object, master = 'n1') =>
     sharedFolders(app(MINE, mine, master), [app(OTHER, theirs)]);
-  expect(told(bind('/srv/pg'), bind('/srv/pg'))).toEqual([`${OTHER} writes to /srv/pg of n1 too.`]);
+  expect(told(bind('/srv/pg'), bind('/srv/pg'))).toEqual([
+    aWarning('directory-shared', { node: 'n1', subject: '/srv/pg', message: expect.stringContaining(OTHER) }),
+  ]);
   expect(told(bind('/srv/pg'), bind('/srv/pg'), 'n2')).toEqual([]);
   expect(told(bind('/srv/pg', { read_only: true }), bind('/srv/pg'))).toEqual([]);
   expect(told(bind('/run/docker.sock'), bind('/run/docker.sock'))).toEqual([]);

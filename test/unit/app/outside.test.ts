@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { composeSchema } from '../../../src/app/definition/compose.ts';
 import { mountedPaths, ownFolderWarnings } from '../../../src/app/outside.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const folder = '/deploy/shop-1';
 const mount = (source: string, more: object = {}) => ({ type: 'bind', source, target: '/data', ...more });
@@ -9,8 +10,11 @@ const config = (volume: object, more: object = {}) =>
 
 it('a service that can write into the folder of its release is told what becomes of that', () => {
   expect(ownFolderWarnings(config(mount(`${folder}/data/db`)), { folder, files: new Set() })).toEqual([
-    'web can write to ./data/db of the repository (/data), and the next release begins without what it has written. ' +
-      'For data declare a volume and mount that at /data; for what is only read add ":ro".',
+    aWarning('release-directory-writable', {
+      subject: 'web:/data',
+      message: expect.stringContaining('can write to ./data/db of the repository'),
+      fix: expect.stringContaining('at that path'),
+    }),
   ]);
 });
 
@@ -29,8 +33,10 @@ it.each<[string, object, object?, (string | null)?]>([
 
 it('where all of the repository is mounted no volume is to hide it', () => {
   expect(ownFolderWarnings(config(mount(folder)), { folder, files: new Set() })).toEqual([
-    'web can write to all of the repository (/data), and the next release begins without what it has written. ' +
-      'For data declare a volume and mount that where it writes, below /data; for what is only read add ":ro".',
+    aWarning('release-directory-writable', {
+      message: expect.stringContaining('the whole repository'),
+      fix: expect.stringContaining('at the subdirectory'),
+    }),
   ]);
 });
 

@@ -6,6 +6,7 @@ import { plain, table } from '../../../src/cli/output.ts';
 import { planText, stepLine } from '../../../src/cli/progress-text.ts';
 import { snapshotsText } from '../../../src/cli/volumes/snapshots.ts';
 import { retentionText, volumesText } from '../../../src/cli/volumes/volumes.ts';
+import { createWarningPrinter } from '../../../src/cli/warning-text.ts';
 import type { PastRelease__Output as PastRelease } from '../../../src/generated/covey/v1/PastRelease.ts';
 import { parseTarget } from '../../../src/rpc/dial.ts';
 
@@ -90,12 +91,14 @@ describe('progress', () => {
           operation: 'deploy',
           steps,
           warnings: ['volume x goes'],
+          warningDetails: [],
           snapshots: [],
           target: '',
           from: '',
           expected: null,
         },
         5,
+        createWarningPrinter(),
       ),
     ).toBe(
       [
@@ -119,7 +122,11 @@ describe('progress', () => {
     [{ bytes: -1, holdMs: -1 }, undefined],
   ])('the plan of a move says what it will take: %j', (expected, line) => {
     const about = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
-    const [, told] = planText({ ...about, steps: [], warnings: [], expected }, 5).split('\n');
+    const [, told] = planText(
+      { ...about, steps: [], warnings: [], warningDetails: [], expected },
+      5,
+      createWarningPrinter(),
+    ).split('\n');
     expect(told).toBe(line && `Expected: ${line}`);
   });
 });

@@ -4,6 +4,7 @@ import type { Release } from '../../../src/app/release.ts';
 import type { Survey } from '../../../src/plan/actions/survey.ts';
 import type { DeployInput } from '../../../src/plan/deploy-input.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const survey = (more: Partial<Survey> = {}): Survey => ({
   ...{
@@ -204,7 +205,9 @@ describe('a deploy to several nodes', () => {
     const warned = (answers: Survey['answers']) =>
       plan(nodes, nodes, { survey: survey({ slowStop: 50 }), further: { n2: survey({ answers }) } }).warnings;
     expect(warned({ http: true, https: true })).toEqual([]);
-    expect(warned({ http: false, https: false })).toEqual([expect.stringContaining('60 s to stop')]);
+    expect(warned({ http: false, https: false })).toEqual([
+      aWarning('slow-stop', { message: expect.stringContaining('60 s to stop') }),
+    ]);
   });
 
   it('goes on without a node that does not answer, and says so', () => {
@@ -215,7 +218,7 @@ describe('a deploy to several nodes', () => {
     );
     expect(steps.filter(({ node }) => node === 'n3')).toEqual([]);
     expect(warnings).toEqual([
-      'n3 takes no part now: it starts web of this release by itself, as soon as it can.',
+      aWarning('node-skipped', { node: 'n3', message: expect.stringContaining('starts web ') }),
     ]);
   });
 
@@ -259,9 +262,7 @@ describe('a deploy to several nodes', () => {
       ...['start@n2', 'health@n2', 'register@n2', 'balance-in@n2'],
       ...['commit@n4', '(acknowledge@n4)', '(clear@n2)', '(clear@n1)', '(clear@n3)'],
     ]);
-    expect(plan(before, after).warnings.at(-1)).toBe(
-      'n1 takes no part now: it starts web of this release by itself, as soon as it can.',
-    );
+    expect(plan(before, after).warnings.at(-1)).toEqual(aWarning('node-skipped', { node: 'n1' }));
     const cleared = plan(before, after).steps.find(({ id }) => id === 'clear@n1');
     expect(cleared?.action).toMatchObject({ everything: true, folder: '/deploy/shop-new' });
   });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { planSnapshot } from '../../../src/plan/keep.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
 import { planRestore } from '../../../src/plan/restore.ts';
+import { warningTexts, withReason } from '../../support/warnings.ts';
 import { type App, actionOf, type Case, full, identity, ids, input, NODES, plan, record } from './cases.ts';
 
 const SITE = 'foo.example.com {\n reverse_proxy foo-web-1:8080\n}';
@@ -66,9 +67,11 @@ describe('requests wait', () => {
       const given = input({ before: at('n1'), after: at('n1') });
       const slow = planDeploy({ ...given, survey: { ...given.survey, slowStop } });
       expect(actionOf(slow, 'hold@n1')).toEqual({ kind: 'hold', to: 'n1', longer });
-      expect(slow.warnings).toEqual([expect.stringContaining(`up to ${slowStop + 10} s to stop`)]);
+      expect(warningTexts(slow.warnings)).toEqual([
+        expect.stringContaining(`up to ${slowStop + 10} s to stop`),
+      ]);
       const isTooLong = slowStop > longer;
-      expect(slow.warnings[0]?.includes('a stop_grace_period of at most 250s')).toBe(isTooLong);
+      expect(slow.warnings[0]?.fix?.includes('at most 250s') ?? false).toBe(isTooLong);
       expect(planDeploy(given).warnings).toEqual([]);
     },
   );
@@ -96,9 +99,13 @@ describe('requests wait', () => {
       expect(ids(made).slice(0, 3)).toEqual(['hold@n1', 'drain@n1', 'stop@n1']);
     const slow = { ...about, survey: { ...survey, slowStop: 30 } };
     const says = expect.stringContaining('up to 40 s to stop');
-    expect(planSnapshot({ ...slow, volumes: full(['d']), stop: true }).warnings).toEqual([says]);
+    expect(warningTexts(planSnapshot({ ...slow, volumes: full(['d']), stop: true }).warnings)).toEqual([
+      says,
+    ]);
     expect(planSnapshot({ ...slow, volumes: full(['d']), stop: false }).warnings).toEqual([]);
-    expect(planRestore({ ...slow, choices: [], live: NODES, now: 0 }).warnings).toContainEqual(says);
+    expect(warningTexts(planRestore({ ...slow, choices: [], live: NODES, now: 0 }).warnings)).toContainEqual(
+      says,
+    );
     expect(ids(planRestore({ ...about, inMaintenance: true, choices: [], live: NODES, now: 0 }))[0]).toBe(
       'stop@n1',
     );
@@ -125,7 +132,7 @@ describe('visitors who show certificates are said to be told to connect anew', (
     ['nor where nobody is asked', { before: at('n1'), after: at('n2') }, false],
     ['nor for a new app', { after: at('n1', { caddyfile: asks }) }, false],
   ])('%s', (_, each, expected) => {
-    const said = plan(each).warnings.filter((warning) => warning.includes('421'));
+    const said = withReason(plan(each).warnings, 'client-certificates');
     expect(said).toHaveLength(expected ? 1 : 0);
   });
 });

@@ -3,6 +3,7 @@ import { volumeOptionsDigest } from '../../../src/app/definition/volume-options.
 import type { Survey } from '../../../src/plan/actions/survey.ts';
 import type { DeployInput } from '../../../src/plan/deploy-input.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { aWarning, warningTexts, withReason } from '../../support/warnings.ts';
 import { type App, actionOf, full, ids, input, running } from './cases.ts';
 
 const [DATA = ''] = full(['data']);
@@ -24,7 +25,7 @@ it.each([
   const order = ['import-check@n1', 'stop@n1', 'import@n1', 'snapshot@n1', 'start@n1'];
   expect(ids(plan).filter((id) => order.includes(id))).toEqual(order);
   expect(actionOf(plan, 'import@n1')?.volumes).toEqual([{ name: DATA, copyOnWrite: true }]);
-  expect(plan.warnings).toContainEqual(expect.stringContaining(`${DATA} changes from the local driver`));
+  expect(plan.warnings).toContainEqual(aWarning('volume-imported', { volume: DATA }));
 });
 
 it('stops the app for the copy even if the release could start beside it', () => {
@@ -74,7 +75,7 @@ it('a takeover saves and removes a local volume that would hide the replica', ()
   expect(ids(plan).filter((id) => order.includes(id) || id.startsWith('import'))).toEqual(order);
   expect(actionOf(plan, 'import@n2')).toMatchObject({ label: 'removed', snapshotOnly: true });
   expect(actionOf(plan, 'adopt@n2')?.present).toEqual([]);
-  expect(plan.warnings).toContainEqual(expect.stringContaining(`n2 has a local volume named ${DATA}`));
+  expect(plan.warnings).toContainEqual(aWarning('volume-hides-replica', { node: 'n2', volume: DATA }));
 });
 
 it('a takeover is refused if the volume that would hide the replica is a mount of other storage', () => {
@@ -83,7 +84,7 @@ it('a takeover is refused if the volume that would hide the replica is a mount o
 });
 
 it('warns that a BTRFS volume does not become local', () => {
-  expect(planDeploy(deploy(onBtrfs, onLocal, {})).warnings).toContainEqual(
+  expect(warningTexts(planDeploy(deploy(onBtrfs, onLocal, {})).warnings)).toContainEqual(
     expect.stringContaining(`${DATA} on n1 keeps the driver ours instead of local`),
   );
 });
@@ -91,8 +92,12 @@ it('warns that a BTRFS volume does not become local', () => {
 it('warns of changed driver_opts, and refuses them for a preview', () => {
   const optionsDigest = volumeOptionsDigest({ type: 'none', o: 'bind', device: '/srv/uploads' });
   const changed = deploy(onLocal, onLocal, { [DATA]: { driver: 'local', isPlain: false, optionsDigest } });
-  expect(planDeploy(changed).warnings).toContainEqual(expect.stringContaining('keeps its old driver_opts'));
-  expect(planDeploy(deploy(onLocal, onLocal, local)).warnings.join()).not.toContain('keeps');
+  expect(warningTexts(planDeploy(changed).warnings)).toContainEqual(
+    expect.stringContaining('keeps its old driver_opts'),
+  );
+  expect(
+    withReason(planDeploy(deploy(onLocal, onLocal, local)).warnings, 'volume-storage-unchanged'),
+  ).toEqual([]);
   const record = { ...changed.record, trial: { of: 'foo', label: 'x', hosts: {}, until: 0 } };
   expect(() => planDeploy({ ...changed, record })).toThrow('driver_opts that may lead to live data');
 });

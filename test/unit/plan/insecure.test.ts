@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { aWarning } from '../../support/warnings.ts';
 import { input, record } from './cases.ts';
 
-const own = 'Without certificates no image goes from node to node: each makes its own, and they may differ.';
+const own = aWarning('images-not-shared');
 const images = { node: 'n1', ids: { web: 'sha256:1' } };
 
 /** What the nodes do for their images, and what is said of that. */
@@ -42,9 +43,7 @@ it('a move of the same commit makes them anew, and says so where that is not pla
   });
   expect(planned({ images: lost }, to)).toEqual({
     builds: ['n2: build the images'],
-    warnings: [
-      'n2 lacks images of the release that runs, and no node gives them: they are built anew, and may differ.',
-    ],
+    warnings: [aWarning('images-rebuilt', { node: 'n2' })],
   });
   expect(planned({ insecure: true }, to).warnings).toEqual([]);
 });

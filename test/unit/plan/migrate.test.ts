@@ -6,6 +6,7 @@ import { actionSchema } from '../../../src/plan/actions/table.ts';
 import { type MigrateInput, planMigrate } from '../../../src/plan/migrate.ts';
 import { snapshotsMade } from '../../../src/plan/runner.ts';
 import type { Plan } from '../../../src/plan/steps.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const SOURCE = 'shop_prod.ddb14';
 const TARGET = 'shop_qualif.ddb14';
@@ -163,22 +164,28 @@ describe('a migrate', () => {
   it('leaves alone the maintenance of an app that is in it, and sends nothing to a slave that is not there', () => {
     const made = plan({ inMaintenance: true });
     expect(ids(made).filter((id) => id.startsWith('maintenance'))).toEqual([]);
-    expect(made.warnings).toContain(`${TARGET} is in maintenance already, and stays so.`);
+    expect(made.warnings).toContainEqual(aWarning('maintenance-stays-on'));
     const away = plan({ live: ['n1', 'n2', 'n9'] });
     expect([ids(away).includes('send@n2'), away.warnings.at(-1)]).toEqual([
       false,
-      'n3 is not alive: until it is back, its newest replicas are of what is given up now.',
+      aWarning('replica-outdated', { node: 'n3' }),
     ]);
     expect(ids(plan({ target: { slave: null } }))).not.toContain('send@n2');
   });
 
   it('says of each volume what becomes of it', () => {
     expect(plan({ nonmigrable: ['files'] }).warnings).toEqual([
-      'qualif_db gets what prod_db holds.',
-      'qualif_files stays as it is: it is labelled as not migrable.',
-      `qualif_conf stays as it is: ${SOURCE} does not replicate one of that name.`,
-      `prod_logs is left out: ${TARGET} does not replicate one of that name.`,
-      `What is replaced is put aside as VOLUME@TIME@+before-migrate, never the newest: covey restore ${TARGET} --snapshot NAME brings it back.`,
+      aWarning('volume-replaced', { volume: 'qualif_db', subject: 'prod_db' }),
+      aWarning('volume-skipped', {
+        volume: 'qualif_files',
+        message: expect.stringContaining('not migrable'),
+      }),
+      aWarning('volume-skipped', { volume: 'qualif_conf', message: expect.stringContaining(SOURCE) }),
+      aWarning('volume-skipped', { volume: 'prod_logs', message: expect.stringContaining(TARGET) }),
+      aWarning('safety-snapshot', {
+        message: expect.stringContaining('@+before-migrate'),
+        fix: expect.stringContaining(`covey restore ${TARGET} --snapshot`),
+      }),
     ]);
   });
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../src/app/record.ts';
 import { planDestroy } from '../../../src/plan/destroy.ts';
+import { aWarning } from '../../support/warnings.ts';
 import { type App, actionOf, type Case, full, identity, ids, plan, record } from './cases.ts';
 
 describe('a takeover from the replica', () => {
@@ -41,16 +42,21 @@ describe('a takeover from the replica', () => {
   it('says how old the data is, and what becomes of the rest', () => {
     const [a, gone] = full(['a', 'gone']);
     expect(plan(lost).warnings).toEqual([
-      `${a}: the newest replica on n2 is 1 h old (${a}@then); later data is lost to the app.`,
-      'n1 is not alive: when it is back, its copy is stopped, and its data kept as a snapshot that covey status names.',
-      `${gone} is no longer declared: it goes, a snapshot stays.`,
+      aWarning('failover-data-loss', {
+        volume: a,
+        node: 'n2',
+        subject: `${a}@then`,
+        message: expect.stringContaining('is 1 h old'),
+      }),
+      aWarning('failover-old-master', { node: 'n1' }),
+      aWarning('volume-removed', { volume: gone }),
     ]);
   });
 
   it('tells of the volumes that are lost with the old master, since they were never replicated', () => {
     const [cache] = full(['cache']);
-    expect(plan({ ...lost, after: { ...lost.after, local: ['cache'] } }).warnings).toContain(
-      `${cache} is not replicated: it is removed from n1, and n2 gets an empty one.`,
+    expect(plan({ ...lost, after: { ...lost.after, local: ['cache'] } }).warnings).toContainEqual(
+      aWarning('volume-not-moved', { volume: cache }),
     );
   });
 
@@ -60,8 +66,8 @@ describe('a takeover from the replica', () => {
       before: { ...lost.after, master: 'n1', slave: 'n3' },
       replicas: ['a', 'new'],
     });
-    expect(all.warnings).toContain('The slave is n3: its replica may be newer.');
-    expect(plan(lost).warnings.join()).not.toContain('may be newer');
+    expect(all.warnings).toContainEqual(aWarning('failover-other-replica', { node: 'n3' }));
+    expect(plan(lost).warnings).not.toContainEqual(aWarning('failover-other-replica'));
   });
 
   it('puts aside what is live on the new master, and brings it back if it is undone', () => {
@@ -111,10 +117,32 @@ describe('a destroy', () => {
     expect(cleared()?.unnamed).toBeUndefined();
   });
 
+  it('warns of each volume that is deleted without a snapshot', () => {
+    const outside = { volumes: ['cache', 'shared', 'per-node'], external: [], networks: [], folders: [] };
+    const balanced = { nodes: ['n1'], services: ['web'], hosts: [], volumes: ['per-node'] };
+    const [hidden = ''] = full(['a']);
+    const { warnings } = planDestroy({
+      ...{ coordinator: 'n4', root: '/deploy', project: identity.project, live: ['n1', 'n2'] },
+      existing: { name: identity.name, record: { ...record(app, 'old'), outside, balanced }, index: 5 },
+      spared: ['shared'],
+      survey: {
+        ...held(app),
+        unnamed: ['db:/data'],
+        outsideStore: { [hidden]: { driver: 'local', isPlain: true } },
+      },
+    });
+    expect(warnings).toEqual([
+      aWarning('volume-deleted', { volume: 'cache' }),
+      aWarning('volume-deleted', { volume: hidden }),
+      aWarning('volume-deleted', { subject: 'db:/data' }),
+    ]);
+    expect(destroy(app, ['n1', 'n2'], { outside: { ...outside, volumes: [] } }).warnings).toEqual([]);
+  });
+
   it('does without a master that is lost, and says what stays', () => {
     const all = destroy(app, ['n3', 'n2'], { lost: true });
     expect(ids(all)).toEqual(['commit@n4', 'acknowledge@n4', 'clear@n2', 'clear@n3', 'prune@n2', 'prune@n3']);
-    expect(all.warnings).toEqual([`n1 is not alive: what it holds of ${identity.name} stays there.`]);
+    expect(all.warnings).toEqual([aWarning('node-not-cleaned', { node: 'n1' })]);
   });
 
   it('stops, removes the record, then what is left on every live node', () => {
@@ -131,7 +159,8 @@ describe('a destroy', () => {
       'prune@n2',
       'prune@n3',
     ]);
-    expect(all.warnings).toEqual([]);
+    // The record does not list the volumes that are not replicated.
+    expect(all.warnings).toEqual([aWarning('volume-deleted')]);
     for (const node of ['n1', 'n2', 'n3'] as const) {
       expect(actionOf(all, `clear@${node}`)).toMatchObject({
         everything: true,
@@ -145,7 +174,7 @@ describe('a destroy', () => {
   it('leaves out a dead slave, and says so', () => {
     const all = destroy(app, ['n1', 'n4']);
     expect(ids(all).filter((id) => id.startsWith('clear'))).toEqual(['clear@n1', 'clear@n4']);
-    expect(all.warnings).toEqual([expect.stringMatching(/^n2 is not alive/)]);
+    expect(all.warnings).toEqual([aWarning('volume-deleted'), aWarning('node-not-cleaned', { node: 'n2' })]);
   });
 });
 

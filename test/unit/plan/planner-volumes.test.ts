@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { stayingWarnings } from '../../../src/app/outside.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { warningFields } from '../../../src/warnings.ts';
+import { aWarning } from '../../support/warnings.ts';
 import { actionOf, full, identity, input, plan } from './cases.ts';
 
 describe('a deploy', () => {
@@ -29,7 +31,7 @@ describe('a deploy', () => {
     const folder = `/deploy/${identity.name}-new`;
     expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['a']), folder });
     expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, volumes: full(['a']), folder });
-    expect(each.warnings).toEqual([expect.stringContaining(`${identity.project}_a is no longer declared`)]);
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
   });
 
   it.each([
@@ -40,7 +42,7 @@ describe('a deploy', () => {
     const outside = { networks: [], folders: [], ...its };
     const each = planDeploy({ ...given, record: { ...given.record, outside } });
     expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['b']) });
-    expect(each.warnings).toEqual([expect.stringContaining(`${identity.project}_b is no longer declared`)]);
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_b` })]);
   });
 
   it('leaves an external volume on the node that the app leaves, though compose made it for the app', () => {
@@ -78,14 +80,17 @@ describe('a deploy', () => {
       folder: '',
       volumes: full(['a', 'b']),
     });
-    expect(each.warnings).toEqual([expect.stringContaining(`${identity.project}_a is no longer declared`)]);
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
   });
 
   it('warns of volumes that are not replicated: they do not move', () => {
     const before = { master: 'n1', volumes: ['a'], local: ['cache'] };
     const moved = plan({ before, after: { ...before, master: 'n2' } });
     expect(moved.warnings).toEqual([
-      `${identity.project}_cache is not replicated: it is removed from n1, and n2 gets an empty one.`,
+      aWarning('volume-not-moved', {
+        volume: `${identity.project}_cache`,
+        message: expect.stringContaining('removed from n1, and starts empty on n2'),
+      }),
     ]);
     expect(plan({ before, after: before }).warnings).toEqual([]);
   });
@@ -97,20 +102,27 @@ describe('a deploy', () => {
     const warnings = stayingWarnings(outside, 'ours');
     const warned = (master: string) => {
       const given = input({ before, after: { ...before, master } });
-      return planDeploy({ ...given, release: { ...given.release, warnings, driver: 'ours' } }).warnings;
+      return planDeploy({
+        ...given,
+        release: { ...given.release, ...warningFields(warnings), driver: 'ours' },
+      }).warnings;
     };
     expect(warned('n1')).toEqual(warnings);
-    expect(warned('n2')).toEqual([expect.stringContaining('it is removed from n1'), warnings[1]]);
+    expect(warned('n2')).toEqual([aWarning('volume-not-moved'), warnings[1]]);
   });
 
   it('says that there is no replica any more where the slave is left out, and how to keep it', () => {
     const before = { master: 'n1', slave: 'n2', volumes: ['a'] };
     const forgotten = plan({ before, after: { master: 'n1', volumes: ['a'] } });
     expect(forgotten.warnings).toEqual([
-      `n2 was the slave, and none is named: from now on no replica of ${identity.project}_a is kept. To have one deploy with --slave n2.`,
+      aWarning('slave-removed', {
+        node: 'n2',
+        message: expect.stringContaining(`no replica of volume ${identity.project}_a`),
+        fix: expect.stringContaining('--slave n2'),
+      }),
     ]);
     expect(plan({ before, after: { master: 'n2', volumes: ['a'] } }).warnings).toEqual([
-      expect.stringMatching(/^n2 was the slave, .* --slave NODE\.$/),
+      aWarning('slave-removed', { node: 'n2', fix: expect.stringContaining('--slave NODE') }),
     ]);
     expect(plan({ before, after: { ...before, slave: 'n3' } }).warnings).toEqual([]);
   });

@@ -4,6 +4,7 @@ import type { Release } from '../../../src/app/release.ts';
 import type { Survey } from '../../../src/plan/actions/survey.ts';
 import type { DeployInput } from '../../../src/plan/deploy-input.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 type Role = 'leader' | 'replica' | undefined;
 
@@ -80,7 +81,7 @@ describe('members that decide by majority', () => {
     }
     expect(stopped).toEqual(['n3', 'n2', 'n1']);
     expect([...away]).toEqual(['n1']);
-    expect(warnings).toEqual([expect.stringContaining('n1 takes no part now')]);
+    expect(warnings).toEqual([aWarning('node-skipped', { node: 'n1' })]);
   });
 
   it('do not change while one of them is on a node that does not answer', () => {

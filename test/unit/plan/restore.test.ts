@@ -9,6 +9,7 @@ import { planRestore, planRestoreTo } from '../../../src/plan/restore.ts';
 import { snapshotsMade } from '../../../src/plan/runner.ts';
 import type { Plan } from '../../../src/plan/steps.ts';
 import { assertSnapshotName, formatSnapshotName } from '../../../src/volumes/snapshot-name.ts';
+import { aWarning, warningTexts } from '../../support/warnings.ts';
 
 const NOW = Date.UTC(2026, 2, 1, 10);
 const MINUTE = 60_000;
@@ -103,19 +104,17 @@ describe('a restore', () => {
   });
 
   it('says how old each state is, and what becomes of the present one', () => {
-    expect(restore(here()).warnings).toEqual([
-      `shop_db goes back to ${at(12)}, 12 min old.`,
-      `shop_files goes back to ${at(90, 'shop_files')}, 90 min old.`,
-      'What was written since is put aside as VOLUME@TIME@+before-restore, never the newest: covey restore shop_master.ddb14 --snapshot NAME brings it back.',
+    expect(warningTexts(restore(here()).warnings)).toEqual([
+      `Volume shop_db is restored from snapshot ${at(12)}, which is 12 min old.`,
+      `Volume shop_files is restored from snapshot ${at(90, 'shop_files')}, which is 90 min old.`,
+      'The current data is saved as safety snapshots named VOLUME@TIME@+before-restore. covey never restores them automatically. To get that data back, run `covey restore shop_master.ddb14 --snapshot NAME`.',
     ]);
   });
 
   it('sends nothing to a slave that is dead, and says what that one holds; nor where there is none, or no replication', () => {
     const away = restore(here(), ['n1', 'n3']);
     expect(ids(away)).not.toContain('send@n1');
-    expect(away.warnings.at(-1)).toBe(
-      'n2 is not alive: until it is back, its newest replicas are of what is given up now.',
-    );
+    expect(away.warnings.at(-1)).toEqual(aWarning('replica-outdated', { node: 'n2' }));
     for (const more of [
       { slave: null },
       { schedules: ['shop_db', 'shop_files'].map((volume) => ({ volume, replicate: 'off' })) },
@@ -148,12 +147,10 @@ describe('a restore', () => {
       snapshots: { rescue: at(12) },
       present: [],
     });
-    expect(fresh.warnings).toEqual([`rescue goes back to ${at(12)}, 12 min old.`]);
+    expect(fresh.warnings).toEqual([aWarning('volume-restored', { volume: 'rescue', subject: at(12) })]);
     const over = to(['shop_db', 'rescue']);
     expect(ids(over)).toEqual(['snapshot@n1', 'restore@n1', 'commit@n3']);
-    expect(over.warnings[1]).toBe(
-      'rescue is there: what it holds is put aside as rescue@TIME@+before-restore.',
-    );
+    expect(over.warnings[1]).toEqual(aWarning('safety-snapshot', { volume: 'rescue' }));
   });
 });
 

@@ -7,6 +7,7 @@ import type { DeployInput, Existing } from '../../../src/plan/deploy-input.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
 import type { Action, ActionKind, Plan } from '../../../src/plan/steps.ts';
 import { assertSnapshotName } from '../../../src/volumes/snapshot-name.ts';
+import { aWarning, warningTexts } from '../../support/warnings.ts';
 
 const NOW = Date.UTC(2026, 2, 1, 12);
 const identity = { repoUrl: 'r', branch: 'b', name: 'shop', project: 'shop' };
@@ -162,7 +163,8 @@ describe('a rollback', () => {
     const build = all.steps.find(({ id }) => id === 'build@n1')?.action;
     if (isBeside) expect(build).toMatchObject({ services: ['web'] });
     if (isBeside) expect(all.sources?.data).toEqual({ from: 'keep@n1', snapshots: {} });
-    else expect(all.warnings.join('\n')).toContain('that release had another image of db');
+    else
+      expect(warningTexts(all.warnings).join('\n')).toContain('the target release has another image of db');
   });
 
   it('keeps what is there, puts code and data back, and makes that the newest on the slave too', () => {
@@ -202,29 +204,34 @@ describe('a rollback', () => {
     const all = plan({ codeOnly: true, slave: 'n2' });
     expect(ids(all)).toContain('snapshot@n1');
     for (const id of ['restore@n1', 'promote@n1', 'send@n1']) expect(ids(all)).not.toContain(id);
-    expect(all.warnings).toContain('The data stays as it is: the older release has to be able to read it.');
+    expect(all.warnings).toContainEqual(
+      aWarning('volume-skipped', { message: expect.stringContaining('must be able to read it') }),
+    );
     const gone = plan({ codeOnly: true, present: [], target: ['db'], ended: { db: then('db') } });
-    expect(gone.warnings).toContain(
-      `db is not there: the release begins with an empty one. covey restore shop --snapshot ${then('db')} then puts its data back.`,
+    expect(gone.warnings).toContainEqual(
+      aWarning('volume-starts-empty', {
+        volume: 'db',
+        fix: expect.stringContaining(`covey restore shop --snapshot ${then('db')}`),
+      }),
     );
   });
 
   it('builds the images where they are gone, and says so', () => {
     const all = plan({ images: null });
     expect(actionOf(all, 'build@n1')?.reuse).toEqual({});
-    expect(all.warnings.at(-1)).toBe(
-      'n1 lacks images of that release, and no node gives them: they are built anew, and may differ.',
-    );
+    expect(all.warnings.at(-1)).toEqual(aWarning('images-rebuilt', { node: 'n1' }));
   });
 
   it('says from what to what it goes, and what is given up', () => {
     expect(
-      plan({ present: ['db', 'new'], target: ['db', 'odd'], held: ['db', 'new', 'odd'] }).warnings,
+      warningTexts(
+        plan({ present: ['db', 'new'], target: ['db', 'odd'], held: ['db', 'new', 'odd'] }).warnings,
+      ),
     ).toEqual([
-      'shop goes from new56789ab (deployed 2026-03-01T10:00:00Z) back to old56789ab (deployed 2026-02-01T10:00:00Z).',
-      `db goes back to ${then('db')}, 2 h old. What was written since 2026-03-01T10:00:00.000Z is given up, and kept as a snapshot: covey rollback shop then brings it back.`,
-      'odd does not go back with that release: its data stays as it is.',
-      'new is not declared by that release: it goes, a snapshot stays.',
+      'shop is rolled back from new56789ab (deployed 2026-03-01T10:00:00Z) to old56789ab (deployed 2026-02-01T10:00:00Z).',
+      `Volume db is restored from snapshot ${then('db')}, which is 2 h old. The app loses the writes since 2026-03-01T10:00:00.000Z. The current data is saved as a snapshot first. To get it back, run \`covey rollback shop\` again.`,
+      'Volume odd is not rolled back with the release: it keeps its current data.',
+      'Volume new is not declared by the target release, so it is removed. A snapshot of it stays.',
     ]);
   });
 
@@ -232,16 +239,20 @@ describe('a rollback', () => {
     const all = plan({ present: [], target: ['db', 'empty'], held: [] });
     expect(actionOf(all, 'restore@n1')?.present).toEqual([]);
     expect(actionOf(all, 'start@n1')?.newVolumes).toEqual(['empty']);
-    expect(all.warnings).toContain(`db goes back to ${then('db')}, 2 h old.`);
-    expect(all.warnings).toContain('empty is not there: the release begins with an empty one.');
+    expect(warningTexts(all.warnings)).toContain(
+      `Volume db is restored from snapshot ${then('db')}, which is 2 h old.`,
+    );
+    expect(warningTexts(all.warnings)).toContain(
+      'Volume empty does not exist, so the release starts with an empty one.',
+    );
   });
 
   it('does without a slave that is away, and says what that means', () => {
     const all = plan({ slave: 'n2', live: ['n1', 'n4'] });
     expect(ids(all).filter((id) => id.endsWith('@n2'))).toEqual([]);
     expect(all.warnings.slice(-2)).toEqual([
-      'n2 is not alive: until it is back, its newest replicas are of what is given up now.',
-      "n2 is not alive: the release can't be brought there.",
+      aWarning('replica-outdated', { node: 'n2' }),
+      aWarning('slave-down', { node: 'n2' }),
     ]);
   });
 

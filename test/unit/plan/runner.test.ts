@@ -8,6 +8,7 @@ import {
   type StepChange,
 } from '../../../src/plan/runner.ts';
 import type { Action, Plan, Step } from '../../../src/plan/steps.ts';
+import { aWarning } from '../../support/warnings.ts';
 
 const step = (id: string, afterCommit = false): Step => ({
   id,
@@ -186,7 +187,14 @@ describe('runPlan', () => {
 
   it('finishes after the commit: a failure there is a warning', async () => {
     const { did, fake } = performer({ run: 'late' });
-    expect(await run(fake)).toMatchObject({ warnings: ['late on node1: broke (It is tried again.)'] });
+    expect(await run(fake)).toMatchObject({
+      warnings: [
+        aWarning('step-failed', {
+          node: 'node1',
+          message: 'broke. The step "late" failed on node1, and is retried later.',
+        }),
+      ],
+    });
     expect(did).toEqual(['one', 'two', 'three', 'late', 'later']);
   });
 
@@ -204,7 +212,7 @@ describe('runPlan', () => {
     };
     expect(await finishStep(late, options, results)).toEqual({
       failed: true,
-      warnings: ['send on node1: broke'],
+      warnings: [aWarning('step-failed', { message: 'broke. The step "send" failed on node1.' })],
     });
     expect([written, results.size]).toEqual([['end late'], 0]);
   });
@@ -222,7 +230,7 @@ describe('runPlan', () => {
       onChange: () => undefined,
       signal: new AbortController().signal,
     };
-    const told = expect.stringContaining(`clear on node1: what was written into`);
+    const told = aWarning('release-directory-kept', { node: 'node1' });
     expect(await finishStep(late, { ...options, journal }, new Map())).toEqual({
       failed: false,
       warnings: [told],
@@ -230,7 +238,7 @@ describe('runPlan', () => {
     const end = async () => Promise.reject(new CoveyError('unavailable', 'no leader'));
     expect(await finishStep(late, { ...options, journal: { ...journal, end } }, new Map())).toEqual({
       failed: true,
-      warnings: [told, 'clear on node1: no leader (It is tried again.)'],
+      warnings: [told, aWarning('step-failed', { message: expect.stringContaining('no leader') })],
     });
   });
 
@@ -250,7 +258,9 @@ describe('runPlan', () => {
         journal: memory().journal,
       },
     );
-    expect(said.warnings).toEqual([expect.stringMatching('register its checks on node1: .*no scripts')]);
+    expect(said.warnings).toEqual([
+      aWarning('service-json-rejected', { node: 'node1', message: expect.stringContaining('no scripts') }),
+    ]);
   });
 
   it('undoes when it is cancelled, with a signal of its own', async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../src/app/record.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
+import { warningTexts, withReason } from '../../support/warnings.ts';
 import { type App, actionOf, type Case, full, identity, ids, input, plan, record, running } from './cases.ts';
 
 const SITE = 'foo.example.com {\n reverse_proxy foo-web-1:8080\n}';
@@ -72,8 +73,8 @@ describe('of a release with data, what has none', () => {
     const made = planDeploy({ ...input(part), newest: true });
     expect(ids(made)).not.toContain('beside@n1');
     expect(actionOf(made, 'build@n1')).toMatchObject({ newest: true });
-    expect(made.warnings.join()).toContain(
-      'web could be replaced while it runs: all others get newer images',
+    expect(warningTexts(made.warnings).join()).toContain(
+      'for web, because the other services get newer images',
     );
     expect(ids(planDeploy({ ...input(beside), newest: true }))).toContain('beside@n1');
   });
@@ -104,29 +105,29 @@ describe('of a release with data, what has none', () => {
   const with2 = { ...data, volumes: ['d', 'e'] };
   const tls = { ...data, caddyfile: SITE.replace('foo-web-1', 'https://foo-web-1') };
   it.each<[string, Case]>([
-    ['db would not stay the same for sure', { ...part, swap: { ...asked, changed: ['db'] } }],
-    ['db does not run, or has to be made anew', { ...part, containers: [web] }],
+    ['db may change too', { ...part, swap: { ...asked, changed: ['db'] } }],
+    ['db is not running or must be recreated', { ...part, containers: [web] }],
     [
-      'db does not run, or has to be made anew',
+      'db is not running or must be recreated',
       { ...part, containers: [web, running('db', { lasting: false })] },
     ],
-    ['what it replaces does not run as it should', { ...part, containers: [db] }],
+    ['the running containers cannot be replaced side by side', { ...part, containers: [db] }],
     [
-      'what it replaces does not run as it should',
+      'the running containers cannot be replaced side by side',
       { ...part, containers: [web, db, running('old', { spare: false })] },
     ],
-    ['its volumes are not the same', { ...part, after: with2 }],
-    ['its volumes are not the same', { ...part, after: app }],
-    ['its volumes are not the same', { ...part, held: [] }],
-    ['a site asks its container not by plain HTTP', { ...part, after: tls }],
+    ["the app's volumes change", { ...part, after: with2 }],
+    ["the app's volumes change", { ...part, after: app }],
+    ["the app's volumes change", { ...part, held: [] }],
+    ['a site does not use plain HTTP to reach its container', { ...part, after: tls }],
     ['update.sh runs', { ...part, update: true }],
   ])('waits for the stop of all where %s, and whoever asked is told', (why, each) => {
     const made = plan(each);
     expect(ids(made)).not.toContain('beside@n1');
-    const warning = `All of it is stopped for the deploy, though web could be replaced while it runs: ${why}.`;
-    expect(made.warnings).toContain(warning);
+    const warning = `The app is stopped for this deploy. Start-first is not possible for web, because ${why}.`;
+    expect(warningTexts(made.warnings)).toContain(warning);
     const { warnings } = plan({ ...each, swap: { ...(each.swap ?? asked), asked: false } });
-    expect(warnings).not.toContain(warning);
+    expect(withReason(warnings, 'start-first-unavailable')).toEqual([]);
   });
 
   it.each<[string, Case]>([
@@ -136,15 +137,15 @@ describe('of a release with data, what has none', () => {
   ])('is no question where it %s', (_, each) => {
     const made = plan(each);
     expect(ids(made)).not.toContain('beside@n1');
-    expect(made.warnings.filter((warning) => warning.startsWith('All of it'))).toEqual([]);
+    expect(withReason(made.warnings, 'start-first-unavailable')).toEqual([]);
   });
 
   it.each<[string, Partial<AppRecord>]>([
-    ['it has HAPROXY', { haproxy: { git: {} } }],
-    ['it runs on several nodes', { balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] } }],
+    ['the app uses HAPROXY', { haproxy: { git: {} } }],
+    ['the app runs on several nodes', { balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] } }],
   ])('waits too where %s', (why, more) => {
     const from = input(part);
     const made = planDeploy({ ...from, record: { ...from.record, ...more } });
-    expect(made.warnings.join('\n')).toContain(`: ${why}.`);
+    expect(warningTexts(made.warnings).join('\n')).toContain(`because ${why}.`);
   });
 });

@@ -41,8 +41,8 @@ test('a drain shows first what goes where, and what stays', async () => {
     'wiki from n1, replica on n1 -> n2',
   ]);
   expect(plan.warnings).toEqual([
-    'n1 keeps the replicas of: mail.',
-    'odd stays where it is: it cannot be read',
+    'n1 keeps the replicas of these apps: mail.',
+    'odd is not moved: it cannot be read.',
   ]);
   const all = await drainSteps(calls, { node: 'n1', replicas: true }, signal);
   expect(all.plan.steps.map(({ title }) => title)).toContain('replica of mail to n3');
@@ -70,7 +70,7 @@ test('apps move one after the other, but what somebody else has moved; a failure
     ['shop', 'FAILED'],
     ['wiki', 'DONE'],
   ]);
-  expect(told.flatMap(({ warning }) => warning || [])).toEqual(['shop: no way to git']);
+  expect(told.flatMap(({ warning }) => warning || [])).toEqual(['shop is not moved: no way to git.']);
 });
 
 test('the warning about a failed move includes its hint', async () => {
@@ -80,5 +80,5 @@ test('the warning about a failed move includes its hint', async () => {
     for await (const { warning } of drain(calls, { node: 'n1' }, signal)) if (warning) warnings.push(warning);
   })();
   await expect(draining).rejects.toMatchObject({ code: 'failed' });
-  expect(warnings).toEqual(['shop: no way to git\nMove them together.']);
+  expect(warnings).toEqual(['shop is not moved: no way to git. Move them together.']);
 });

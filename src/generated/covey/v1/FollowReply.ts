@@ -1,5 +1,6 @@
 // Original file: proto/covey/v1/cluster.proto
 
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 export interface FollowReply {
   /**
@@ -31,6 +32,10 @@ export interface FollowReply {
    * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
    */
   'trials'?: (string);
+  /**
+   * Warnings, for example that this call overrides `x-covey.follow` in the compose file.
+   */
+  'warningDetails'?: (_covey_v1_Problem)[];
 }
 
 export interface FollowReply__Output {
@@ -63,4 +68,8 @@ export interface FollowReply__Output {
    * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
    */
   'trials': (string);
+  /**
+   * Warnings, for example that this call overrides `x-covey.follow` in the compose file.
+   */
+  'warningDetails': (_covey_v1_Problem__Output)[];
 }

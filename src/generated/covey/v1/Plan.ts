@@ -2,6 +2,7 @@
 
 import type { PlanStep as _covey_v1_PlanStep, PlanStep__Output as _covey_v1_PlanStep__Output } from '../../covey/v1/PlanStep.ts';
 import type { Expected as _covey_v1_Expected, Expected__Output as _covey_v1_Expected__Output } from '../../covey/v1/Expected.ts';
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 /**
  * What an operation will do, in order.
@@ -20,7 +21,7 @@ export interface Plan {
    */
   'steps'?: (_covey_v1_PlanStep)[];
   /**
-   * Said before anything is done, for example volumes that go with the app.
+   * The message and the fix of each of `warning_details`, as one line.
    */
   'warnings'?: (string)[];
   /**
@@ -39,6 +40,11 @@ export interface Plan {
    * Of a move that is only planned.
    */
   'expected'?: (_covey_v1_Expected | null);
+  /**
+   * Warnings about the effects of the plan, for example volumes that it deletes.
+   * docs/reference/warnings.md lists the reasons. Peers before 0.3.0 set only `warnings`.
+   */
+  'warningDetails'?: (_covey_v1_Problem)[];
 }
 
 /**
@@ -58,7 +64,7 @@ export interface Plan__Output {
    */
   'steps': (_covey_v1_PlanStep__Output)[];
   /**
-   * Said before anything is done, for example volumes that go with the app.
+   * The message and the fix of each of `warning_details`, as one line.
    */
   'warnings': (string)[];
   /**
@@ -77,4 +83,9 @@ export interface Plan__Output {
    * Of a move that is only planned.
    */
   'expected': (_covey_v1_Expected__Output | null);
+  /**
+   * Warnings about the effects of the plan, for example volumes that it deletes.
+   * docs/reference/warnings.md lists the reasons. Peers before 0.3.0 set only `warnings`.
+   */
+  'warningDetails': (_covey_v1_Problem__Output)[];
 }

@@ -3,6 +3,7 @@
 import type { Plan as _covey_v1_Plan, Plan__Output as _covey_v1_Plan__Output } from '../../covey/v1/Plan.ts';
 import type { StepProgress as _covey_v1_StepProgress, StepProgress__Output as _covey_v1_StepProgress__Output } from '../../covey/v1/StepProgress.ts';
 import type { Outcome as _covey_v1_Outcome, Outcome__Output as _covey_v1_Outcome__Output } from '../../covey/v1/Outcome.ts';
+import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 /**
  * One change in the life of a running operation.
@@ -17,13 +18,18 @@ export interface Progress {
    */
   'step'?: (_covey_v1_StepProgress | null);
   /**
-   * Something the caller should know, for example a domain that was routed elsewhere.
+   * The message and the fix of `warning_detail`, as one line.
    */
   'warning'?: (string);
   /**
    * Set in the last message of a successful operation.
    */
   'outcome'?: (_covey_v1_Outcome | null);
+  /**
+   * A warning, for example that the operation is waiting for the app's lock.
+   * docs/reference/warnings.md lists the reasons. Peers before 0.3.0 set only `warning`.
+   */
+  'warningDetail'?: (_covey_v1_Problem | null);
 }
 
 /**
@@ -39,11 +45,16 @@ export interface Progress__Output {
    */
   'step': (_covey_v1_StepProgress__Output | null);
   /**
-   * Something the caller should know, for example a domain that was routed elsewhere.
+   * The message and the fix of `warning_detail`, as one line.
    */
   'warning': (string);
   /**
    * Set in the last message of a successful operation.
    */
   'outcome': (_covey_v1_Outcome__Output | null);
+  /**
+   * A warning, for example that the operation is waiting for the app's lock.
+   * docs/reference/warnings.md lists the reasons. Peers before 0.3.0 set only `warning`.
+   */
+  'warningDetail': (_covey_v1_Problem__Output | null);
 }

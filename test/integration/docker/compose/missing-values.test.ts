@@ -9,7 +9,7 @@ async function warningsFor(files: Record<string, string>): Promise<string[]> {
   for (const [name, text] of Object.entries(files)) await write(name, text);
   await dropOwnLines(dir);
   const warnings: string[] = [];
-  await compose.config(dir, project, { onWarning: (warning) => warnings.push(warning) });
+  await compose.config(dir, project, { onWarning: (warning) => warnings.push(warning.message) });
   return warnings;
 }
 
@@ -32,8 +32,8 @@ it('names an env_file that the commit lacks, also in an included file', async ()
     'a.env': 'A=1\n',
   });
   expect(warnings).toEqual([
-    expect.stringMatching(/^The env_file \.env of web is empty or not committed/),
-    expect.stringMatching(/^The env_file config\/local\.env of web is empty or not committed/),
+    expect.stringMatching(/^The `env_file` \.env of web is empty or not committed/),
+    expect.stringMatching(/^The `env_file` config\/local\.env of web is empty or not committed/),
   ]);
 });
 
@@ -55,9 +55,9 @@ it('names a declared secret that no service lists, and keys that compose ignores
   const top = `secrets: {used: {external: true}, forgotten: {external: true}}
 networks: {default: {ipam: {options: {a: b}}}}`;
   expect(await warningsFor({ 'compose.yaml': `${service(keys)}${top}` })).toEqual([
-    expect.stringMatching(/^No service receives the secret forgotten\./),
-    expect.stringMatching(/^service web: pull_refresh_after has no effect/),
-    expect.stringMatching(/^network default: ipam.options has no effect/),
+    expect.stringMatching(/^The compose file declares the secret forgotten, but no service/),
+    expect.stringMatching(/^In service web, `pull_refresh_after` has no effect/),
+    expect.stringMatching(/^In network default, `ipam.options` has no effect/),
   ]);
 });
 

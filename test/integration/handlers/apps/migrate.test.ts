@@ -109,7 +109,11 @@ describe('a migrate', () => {
     const { migrate, did } = made();
     const plan = (await migrate({ planOnly: true })).at(-1)?.plan;
     expect(plan).toMatchObject({ app: QUALIF, operation: 'migrate' });
-    expect(plan?.warnings?.[0]).toBe(`${data.qualif} gets what ${data.prod} holds.`);
+    expect(plan?.warningDetails?.[0]).toMatchObject({
+      reason: 'volume-replaced',
+      volume: data.qualif,
+      subject: data.prod,
+    });
     expect(did.every((each) => /^(inspect|survey)@/.test(each))).toBe(true);
     expect([await now(), await snapshots('n1', data.prod)]).toEqual([before, []]);
   });

@@ -47,7 +47,7 @@ describe('is refused, with all as it was:', () => {
 it('releases that cannot be read begin anew with a deploy, and go with the app and its images', async () => {
   await kv.put(`${RELEASES_PREFIX}${name}`, '{');
   const told = await redeploy('a', 'third');
-  expect(told.map(({ warning }) => warning).join()).toContain('They are kept anew from now on.');
+  expect(told.map(({ warningDetail }) => warningDetail?.reason)).toContain('releases-unreadable');
   expect((await releasesOf()).map(({ record }) => record.deploy_id)).toEqual(['second', 'third']);
   const request = { repo: REPO, branch: 'master', wait: false, planOnly: false, requestId: '', lost: false };
   app.world.running = '';

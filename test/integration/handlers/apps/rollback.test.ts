@@ -64,7 +64,7 @@ describe('a rollback', () => {
   it('that is only planned changes nothing, and the list has what there is', async () => {
     const messages = await back({ planOnly: true });
     expect(messages.at(-1)?.plan).toMatchObject({ operation: 'rollback', target: 'first', from: 'second' });
-    expect(warningsOf(messages).join('\n')).toContain('is given up');
+    expect(warningsOf(messages).join('\n')).toContain('The app loses the writes since');
     expect(await met()).toEqual(['b', 'b', 'b']);
     const { releases: rows = [] } = await releases(app.deps)({ app: name }, call);
     expect(rows.map(({ deployId, missing, hasImages }) => [deployId, missing, hasImages])).toEqual([
@@ -112,13 +112,13 @@ describe('a rollback', () => {
     await writeFile(path.join(ran, 'photo'), 'p');
     const place = path.join(store.root, '.written', path.basename(ran));
     const said = (await back()).flatMap(({ warning = '' }) => warning);
-    expect(said.join('\n')).toContain(`is in ${place} now.`);
+    expect(said.join('\n')).toContain(`are now in ${place}.`);
     expect(await readdir(place)).toEqual(['photo']);
   });
 
   it('builds the images where they are gone', async () => {
     app.world.images.clear();
-    expect(warningsOf(await back()).join()).toContain('built anew');
+    expect(warningsOf(await back()).join()).toContain('built again');
     expect(await met()).toEqual(['a', 'a', 'a']);
   });
 

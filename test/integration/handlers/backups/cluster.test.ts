@@ -128,7 +128,7 @@ describe("Consul's data", () => {
     onTestFinished(() => void vi.useRealTimers());
     old.clock.doubt = 'its clock is 366 d ahead of n2';
     expect((await old.backup()).warnings).toEqual([
-      "Old backups stay for now: This node can't tell how old they are: its clock is 366 d ahead of n2.",
+      "Expired backups were not removed: This node can't tell how old they are: its clock is 366 d ahead of n2.",
     ]);
     expect(await old.own.list(signal)).toHaveLength(2);
     old.clock.doubt = null;

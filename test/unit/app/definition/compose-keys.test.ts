@@ -44,7 +44,7 @@ it('accepts extensions, and refused keys that are switched off', () => {
 it('warns about keys that only Docker Swarm implements', () => {
   const deploy = { mode: 'global', replicas: 1, placement: { constraints: ['a==b'] }, update_config: {} };
   expect(examined({ deploy }).release?.warnings).toContain(
-    'service web: deploy.mode, deploy.placement only take effect in Docker Swarm. Use the labels covey.nodes and covey.beside instead.',
+    'In service web, `deploy.mode`, `deploy.placement` only take effect in Docker Swarm. Use the labels `covey.nodes` and `covey.beside` instead.',
   );
   expect(examined({ deploy: { mode: 'replicated', placement: {} } }).release?.warnings.join()).not.toContain(
     'Swarm',

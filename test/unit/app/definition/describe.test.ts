@@ -237,10 +237,12 @@ it('of a release that ran already goes on, and says what a new commit could not 
   expect(old.checkUrls).toEqual([CONSUL_CHECK_URLS]);
   expect(old.warnings).toEqual([
     expect.stringMatching(
-      /^A new commit could not have .* service web: CADDYFILE line 2, .*"\{query\.dir\}"/,
+      /^A new commit would be rejected for this: service web: CADDYFILE line 2, .*"\{query\.dir\}"/,
     ),
-    expect.stringMatching(/^A new commit could not have .* service web: CADDYFILE line 3, .*:8500"/),
-    expect.stringMatching(/^A new commit could not have .* HAPROXY ssh.*127\.0\.0\.1:8500/),
+    expect.stringMatching(
+      /^A new commit would be rejected for this: service web: CADDYFILE line 3, .*:8500"/,
+    ),
+    expect.stringMatching(/^A new commit would be rejected for this: HAPROXY ssh.*127\.0\.0\.1:8500/),
   ]);
 });
 

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { appPorts, caddyfilesInV2, examine } from '../../../../src/app/definition/describe.ts';
+import { aWarning, warningTexts } from '../../../support/warnings.ts';
 
 const networks = { cluster_default: { name: 'cluster_default', external: true } };
 const service = (environment: Record<string, string>) => ({
@@ -37,7 +38,7 @@ it('gives the release where nothing is wrong', () => {
 it('warns of what serves nothing', () => {
   expect(read({ db: {} })).toMatchObject({
     problems: [],
-    warnings: [expect.stringContaining('nothing of it will be reachable')],
+    warnings: [aWarning('no-routes')],
   });
 });
 
@@ -106,9 +107,12 @@ it('names what stays behind when the app moves, to who checks it and to who depl
     { volumes: { data: {}, files: { driver: 'anybox/buttervolume:latest' } } },
   );
   expect(warnings).toEqual([
-    expect.stringContaining('nothing of it will be reachable'),
-    expect.stringMatching(/^foo_data is not replicated: .* "driver: anybox\/buttervolume:latest"/),
-    expect.stringMatching(/^\/srv\/inbox is not replicated/),
+    aWarning('no-routes'),
+    aWarning('data-not-replicated', {
+      volume: 'foo_data',
+      fix: expect.stringContaining('driver: anybox/buttervolume:latest'),
+    }),
+    aWarning('data-not-replicated', { subject: '/srv/inbox' }),
   ]);
-  expect(release?.warnings).toEqual(warnings);
+  expect(release).toMatchObject({ warnings: warningTexts(warnings), warningDetails: warnings });
 });

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { takeoverCaveats } from '../../../../src/app/definition/schedules.ts';
+import { majorityWarnings, takeoverCaveats } from '../../../../src/app/definition/schedules.ts';
 import { SHORTEST_AFTER, takeoverBounds, takeoverOf } from '../../../../src/app/definition/takeover.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 describe('x-covey', () => {
   it.each<[string, unknown, object | null]>([
@@ -82,37 +83,44 @@ describe('what is said before', () => {
   });
   const takeover = { after: '10s', max_age: '1h' };
 
-  it.each<[string, ReturnType<typeof volume>[], string | null, string[]]>([
+  it.each<[string, ReturnType<typeof volume>[], string | null, unknown[]]>([
     ['nothing is wrong', [volume('db', { labels: { 'covey.replicate': '5m' } })], 'node2', []],
-    [
-      'there is no slave',
-      [],
-      null,
-      ['There is no automatic takeover without a slave: deploy it with --slave.'],
-    ],
+    ['there is no slave', [], null, [aWarning('failover-no-slave')]],
     [
       'a volume is the node’s own',
       [volume('db', { replicated: false })],
       'node2',
-      ['db is not replicated: after an automatic takeover the app begins with an empty one.'],
+      [aWarning('failover-volume-empty', { volume: 'db' })],
     ],
     [
       'a volume is never sent',
       [volume('db', { labels: { 'covey.replicate': 'off' } })],
       'node2',
-      ['db is never replicated (covey.replicate), so no slave can take over by itself.'],
+      [aWarning('failover-no-replica', { volume: 'db' })],
     ],
     [
       'a volume is sent too seldom',
       [volume('db')],
       'node2',
       [
-        'db is replicated every 1 h, and an automatic takeover wants data younger than 1 h: it will often be refused. ' +
-          'Replicate it more often (covey.replicate).',
+        aWarning('failover-replica-interval', {
+          volume: 'db',
+          message: expect.stringContaining('every 1 h'),
+        }),
       ],
     ],
   ])('%s', (_what, volumes, slave, expected) => {
     expect(takeoverCaveats({ takeover, volumes }, slave)).toEqual(expected);
     expect(takeoverCaveats({ takeover: null, volumes }, slave)).toEqual([]);
+  });
+
+  it.each([
+    [['alive'], 1],
+    [['alive', 'alive', 'left'], 1],
+    [['alive', 'alive', 'failed'], 0],
+  ])('Consul servers in the states %j give %i warnings about the majority', (states, count) => {
+    const members = [...states.map((state) => ({ server: true, state })), { server: false, state: 'alive' }];
+    expect(majorityWarnings({ takeover }, members)).toHaveLength(count);
+    expect(majorityWarnings({ takeover: null }, members)).toEqual([]);
   });
 });

@@ -13,6 +13,7 @@ import {
   withPreviewNetwork,
 } from '../../../../src/docker/preview/network.ts';
 import { checkPreview } from '../../../../src/plan/preview-check.ts';
+import { warningTexts } from '../../../support/warnings.ts';
 
 const project = 'shopcart12345';
 const hosts = { 'shop.example.com': 'cart.shop.example.com' };
@@ -36,7 +37,9 @@ function preview(web: object, db: object = {}, rest: object = {}) {
 
 function check(config: unknown): Promise<string[]> {
   const release = describeRelease({ config, project, commit: 'c', driver: 'ours', hasUpdateScript: false });
-  return checkPreview({ folder, config: async () => config, release, nodes: ['192.0.2.11'] });
+  return checkPreview({ folder, config: async () => config, release, nodes: ['192.0.2.11'] }).then(
+    warningTexts,
+  );
 }
 
 const refusal = (text: string) => ({ code: 'refused', message: expect.stringContaining(text) });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
 import { CoveyError } from '../../../../src/errors.ts';
 import { checkArchitectures } from '../../../../src/handlers/apps/architectures.ts';
+import { warningTexts } from '../../../support/warnings.ts';
 
 /** `older` runs a version that reports no architecture. */
 const ARCHITECTURES: Record<string, string> = { x1: 'amd64', x2: 'amd64', arm: 'arm64', older: '' };
@@ -36,7 +37,7 @@ it.each([
     'arm (arm64) cannot',
   ],
 ])('warns of different architectures in %s', async (_name, record, old, warning) => {
-  expect(await check(record, old)).toEqual([expect.stringContaining(warning)]);
+  expect(warningTexts(await check(record, old))).toEqual([expect.stringContaining(warning)]);
 });
 
 it.each(['x2', 'older', 'unreachable'])('accepts the slave %s without a warning', async (slave) => {

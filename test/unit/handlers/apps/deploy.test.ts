@@ -189,7 +189,7 @@ it('warns of a container of another app that writes to a volume which the undo p
   const { error, plans } = await deployed(apps, { master: 'n1' }, seen);
   expect(error).toBeUndefined();
   expect(plans[0]?.warnings?.join()).toContain(
-    'butcher-import-1 is not of the app, and may write to old-data',
+    'butcher-import-1 does not belong to the app and can write to volume old-data',
   );
 });
 
@@ -198,7 +198,7 @@ it('takes nothing from another app where both had one volume, and one of them gi
   const { plans } = await deployed({ bakery: both, butcher: both }, { master: 'n1' });
   expect(plans[0]?.warnings?.join()).not.toContain('old-data');
   const alone = await deployed({ bakery: both }, { master: 'n1' });
-  expect(alone.plans[0]?.warnings?.join()).toContain('old-data is no longer declared: it goes');
+  expect(alone.plans[0]?.warnings?.join()).toContain('old-data is no longer declared, so it is removed');
 });
 
 it('takes its data along though another app reads it', async () => {
@@ -227,9 +227,9 @@ it('leaves master and slave as they are where none is named, and says what goes 
     undefined,
     expect.arrayContaining(['n1', 'n2']),
   ]);
-  expect(again.plans[0]?.warnings?.join()).not.toContain('was the slave');
+  expect(again.plans[0]?.warnings?.join()).not.toContain('no longer has a slave');
   const forgotten = await deployed({ bakery }, { master: 'n1' });
-  expect(forgotten.plans[0]?.warnings?.join()).toContain('n2 was the slave');
+  expect(forgotten.plans[0]?.warnings?.join()).toContain('no longer has a slave (it was n2)');
 });
 
 describe('where two apps have one volume by now, as versions before allowed', () => {
@@ -251,7 +251,7 @@ describe('where two apps have one volume by now, as versions before allowed', ()
   ])('a redeploy goes on, and says so: %s', async (_, bakery, butcher, source) => {
     const found = await deployed({ bakery, butcher }, { master: 'n1' }, [], source);
     expect(found.error).toBeUndefined();
-    expect(found.plans[0]?.warnings?.join()).toMatch(/street-data is a volume of butcher_master\S* too/);
+    expect(found.plans[0]?.warnings?.join()).toMatch(/street-data also belongs to butcher_master/);
     // Its undo would put the data back under the other one.
     expect(idsOf(found)).not.toContain('snapshot@n1');
   });
@@ -330,7 +330,7 @@ describe('where two apps have one volume by now, as versions before allowed', ()
     expect([alone.error, idsOf(alone)]).toEqual([undefined, expect.arrayContaining(['restore@n1'])]);
     const both = await found({ butcher: owner });
     expect([both.error, idsOf(both)]).toEqual([undefined, expect.not.arrayContaining(['restore@n1'])]);
-    expect(both.plans[0]?.warnings?.join()).toContain('street-data does not go back with that release');
+    expect(both.plans[0]?.warnings?.join()).toContain('street-data is not rolled back with the release');
     // Also to a release from before it said that the volume is external; not to one whose volume
     // has become another one's.
     const gone = (bakery: object) => deployed({ bakery, butcher: owner }, {}, [], {}, releases);
@@ -382,7 +382,7 @@ describe('what a site may not say any more', () => {
     const { error, plans } = await found(bakery, releases);
     expect(error).toBeUndefined();
     expect(plans[0]?.warnings).toContainEqual(
-      expect.stringMatching(/^A new commit could not have this any more: .*"{query.dir}"/),
+      expect.stringMatching(/^A new commit would be rejected for this: .*"{query.dir}"/),
     );
   });
 });

@@ -68,6 +68,17 @@ it('keeps for whom an app follows, and its hours until others are named', async 
   expect(kv.entries.has('covey/follow/shop')).toBe(false);
 });
 
+it('warns that the command overrides x-covey.follow, if the compose file has that key', async () => {
+  const { ask, kv } = cluster();
+  expect((await ask({ webhook: true })).warningDetails).toBeUndefined();
+  const follow = { not_between: '', zone: '', report: '' };
+  kv.write('app/shop', JSON.stringify({ ...JSON.parse(record), follow }));
+  expect((await ask({ webhook: true })).warningDetails).toMatchObject([
+    { reason: 'follow-overridden', app: 'shop', fix: expect.stringContaining('removes the webhook') },
+  ]);
+  expect((await ask({ asDeclared: true })).warningDetails).toBeUndefined();
+});
+
 it('refuses what makes no sense, and changes nothing', async () => {
   const { ask, kv } = cluster();
   await expect(ask({ app: 'shopp' })).rejects.toThrow('There is no app shopp.');

@@ -26,7 +26,7 @@ async function found(outdated: () => Promise<object[]>, requestId = 'r1') {
 it('does nothing where all images are the newest, and says so', async () => {
   expect(await found(async () => [image, { ...image, image: `x@${image.newest}` }])).toEqual({
     isDone: true,
-    said: ['Nothing is deployed: the images of shop are the newest that there are.', ['d1', 7]],
+    said: ['Nothing is deployed: the images of shop are up to date.', ['d1', 7]],
   });
 });
 
@@ -49,7 +49,7 @@ it('goes on where the master does not tell, and where the same request was done 
   const away = () => Promise.reject(new CoveyError('failed', 'no such call'));
   expect(await found(away)).toEqual({
     isDone: false,
-    said: ['What is newer is not known before it is pulled: no such call'],
+    said: ['Cannot check for newer images before pulling them: no such call.'],
   });
   expect(await found(async () => [image], 'd1')).toEqual({ isDone: false, said: [] });
 });

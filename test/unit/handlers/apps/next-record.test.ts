@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { findUnnamed } from '../../../../src/handlers/apps/next-record.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { health } from '../../../../src/plan/actions/health.ts';
+import { aWarning } from '../../../support/warnings.ts';
 import { plan } from '../../plan/cases.ts';
 
 const driver = 'ours';
@@ -38,10 +39,12 @@ it('what an image keeps in a volume of its own is said once: in the plan where i
   expect(result).toEqual({ unnamed: ['db:/seen', 'db:/srv/box'] });
   const moved = plan({ before: { master: 'n1' }, after: { master: 'n2' } });
   const { found } = findUnnamed(moved, { master: 'n2', known: ['db:/seen'], driver });
-  expect(moved.warnings).toEqual([expect.stringMatching(/^db:\/seen .*stays behind.*"driver: ours"/)]);
+  expect(moved.warnings).toEqual([
+    aWarning('data-not-replicated', { subject: 'db:/seen', fix: expect.stringContaining('driver: ours') }),
+  ]);
   expect(found(new Map([['health@n2', result]]))).toEqual({
     more: { unnamed: ['db:/seen', 'db:/srv/box'] },
-    warnings: [expect.stringMatching(/^db:\/srv\/box .*stays behind.*"driver: ours"/)],
+    warnings: [aWarning('data-not-replicated', { subject: 'db:/srv/box' })],
   });
 });
 

@@ -37,6 +37,7 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
       },
       operation: {
         signal: new AbortController().signal,
+        app: 'foo',
         emit: ({ warning }) => warnings.push(warning ?? ''),
         prepare: async (node, title, action) => {
           if (action.kind !== 'fetch') throw new Error('only fetches are asked for');
@@ -77,7 +78,9 @@ describe('a release', () => {
       'fetch 0123456789 from n3 on n1',
     ]);
     expect([...folders]).toEqual(['n1']);
-    expect(warnings).toEqual(['n1 does not reach the repository: takes the release from n3.']);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^n1 cannot reach the repository, so it gets the release from n3\. \S/),
+    ]);
   });
 
   it.each<ErrorCode>(['not-found', 'invalid', 'cancelled', 'failed'])(
@@ -113,7 +116,7 @@ describe('a release', () => {
     const ran = { commit: COMMIT, release: 'foo-0', nodes: ['n1'] };
     expect(await answer(['n2'], ran)).toEqual({ commit: COMMIT, takenFrom: 'n1' });
     expect(did.at(-1)).toBe('take 0123456789 as it is here on n1');
-    expect(warnings).toEqual(['No live node reaches the repository: n1 runs the release that it has.']);
+    expect(warnings).toEqual([expect.stringContaining('n1 runs the release that it already has.')]);
   });
 
   it('that the only node does not reach is the error of that node', async () => {

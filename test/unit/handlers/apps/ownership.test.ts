@@ -23,6 +23,8 @@ const repoOf = (app: string) => `https://git.example.com/${app}`;
 const nameOf = (app: string) => identify(repoOf(app), 'master').name;
 
 interface World {
+  /** The release's only service. */
+  web?: object;
   /** Who asks; undefined: an operator. */
   tenant?: Tenant;
   /** Records by the last part of their repository. */
@@ -79,7 +81,11 @@ async function deployed(world: World) {
   const warnings: string[] = [];
   const logger = createLogger({ level: 'silent' });
   const release = describeRelease({
-    ...{ config: { services: { web: {} } }, project: projectOf(nameOf('bakery')), commit: 'new' },
+    ...{
+      config: { services: { web: world.web ?? {} } },
+      project: projectOf(nameOf('bakery')),
+      commit: 'new',
+    },
     ...{ driver: 'ours', hasUpdateScript: false },
   });
   const survey = { volumes: [], images: {}, running: true, containers: [], replicas: {} };
@@ -139,7 +145,8 @@ async function deployed(world: World) {
   const record = after && after !== before ? JSON.parse(after.value) : undefined;
   const of = <K extends Action['kind']>(kind: K) =>
     actions.find((action): action is Extract<Action, { kind: K }> => action.kind === kind);
-  return { error, warnings, record, fetch: of('fetch'), inspect: of('inspect'), survey: of('survey') };
+  const plan = progress.find((each) => each.plan)?.plan;
+  return { error, warnings, plan, record, fetch: of('fetch'), inspect: of('inspect'), survey: of('survey') };
 }
 
 const own = { bakery: { owner: 'anna' } };
@@ -168,6 +175,19 @@ describe('an app is of the tenant who deployed it first', () => {
       expect.not.objectContaining({ owned: expect.anything() }),
     ]);
   });
+});
+
+it("no field of a tenant's warning names another app, and its reason is never redacted", async () => {
+  const outside = { volumes: [], external: [], networks: [], folders: ['/srv/inbox'] };
+  const { plan } = await deployed({
+    tenant: anna,
+    records: { bank: { outside, volumes: ['directory', 'volume'] } },
+    web: { volumes: [{ type: 'bind', source: '/srv/inbox', target: '/inbox' }] },
+  });
+  expect(plan?.warningDetails).toContainEqual(
+    expect.objectContaining({ kind: 'volume', reason: 'directory-shared', app: nameOf('bakery') }),
+  );
+  expect(JSON.stringify(plan)).not.toContain('bank');
 });
 
 describe('what a tenant may not have is refused before anything is written', () => {

@@ -4,6 +4,7 @@ import type { PlanRequest__Output } from '../../../../src/generated/covey/v1/Pla
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { plan } from '../../../../src/handlers/apps/plan.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { createWarning, warningProgress } from '../../../../src/warnings.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,
@@ -18,7 +19,7 @@ function setUp(error?: CoveyError) {
     async function* (request: unknown, { caller }: CallContext): AsyncGenerator<Progress> {
       asked.push({ method, request, by: caller.name });
       yield { step: { id: 'fetch@n1', state: 'RUNNING' } };
-      yield { warning: 'n1 does not reach the repository: takes the release from n2.' };
+      yield warningProgress('shop', createWarning('repository-unreachable', { message: 'No route.' }));
       if (error) throw error;
       yield { plan: made };
     };
@@ -36,7 +37,8 @@ describe('a plan', () => {
       const request = { app: 'shop', wait: true, planOnly: false };
       expect(await ask({ [method.toLowerCase()]: request })).toEqual({
         plan: made,
-        warnings: ['n1 does not reach the repository: takes the release from n2.'],
+        warnings: ['No route.'],
+        warningDetails: [expect.objectContaining({ app: 'shop', reason: 'repository-unreachable' })],
       });
       expect(asked).toEqual([{ method, request: { ...request, planOnly: true }, by: 'alice' }]);
     },

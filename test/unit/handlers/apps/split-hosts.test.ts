@@ -5,6 +5,7 @@ import { splitHostProblems } from '../../../../src/app/shared-hosts.ts';
 import { refuseSplitHosts } from '../../../../src/handlers/apps/split-hosts.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 const HOST = 'shop.example.com';
 
@@ -64,7 +65,9 @@ describe('an operation that would split a shared host', () => {
     ['the other app is in maintenance', { before, maintenance: ['front'] }],
     ['the app is in maintenance', { before, maintenance: ['api'] }],
   ])('is allowed with a warning if %s', async (_, situation) => {
-    expect(await runOnN2(situation)).toEqual([expect.stringContaining(`shares ${HOST} with front on n1`)]);
+    expect(await runOnN2(situation)).toEqual([
+      aWarning('host-split', { subject: HOST, message: expect.stringContaining('with front on n1') }),
+    ]);
   });
 });
 

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { newHold } from '../../../../src/handlers/operations/hold.ts';
+import type { Problem } from '../../../../src/problem.ts';
 
 const KEY = 'covey/hold/shop';
 const { signal } = new AbortController();
@@ -46,7 +47,7 @@ function cluster(says: Says = {}, { before, lost = false }: { before?: Hold; los
     },
   } as unknown as Deps;
   const lock = { guard: { op: 'check', key: 'lock' } } as unknown as Parameters<typeof newHold>[1]['lock'];
-  const warn = (warning: string) => void warnings.push(warning);
+  const warn = (warning: Problem) => void warnings.push(warning.message);
   const held = newHold(deps, { app: 'shop', lock, requestId: 'r', warn });
   return { did, warnings, held, stored: () => stored && parseHold(stored) };
 }
@@ -74,12 +75,12 @@ it.each<[string, Says, string]>([
   [
     'is silent',
     { n3: { held: 'silent' } },
-    'n3 has not acknowledged: The operation was aborted due to timeout. What reaches it goes to n1, which passes it on.',
+    'n3 has not acknowledged: The operation was aborted due to timeout. n3 still sends requests to n1, which forwards them.',
   ],
   [
     'cannot',
     { n3: { held: 'port 25 is taken' } },
-    'n3 does not serve it: port 25 is taken. What reaches it goes to n1, which passes it on.',
+    'n3 does not serve it: port 25 is taken. n3 still sends requests to n1, which forwards them.',
   ],
 ])('a node that has no part in it and %s is named, and nobody waits for it', async (_, says, warning) => {
   const { held, did, warnings } = cluster(says);
@@ -108,7 +109,9 @@ it('holds nothing where a node does not even serve the record: the operation may
   const { held, did, warnings } = cluster({ n1: { record: 'line 3: unknown directive' } });
   await held.begin(redeploy, 5, signal);
   expect(did).toEqual(['n1 record']);
-  expect(warnings).toEqual(['Requests are not held: n1 does not serve it: line 3: unknown directive.']);
+  expect(warnings).toEqual([
+    'Requests are not held during this operation: n1 does not serve it: line 3: unknown directive.',
+  ]);
   expect(held.waited() !== undefined).toBe(false);
   // The record that is committed is another one, so what an earlier hold says is over.
   expect(held.endOps('open')).toEqual([{ op: 'delete', key: KEY }]);

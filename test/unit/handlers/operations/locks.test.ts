@@ -22,7 +22,7 @@ it('who waits for another operation for long hears of it again before the connec
   const taking = takeLocks(deps, { ...request, emit: ({ warning }) => void warnings.push(warning) });
   await vi.advanceTimersByTimeAsync(14 * 60_000);
   expect(warnings).toHaveLength(3);
-  expect(new Set(warnings)).toEqual(new Set([expect.stringMatching(/^shop is .*: waiting\.$/)]));
+  expect(new Set(warnings)).toEqual(new Set([expect.stringMatching(/^Waiting for shop, which is /)]));
   free.resolve();
   await taking;
   expect(vi.getTimerCount()).toBe(0);

@@ -4,6 +4,7 @@ import { CoveyError } from '../../../../src/errors.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { emitPlan, emitStep, streamed } from '../../../../src/handlers/operations/progress.ts';
 import type { Plan, Step } from '../../../../src/plan/steps.ts';
+import { createWarning } from '../../../../src/warnings.ts';
 
 const collect = async <T>(source: AsyncIterable<T>): Promise<{ got: T[]; failed?: unknown }> => {
   const got: T[] = [];
@@ -104,14 +105,16 @@ describe('what is told', () => {
   };
 
   it('is a plan without the insides of its steps', () => {
-    const plan: Plan = { app: 'foo', operation: 'deploy', steps: [step], warnings: ['mind'] };
+    const warning = createWarning('slow-stop', { message: 'It is slow.', fix: 'Wait.' });
+    const plan: Plan = { app: 'foo', operation: 'deploy', steps: [step], warnings: [warning] };
     const { action: _, ...shown } = step;
     expect(told((emit) => emitPlan(emit, plan))).toEqual([
       {
         plan: {
           app: 'foo',
           operation: 'deploy',
-          warnings: ['mind'],
+          warnings: ['It is slow. Wait.'],
+          warningDetails: [{ ...warning, app: 'foo' }],
           snapshots: [],
           target: '',
           from: '',

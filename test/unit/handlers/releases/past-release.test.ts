@@ -75,9 +75,11 @@ describe('releases that cannot be read', () => {
 
   it('hinders no deploy, but a rollback and a purge', async () => {
     const said: string[] = [];
-    expect(await releasesOrNew(kv, 'shop', { signal, warn: (warning) => said.push(warning) })).toEqual([]);
+    expect(
+      await releasesOrNew(kv, 'shop', { signal, warn: (warning) => said.push(warning.message) }),
+    ).toEqual([]);
     expect(said).toEqual([
-      'The releases in covey/releases/shop cannot be read. They are kept anew from now on.',
+      'The releases in covey/releases/shop cannot be read. A new list is started, without the earlier releases.',
     ]);
     await expect(loadReleases(kv, 'shop', signal)).rejects.toMatchObject({ code: 'invalid' });
     expect(await namedByReleases(kv, 'shop', signal)).toBeNull();

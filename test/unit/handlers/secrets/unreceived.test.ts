@@ -3,6 +3,7 @@ import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { CoveyError } from '../../../../src/errors.ts';
 import { secretWarnings } from '../../../../src/handlers/secrets/unreceived.ts';
 import type { Kept } from '../../../../src/secrets/kept.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 const { signal } = new AbortController();
 const holder = { app: 'shop', owner: undefined };
@@ -26,8 +27,8 @@ const release = describeRelease({
 it('names the stored secrets that no service receives, and the variables without a secret', async () => {
   const vault = vaultWith('FROM_ENV', 'EMPTY', 'DEFAULTED', 'tls-key');
   expect(await secretWarnings(vault, release, holder, signal)).toEqual([
-    expect.stringMatching(/^No service receives the secrets DEFAULTED, EMPTY, FROM_ENV\./),
-    expect.stringMatching(/^The variable OPEN of web is not set/),
+    aWarning('secret-not-received', { subject: 'DEFAULTED, EMPTY, FROM_ENV' }),
+    aWarning('secret-unset', { subject: 'OPEN' }),
   ]);
 });
 
@@ -43,6 +44,6 @@ it('does not warn if an older peer has not reported what the release requests', 
 it('an unreadable secret is a warning, not a failed deploy', async () => {
   const vault = { list: () => Promise.reject(new CoveyError('invalid', 'a is damaged.')) };
   expect(await secretWarnings(vault, release, holder, signal)).toEqual([
-    'Cannot check which secrets the services receive: a is damaged.',
+    aWarning('secrets-unreadable', { message: expect.stringContaining('a is damaged.') }),
   ]);
 });

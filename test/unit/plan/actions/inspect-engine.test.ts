@@ -2,13 +2,16 @@ import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 import type { ActionDeps, ActionOptions } from '../../../../src/plan/actions/action.ts';
 import { inspect } from '../../../../src/plan/actions/inspect.ts';
+import type { Problem } from '../../../../src/problem.ts';
+import { createWarning } from '../../../../src/warnings.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 const config = { services: { web: { volumes: [{ type: 'volume', volume: { subpath: 'a' } }] } } };
 
 function inspectOn(version: string, api: string, isOld: boolean) {
   const compose = {
-    config: async (_dir: string, _project: string, options: { onWarning(text: string): void }) => {
-      options.onWarning('A is not set.');
+    config: async (_dir: string, _project: string, options: { onWarning(warning: Problem): void }) => {
+      options.onWarning(createWarning('variable-unset', { message: 'A is not set.' }));
       return config;
     },
   };
@@ -27,12 +30,13 @@ it("refuses a new commit with a key that the node's engine would ignore", async 
 
 it('only warns if that commit has already run', async () => {
   expect(await inspectOn('20.10.24', '1.41', true)).toMatchObject({
-    warnings: expect.arrayContaining([message]),
+    warningDetails: expect.arrayContaining([aWarning('engine-too-old', { message })]),
   });
 });
 
 it("accepts the key on a recent engine, and passes compose's warnings on to the plan", async () => {
   expect(await inspectOn('26.1.5', '1.45', false)).toMatchObject({
-    warnings: [expect.stringContaining('no service has a CADDYFILE'), 'A is not set.'],
+    warnings: [expect.stringContaining('No service has a `CADDYFILE`'), 'A is not set.'],
+    warningDetails: [aWarning('no-routes'), aWarning('variable-unset')],
   });
 });

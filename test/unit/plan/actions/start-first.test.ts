@@ -4,6 +4,7 @@ import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { hookWarnings } from '../../../../src/plan/actions/containers.ts';
 import { createActions } from '../../../../src/plan/actions/table.ts';
 import type { Action } from '../../../../src/plan/steps.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 const options = {
   signal: new AbortController().signal,
@@ -125,8 +126,12 @@ it('the old one is ended when nothing is under way to it, and the new one gets i
 it('runs pre_stop of the old container before its stop, and returns a failure as a warning', async () => {
   const { did, actions } = node({ hasPreStop: true });
   const action: Action = { kind: 'retire', ...about, ct: { web: 'foo-web-1' }, index: 7 };
-  expect(hookWarnings(await actions.run(action, options))).toEqual([
-    'The pre_stop hook of foo-web-1 failed: exit status 1',
+  expect(hookWarnings(await actions.run(action, options), 'n1')).toEqual([
+    aWarning('hook-failed', {
+      node: 'n1',
+      subject: 'foo-web-1',
+      message: expect.stringContaining('exit status 1'),
+    }),
   ]);
   expect(did.slice(1, 5)).toEqual(['idle', 'pre_stop old', 'stop old', 'remove old']);
 });

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { surveyResult as result, survey } from '../../../../src/plan/actions/survey.ts';
+import { aWarning } from '../../../support/warnings.ts';
 
 /** A node that answers over these schemes, and which of them it was asked for. */
 function look(
@@ -162,9 +163,14 @@ it('warns of volumes with subvolumes inside, and of what is in the way of one', 
     ...{ volumes: ['db'], images: {}, running: true, replicas: {} },
     ...{ containers: [], holds: false, creates: false },
   };
-  expect(survey.warnings?.(found)).toEqual([]);
-  expect(survey.warnings?.({ ...found, troubles: ['/x is in the way'] })).toEqual(['/x is in the way']);
-  expect(survey.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } })).toEqual([
-    expect.stringContaining('db has BTRFS subvolumes inside: "a", "b", "c" and others.'),
+  expect(survey.warnings?.(found, 'n1')).toEqual([]);
+  expect(survey.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([
+    aWarning('unclassified', { node: 'n1', message: 'n1: /x is in the way' }),
+  ]);
+  expect(survey.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } }, 'n1')).toEqual([
+    aWarning('volume-has-subvolumes', {
+      volume: 'db',
+      message: expect.stringContaining('"a", "b", "c" and others.'),
+    }),
   ]);
 });

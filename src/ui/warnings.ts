@@ -1,0 +1,22 @@
+import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
+import type { Problem__Output as ProblemMessage } from '../generated/covey/v1/Problem.ts';
+import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import { type Problem, problemText } from '../problem.ts';
+
+// No peer runs a drain or a drill, so their warnings need the defaults that gRPC would fill in.
+
+const withDefaults = (warning: Problem): ProblemMessage => ({
+  ...{ app: '', node: '', volume: '', subject: '', since: 0, fix: '' },
+  ...warning,
+});
+
+export const planWarnings = (warnings: readonly Problem[]): Pick<Plan, 'warnings' | 'warningDetails'> => ({
+  warnings: warnings.map(problemText),
+  warningDetails: warnings.map(withDefaults),
+});
+
+export const warned = (app: string, warning: Problem): Progress => ({
+  ...{ plan: null, step: null, outcome: null },
+  warning: problemText(warning),
+  warningDetail: withDefaults({ app, ...warning }),
+});

@@ -1,0 +1,18 @@
+import { z } from 'zod';
+import type { Problem } from './problem.ts';
+
+/** A warning in a step result. Any reason is valid, because a newer peer may have more of them. */
+export const warningSchema = z.object({
+  kind: z.string(),
+  reason: z.string(),
+  severity: z.enum(['error', 'warning', 'notice']),
+  app: z.string().exactOptional(),
+  node: z.string().exactOptional(),
+  volume: z.string().exactOptional(),
+  subject: z.string().exactOptional(),
+  message: z.string(),
+  fix: z.string().exactOptional(),
+}) satisfies z.ZodType<Problem>;
+
+/** The structured form of a result's warning strings. Older peers neither send nor read it. */
+export const warningDetailsSchema = z.array(warningSchema).optional();

@@ -1,0 +1,169 @@
+import { singleLine } from './output-block.ts';
+import { type Problem, problemText } from './problem.ts';
+
+/** The reasons of all warnings, by kind. docs/reference/warnings.md explains each one. */
+export const WARNING_REASONS = {
+  compose: [
+    'no-routes',
+    'no-longer-allowed',
+    'key-ignored',
+    'engine-too-old',
+    'variable-unset',
+    'env-file-empty',
+    'file-not-deployed',
+    'service-json-rejected',
+  ],
+  secret: [
+    'secret-unset',
+    'secret-source-unset',
+    'secret-unused',
+    'secret-not-received',
+    'secrets-unreadable',
+  ],
+  volume: [
+    'data-not-replicated',
+    'release-directory-writable',
+    'release-directory-kept',
+    'volume-removed',
+    'volume-not-moved',
+    'volume-deleted',
+    'volume-saved',
+    'volume-not-saved',
+    'volume-imported',
+    'anonymous-volume-reset',
+    'volume-hides-replica',
+    'volume-storage-unchanged',
+    'volume-has-subvolumes',
+    'volume-blocked',
+    'volume-in-use',
+    'volume-shared',
+    'directory-shared',
+  ],
+  restore: [
+    'release-rolled-back',
+    'volume-restored',
+    'volume-replaced',
+    'volume-skipped',
+    'volume-starts-empty',
+    'safety-snapshot',
+  ],
+  replica: ['slave-down', 'slave-removed', 'replica-outdated'],
+  failover: [
+    'failover-data-loss',
+    'failover-other-replica',
+    'failover-old-master',
+    'failover-no-slave',
+    'failover-no-majority',
+    'failover-no-replica',
+    'failover-replica-interval',
+    'failover-volume-empty',
+  ],
+  node: ['node-not-cleaned', 'node-skipped', 'node-not-drained', 'app-not-moved', 'architecture-differs'],
+  release: [
+    'images-rebuilt',
+    'images-not-shared',
+    'images-up-to-date',
+    'images-not-checked',
+    'repository-unreachable',
+    'releases-unreadable',
+    'record-restored',
+    'quota-exceeded',
+    'follow-overridden',
+  ],
+  traffic: [
+    'slow-stop',
+    'start-first-unavailable',
+    'client-certificates',
+    'requests-not-held',
+    'requests-forwarded',
+    'host-split',
+    'maintenance-stays-on',
+    'drill-load',
+    'drill-request-failed',
+  ],
+  preview: ['preview-key-omitted', 'preview-mount-replaced'],
+  backup: [
+    'backup-sent-by-master',
+    'backup-lacks-release',
+    'backup-lacks-image',
+    'backup-lacks-volume',
+    'backup-lacks-path',
+    'image-not-restored',
+    'retention-failed',
+    'verify-node-skipped',
+  ],
+  operation: ['waiting-for-lock', 'step-failed', 'hook-failed', 'undo-note', 'unclassified'],
+} as const;
+
+export type WarningReason = (typeof WARNING_REASONS)[keyof typeof WARNING_REASONS][number];
+
+const KINDS = new Map(
+  Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) =>
+    reasons.map((reason) => [reason, kind] as const),
+  ),
+);
+
+/** Returns a warning. A cause that `message` quotes may have several lines, which become one. */
+export function createWarning(
+  reason: WarningReason,
+  fields: Omit<Problem, 'kind' | 'reason' | 'severity'>,
+): Problem {
+  const kind = KINDS.get(reason) ?? 'operation';
+  return { kind, reason, severity: 'warning', ...fields, message: singleLine(fields.message) };
+}
+
+export const hasReason = (warning: Pick<Problem, 'reason'>, reason: WarningReason): boolean =>
+  warning.reason === reason;
+
+/** Names the node in a warning that is about the state of that node. */
+export const warningOnNode = (node: string, warning: Problem): Problem => ({
+  ...warning,
+  node,
+  message: `${node}: ${warning.message}`,
+});
+
+/** A list of warnings in the API and in step results. Older versions know only the strings. */
+export interface WarningFields {
+  warnings: string[];
+  warningDetails: Problem[];
+}
+
+export function warningFields(warnings: readonly Problem[]): WarningFields {
+  return { warnings: warnings.map(problemText), warningDetails: [...warnings] };
+}
+
+/** Returns the `Progress` message for a warning of an operation on `app`. */
+export function warningProgress(app: string, warning: Problem): { warning: string; warningDetail: Problem } {
+  return { warning: problemText(warning), warningDetail: { app, ...warning } };
+}
+
+/** A warning as it arrives: gRPC gives the severity as any string. */
+type ReceivedWarning = Omit<Problem, 'severity'>;
+
+/** Returns the warnings of a plan or a step result. An older peer's strings are `unclassified`. */
+export function readWarnings(fields: {
+  warnings?: readonly string[] | undefined;
+  warningDetails?: readonly ReceivedWarning[] | undefined;
+}): Problem[] {
+  const { warnings = [], warningDetails = [] } = fields;
+  if (warningDetails.length > 0) return warningDetails.map((each) => ({ ...each, severity: 'warning' }));
+  return warnings.map((message) => createWarning('unclassified', { message }));
+}
+
+/** Returns the warning of a `Progress` message, or undefined if it has none. */
+export function readProgressWarning(progress: {
+  warning?: string | undefined;
+  warningDetail?: ReceivedWarning | null | undefined;
+}): Problem | undefined {
+  const { warning, warningDetail } = progress;
+  return readWarnings({
+    warnings: warning ? [warning] : [],
+    warningDetails: warningDetail ? [warningDetail] : [],
+  })[0];
+}
+
+/** Puts warnings with the same reason and fix next to each other, and otherwise keeps the order. */
+export function groupWarnings(warnings: readonly Problem[]): Problem[] {
+  const byReason = [...Map.groupBy(warnings, ({ reason }) => reason).values()];
+  return byReason.flatMap((group) => [...Map.groupBy(group, ({ fix = '' }) => fix).values()].flat());
+}

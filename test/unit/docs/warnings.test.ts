@@ -1,0 +1,17 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { WARNING_REASONS } from '../../../src/warnings.ts';
+
+const catalog = Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) =>
+  reasons.map((reason) => [kind, reason]),
+);
+
+test('docs/reference/warnings.md has one row for each warning in the catalog', () => {
+  const page = readFileSync(new URL('../../../docs/reference/warnings.md', import.meta.url), 'utf8');
+  const rows = [...page.matchAll(/^\| `([a-z]+)` \| `([a-z-]+)` \| .+\. \|$/gm)];
+  expect(rows.map(([, kind, reason]) => [kind, reason])).toEqual(catalog);
+});
+
+test('each reason belongs to one kind', () => {
+  expect(new Set(catalog.map(([, reason]) => reason)).size).toBe(catalog.length);
+});
