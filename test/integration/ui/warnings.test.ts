@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { CoveyError } from '../../../src/errors.ts';
+import { createWarning, warningFields } from '../../../src/warnings.ts';
+import { opened, useBrowser } from './browser.ts';
+
+useBrowser();
+
+const APP = 'shop_main.41111';
+
+const local = (volume: string) =>
+  createWarning('data-not-replicated', { volume, message: `${volume} stays.`, fix: 'Replicate it.' });
+
+test('the plan dialog shows each warning and fix once, and an error keeps its output block', async () => {
+  const message = 'web exited with 3.\n    no such table\nEverything is as it was.';
+  const { page, go, says, errors, told } = await opened({
+    run: async function* () {
+      yield* [];
+      throw new CoveyError('failed', message);
+    },
+  });
+  told.Plan = () => ({
+    ...warningFields([local('a')]),
+    plan: { app: APP, operation: 'rollback', steps: [], ...warningFields([local('a'), local('b')]) },
+  });
+  await go(`#/app/${APP}`);
+  await page.locator('.states ::-p-text(Go back)').click();
+  await says('Replicate it.');
+  const shown = await page.evaluate(
+    `[...document.querySelectorAll('dialog [role=status] p')].map((each) => each.textContent)`,
+  );
+  expect(shown).toEqual(['a stays.', 'b stays.', 'Replicate it.']);
+  await page.locator('dialog button[type=submit]').click();
+  await says('no such table');
+  expect(await page.evaluate(`document.querySelector('.trouble p').innerText`)).toBe(message);
+  expect(errors).toEqual([]);
+});
