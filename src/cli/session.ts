@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import type { Problem } from '../problem.ts';
 import { type Connection, connect } from '../rpc/connection.ts';
 import { formatTarget, type Target } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';
@@ -13,6 +14,8 @@ export interface Session extends NameDisplay {
   json: boolean;
   /** All that the steps of an operation say is shown. */
   verbose: boolean;
+  /** The warnings that this command has printed, so that it does not repeat them. */
+  shownWarnings: Problem[];
 }
 
 // Long enough for a lost packet, short enough to try the next peer while somebody waits.
@@ -38,7 +41,7 @@ export async function withPeer<T>(
       ? { connection, shorten: async (message) => message }
       : withShortNames(connection, signal);
     try {
-      return await work({ ...display, signal, json, verbose: isVerbose(command) });
+      return await work({ ...display, signal, json, verbose: isVerbose(command), shownWarnings: [] });
     } catch (thrown) {
       throw thrown instanceof CoveyError ? await shortenError(thrown, display) : thrown;
     } finally {

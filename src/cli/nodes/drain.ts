@@ -6,7 +6,7 @@ import { assertSpared, type DrainPlan, type Move, planDrain, servicesOn } from '
 import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
 import { YES } from '../options.ts';
-import { plain, print, printJson, table } from '../output.ts';
+import { harmless, plain, print, printJson, table } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 
 interface Options {
@@ -132,7 +132,7 @@ async function moveOne(move: Move, drained: Drained, options: Options, session: 
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
     drained.failed.push({ app, code, message });
-    if (!json) print(plain(await shorten(`${app}: ${message}`)));
+    if (!json) print(harmless(await shorten(`${app}: ${message}`)));
     if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(plain(line));
   }
 }

@@ -6,7 +6,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';
 import { APP, count } from '../options.ts';
-import { plain, table, time } from '../output.ts';
+import { indented, plain, table, time } from '../output.ts';
 
 const help = `
 The newest operation is listed last. Times are in UTC.
@@ -48,7 +48,7 @@ export function historyText({ operations, problems: unread }: HistoryReply): str
     const notes = each
       ? [each.errorMessage, each.output.trim(), withoutSlave(each)].filter((note) => note !== '')
       : [];
-    return [row, ...notes.map((note) => `  ${plain(note)}`)];
+    return [row, ...notes.map(indented)];
   });
   return [titles, ...lines, ...unread.map((line) => `not known: ${plain(line)}`)].join('\n');
 }

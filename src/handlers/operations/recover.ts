@@ -6,10 +6,12 @@ import type { Lock, Locks } from '../../consul/lock.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
+import { joinSentences } from '../../output-block.ts';
 import { kindOf } from '../../plan/actions/table.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../../plan/journal.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../../plan/runner.ts';
 import type { Step } from '../../plan/steps.ts';
+import { problemText } from '../../problem.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { isOfBackup, knownOf } from '../records/disputes.ts';
@@ -76,7 +78,7 @@ export async function recover(
     const results = new Map(Object.entries(entry.results));
     for (const step of unfinished(entry).filter((each) => isOurs(each) || !hasGone(each.node))) {
       const { failed, warnings } = await finishStep(step, options, results);
-      for (const warning of warnings) logger.warn(warning);
+      for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
     }
     if (!isFinished && isAll)
@@ -94,7 +96,7 @@ export async function recover(
     for (const remark of remarks) logger.warn(remark);
     told = remarks;
     if (problems.length > 0) {
-      const message = `An earlier ${entry.operation} of ${app} is not undone yet: ${problems.join('; ')}.`;
+      const message = `An earlier ${entry.operation} of ${app} is not undone yet: ${joinSentences(problems)}`;
       const hint = 'It is tried again; bring the nodes back that it names.';
       throw new CoveyError('unavailable', message, { hint });
     }

@@ -21,12 +21,12 @@ import { type Case, type Condition, type Project, TRANSITIONS, type Transition, 
 /** Where an app is. */
 type Place = Pick<Wanted, 'master' | 'slave'>;
 
-/** What the caller is told: which step failed, for what reason, and what became of the app. */
+/** What the caller is told: the cause, the step that failed, and what became of the app. */
 const TOLD: Partial<Record<Condition, RegExp>> = {
-  sendFails: /send a first copy to node\d.*operation not permitted.*Everything is as it was\./is,
+  sendFails: /operation not permitted.*send a first copy to node\d.*Everything is as it was\./is,
   // It is seen before the app is stopped. One that fails afterwards, at `adopt`, is in the matrix
   // of faults.
-  restoreFails: /create the containers.*operation not permitted.*Everything is as it was\./is,
+  restoreFails: /operation not permitted.*create the containers.*Everything is as it was\./is,
   nobodyWithGit: /No live node reaches the repository/,
 };
 
@@ -84,7 +84,7 @@ export async function acceptance(repo: string, project: Project) {
       }
       if (outcome === 'deployed' || outcome === 'from a peer') {
         expect([result.exitCode, result.stderr]).toEqual([0, '']);
-        const helped = `${to.master} does not reach the repository: takes the release from node`;
+        const helped = `${to.master} cannot reach the repository, so it gets the release from node`;
         expect(result.stdout.includes(helped)).toBe(outcome === 'from a peer');
         await expectEverywhere(app, { ...to, release: next.text, commit: next.app.commit, notes });
         if (from && from.master !== to.master && notes !== undefined)
