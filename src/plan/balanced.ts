@@ -93,9 +93,9 @@ export function assertMembers({ record, further, data }: DeployInput): void {
   const services = quorum.join(', ');
   throw new CoveyError(
     'refused',
-    `${away.join(', ')} does not answer, and has a member of ${services}: if another one is changed now, too few are left to agree.`,
+    `Cannot reach the quorum member of ${services} on ${away.join(', ')}. Updating another member now would leave too few for a majority.`,
     {
-      hint: `Bring ${away.join(', ')} back, or name another node in covey.nodes, and deploy again.`,
+      hint: `Bring ${away.join(', ')} back, or choose another node in \`covey.nodes\`. Then deploy again.`,
     },
   );
 }
@@ -150,7 +150,7 @@ function addRolling(steps: Steps, input: DeployInput, nodes: readonly string[]):
     if (wasIn) addStopOf(steps, input, node);
     const newVolumes = local.filter((full) => !further[node]?.volumes.includes(full));
     steps.add(node, `start ${services.join(', ')}`, { kind: 'start', folder, project, newVolumes, services });
-    steps.add(node, 'wait until it is healthy', { kind: 'health', folder, project, sites });
+    steps.add(node, 'wait until the containers are healthy', { kind: 'health', folder, project, sites });
     if (wasIn) addIn(steps, input, node);
   }
 }
@@ -217,12 +217,12 @@ function servicesOf({ balanced }: AppRecord): string[] {
 
 function addOut(steps: Steps, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: false, record: '' };
-  steps.add(node, 'let the other nodes answer for it', action, 'out');
+  steps.add(node, 'route requests to the other nodes', action, 'out');
 }
 
 function addIn(steps: Steps, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: true, record: JSON.stringify(input.record) };
-  steps.add(node, 'let it answer again', action, 'in');
+  steps.add(node, 'route requests to this node again', action, 'in');
 }
 
 function balanceOf({ identity, existing }: DeployInput) {
@@ -240,5 +240,5 @@ function addStopOf(
   const { images = {}, running = false } = (node === record.master ? oldSurvey : further[node]) ?? {};
   const deployment = deploymentOf(root, name, identity.project, record);
   const services = servicesOf(record);
-  steps.add(node, 'stop', { kind: 'stop', ...deployment, images, running, services });
+  steps.add(node, 'stop the containers', { kind: 'stop', ...deployment, images, running, services });
 }

@@ -7,6 +7,10 @@ import {
   type SnapshotName,
 } from '../volumes/snapshot-name.ts';
 
+/** Returns "volume a" or "volumes a, b", for messages. */
+export const volumeList = (volumes: readonly string[]): string =>
+  `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.join(', ')}`;
+
 /** A volume, and the snapshot that it is put back to. */
 export interface Choice {
   volume: string;
@@ -40,9 +44,9 @@ export function newestOfEach(
   });
   const without = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
   if (without.length > 0) {
-    const then = at === null ? '' : ` of ${new Date(at / 1000).toISOString()} or before`;
-    throw new CoveyError('not-found', `${held.node} has no snapshot of ${without.join(', ')}${then}.`, {
-      hint: 'covey snapshots APP lists what there is, on all nodes; --volume takes some of the volumes only.',
+    const then = at === null ? '' : ` from ${new Date(at / 1000).toISOString()} or earlier`;
+    throw new CoveyError('not-found', `${held.node} has no snapshot of ${volumeList(without)}${then}.`, {
+      hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
     });
   }
   return choices;
@@ -62,27 +66,33 @@ export function named(
   const choices = wanted.map((name) => {
     const snapshot = assertSnapshotName(name);
     if (!isAllowed(snapshot.volume))
-      throw new CoveyError('refused', `${name} is of no replicated volume of the app.`, {
-        hint: 'covey snapshots APP lists those of the app. One of a volume that it no longer declares needs --to.',
+      throw new CoveyError('refused', `Snapshot ${name} does not belong to a replicated volume of the app.`, {
+        hint: "Run `covey snapshots APP` to list the app's snapshots. To restore a volume that the app no longer declares, add `--to`.",
       });
     if (snapshot.kind === 'part') {
-      const message = `${name} is a part of a first copy that broke off: it is no whole state.`;
-      const hint = 'Name another one. covey snapshots APP lists them.';
+      const message = `Snapshot ${name} is incomplete: it is part of an initial transfer that was interrupted.`;
+      const hint = 'Choose another snapshot. Run `covey snapshots APP` to list them.';
       throw new CoveyError('refused', message, { hint });
     }
     if (held.unfinished.includes(name))
-      throw new CoveyError('refused', `${name} is writable, so it was half received: it is no whole state.`, {
-        hint: 'Name another one.',
-      });
+      throw new CoveyError(
+        'refused',
+        `Snapshot ${name} is incomplete: it is still writable, so it was only partly received.`,
+        {
+          hint: 'Choose another snapshot.',
+        },
+      );
     if (!held.snapshots.includes(name))
       throw new CoveyError('not-found', `${held.node}, the master of the app, has no snapshot ${name}.`, {
-        hint: 'covey snapshots APP lists what there is, on all nodes.',
+        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
       });
     return { volume: snapshot.volume, snapshot };
   });
   const volumes = choices.map(({ volume }) => volume);
   const twice = volumes.find((volume, index) => volumes.indexOf(volume) !== index);
   if (twice !== undefined)
-    throw new CoveyError('invalid', `Two snapshots are of ${twice}: name one a volume.`);
+    throw new CoveyError('invalid', `More than one snapshot of volume ${twice} was specified.`, {
+      hint: 'Specify one snapshot per volume.',
+    });
   return choices;
 }

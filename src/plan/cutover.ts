@@ -28,8 +28,8 @@ export function addHold(steps: Steps, cutover: Cutover): void {
   const { master: to } = next;
   const longer = Math.min(MOST, Math.ceil(cutover.survey.slowStop ?? 0));
   const hold = { kind: 'hold', to, ...(longer > 0 && { longer }) } as const;
-  steps.add(from, `let its requests wait${from === to ? '' : `, on ${to}`}`, hold);
-  steps.add(from, 'wait for the requests under way', {
+  steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
+  steps.add(from, 'wait for in-flight requests', {
     kind: 'drain',
     project,
     sites: upstreamsOf(old),

@@ -28,12 +28,12 @@ export function planDestroy(input: DestroyInput): Plan {
   if (survey !== null) {
     const { images, running } = survey;
     const place = deploymentOf(input.root, name, project, record);
-    steps.add(record.master, 'stop', { kind: 'stop', ...place, images, running });
-    steps.add(record.master, 'deregister its checks', registerAction(name, undefined, record));
+    steps.add(record.master, 'stop the containers', { kind: 'stop', ...place, images, running });
+    steps.add(record.master, 'deregister the Consul health checks', registerAction(name, undefined, record));
   }
-  steps.commit('remove the record');
+  steps.commit("remove the app's record from Consul");
   for (const node of [...input.live].sort())
-    steps.add(node, 'remove containers, volumes and folders', {
+    steps.add(node, 'remove the containers, volumes and directories', {
       kind: 'clear',
       folder: '',
       project,
@@ -49,7 +49,7 @@ export function planDestroy(input: DestroyInput): Plan {
     });
   // Any node may have images: one that was away when its part ended has let go of none.
   for (const node of [...input.live].sort())
-    steps.add(node, 'let go of its images', { kind: 'prune', project, keep: [], everything: true });
+    steps.add(node, "remove the app's images", { kind: 'prune', project, keep: [], everything: true });
   const missing = [record.master, record.slave].flatMap((node) =>
     node && !input.live.includes(node) ? [node] : [],
   );

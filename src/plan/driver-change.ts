@@ -56,9 +56,9 @@ export function assertVolumeDrivers(input: DeployInput): void {
   if (left)
     throw new CoveyError(
       'refused',
-      `${left.full} cannot move: its data on ${oldMaster} is not on BTRFS yet.`,
+      `Volume ${left.full} cannot move: its data on ${oldMaster} is not on BTRFS yet.`,
       {
-        hint: `Deploy ${identity.name} on ${oldMaster} first, which copies the data to BTRFS. Then move it.`,
+        hint: `Deploy ${identity.name} on ${oldMaster} first, which copies the data to BTRFS. Then move the app.`,
       },
     );
   for (const { full } of volumesToImport(input)) {
@@ -67,13 +67,13 @@ export function assertVolumeDrivers(input: DeployInput): void {
         'refused',
         `${master} has another Docker volume named ${full}, which would hide the app's data.`,
         {
-          hint: `Save what you need of it, remove it on ${master} with docker volume rm ${full}, and try again.`,
+          hint: `Save any data that you need from that volume. Then delete it with \`docker volume rm ${full}\` on ${master}, and try again.`,
         },
       );
     if (!survey.outsideStore?.[full]?.isPlain)
       throw new CoveyError(
         'refused',
-        `${full} cannot change to the BTRFS driver: its data is on storage that covey cannot read.`,
+        `Volume ${full} cannot change to the BTRFS driver: its data is on storage that covey cannot read.`,
         {
           hint: 'Declare the BTRFS volume under another name, mount both volumes, and copy the data. See "Change the driver of a volume" in docs/guides/volumes.md.',
         },
@@ -84,9 +84,9 @@ export function assertVolumeDrivers(input: DeployInput): void {
   if (record.trial && shared)
     throw new CoveyError(
       'refused',
-      `The preview's volume ${shared.full} has driver_opts that may lead to live data.`,
+      `The preview's volume ${shared.full} has \`driver_opts\` that may point to live data.`,
       {
-        hint: `Run covey destroy ${identity.name}, then create the preview again.`,
+        hint: `Run \`covey destroy ${identity.name}\` to delete the preview, then create it again.`,
       },
     );
 }

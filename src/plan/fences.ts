@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { openStateFile } from '../state-file.ts';
 
 /**
@@ -41,7 +42,7 @@ export async function openFences(folder: string, deps?: FenceDeps): Promise<Fenc
     loss: {
       unreadable: ({ message }) => {
         isLost = true;
-        deps?.logger.error(`${message}: who holds an app's lock is asked of Consul instead`);
+        deps?.logger.error(joinSentences([message, "This node checks each app's lock in Consul instead."]));
       },
     },
     sync: true,
@@ -75,17 +76,21 @@ async function presentIndex(app: string, deps: FenceDeps | undefined): Promise<n
   } catch (thrown) {
     throw new CoveyError(
       'unavailable',
-      `This node has seen a later operation on ${app}, or does not know, and Consul does not say which one holds the lock: ${asCoveyError(thrown).message}`,
+      `This node may have seen a later operation on ${app}, and cannot check in Consul which operation holds the lock: ${asCoveyError(thrown).message}`,
       {
         cause: thrown,
-        hint: 'Give the command again once Consul answers: see `docker exec covey-consul consul members`.',
+        hint: 'Check Consul with `docker exec covey-consul consul members`, and run the command again when it responds.',
       },
     );
   }
 }
 
 function overtaken(app: string): CoveyError {
-  return new CoveyError('refused', `Another operation on ${app} has begun since this one lost its lock.`, {
-    hint: 'Look at the state of the app, then give the command again.',
-  });
+  return new CoveyError(
+    'refused',
+    `This operation lost its lock, and another operation on ${app} has started since.`,
+    {
+      hint: `Check the app with \`covey app ${app}\`, then run the command again.`,
+    },
+  );
 }

@@ -121,7 +121,7 @@ export async function readJournal(
   } catch (cause) {
     throw new CoveyError('invalid', `The journal ${JOURNAL_PREFIX}${app} cannot be read.`, {
       cause,
-      hint: 'Another version of covey may have written it. See that the app runs on its master, then delete the key.',
+      hint: 'Another version of covey may have written it. Check that the app is running on its master, then delete this key from Consul.',
     });
   }
 }
@@ -298,7 +298,7 @@ function lightAfter(steps: readonly Step[], id: string): string[] {
 }
 
 export function lost(app: string): CoveyError {
-  return new CoveyError('conflict', `The lock of ${app} was lost.`, {
-    hint: 'Whoever has it now undoes or finishes what was begun.',
+  return new CoveyError('conflict', `The operation lost its lock on ${app}.`, {
+    hint: 'Run `covey history` to see the outcome. The next peer that acquires the lock undoes or finishes the operation.',
   });
 }

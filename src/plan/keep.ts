@@ -40,18 +40,19 @@ export function planSnapshot(
   // An app that its operators have stopped stays so.
   const stops = input.stop && input.survey.running;
   if (stops) app.stop();
-  const ends = after && { name: 'The command after the backup', ...after };
+  const ends = after && { name: 'The post-backup command', ...after };
   if (before) {
-    const first = { project, name: 'The command before the backup', ...before, ...(ends && { ends }) };
-    steps.add(record.master, 'run what the app wants before', { kind: 'command', ...first }, 'before');
+    const first = { project, name: 'The pre-backup command', ...before, ...(ends && { ends }) };
+    steps.add(record.master, 'run the pre-backup command', { kind: 'command', ...first }, 'before');
   }
-  const from = steps.add(record.master, 'keep a snapshot of each volume', {
+  const from = steps.add(record.master, 'take a snapshot of each volume', {
     kind: 'keep',
     volumes: [...volumes],
   });
-  if (ends) steps.add(record.master, 'end that', { kind: 'command', project, ...ends }, 'after');
+  if (ends)
+    steps.add(record.master, 'run the post-backup command', { kind: 'command', project, ...ends }, 'after');
   if (to !== undefined)
-    steps.add(record.master, `send them to ${to}`, {
+    steps.add(record.master, `send the snapshots to ${to}`, {
       kind: 'send',
       volumes: [...volumes],
       to,
@@ -59,7 +60,7 @@ export function planSnapshot(
       from,
     });
   if (stops) app.start(runningOn(input.survey));
-  steps.seal('note that it is done');
+  steps.seal('mark the operation as complete');
   const warnings = stopWarnings(steps.list, input.survey);
   return { app: name, operation: 'snapshot', steps: steps.list, warnings };
 }
@@ -70,8 +71,8 @@ export function planClone(
 ): Plan {
   const { coordinator, existing, volume, to } = about;
   const steps = newSteps(coordinator);
-  steps.add(existing.record.master, `copy ${volume} to ${to}`, { kind: 'clone', volume, to });
-  steps.seal('note that it is done');
+  steps.add(existing.record.master, `copy volume ${volume} to ${to}`, { kind: 'clone', volume, to });
+  steps.seal('mark the operation as complete');
   return { app: existing.name, operation: 'clone', steps: steps.list, warnings: [] };
 }
 
@@ -84,14 +85,25 @@ export function releaseSteps(steps: Steps, { root, project, existing, survey, in
   return {
     stop: () => {
       addHold(steps, { project, old: record, next: record, survey, nextSurvey: survey, inMaintenance });
-      steps.add(record.master, 'stop', { kind: 'stop', ...here, images, running });
+      steps.add(record.master, 'stop the containers', { kind: 'stop', ...here, images, running });
     },
     /** `known`: what is to come up on the data that it had. `onStart`: adds what runs then. */
     start: (known: Known = {}, onStart: () => void = () => undefined) => {
-      steps.add(record.master, 'start', { kind: 'start', ...here, newVolumes: [], inherits: true });
+      steps.add(record.master, 'start the containers', {
+        kind: 'start',
+        ...here,
+        newVolumes: [],
+        inherits: true,
+      });
       onStart();
       const sites = upstreamsOf(record);
-      steps.add(record.master, 'wait until it is healthy', { kind: 'health', folder, project, sites, known });
+      steps.add(record.master, 'wait until the containers are healthy', {
+        kind: 'health',
+        folder,
+        project,
+        sites,
+        known,
+      });
     },
   };
 }
@@ -110,5 +122,8 @@ export function putAside(
   const present = replaced.filter((volume) => survey.volumes.includes(volume));
   if (present.length === 0) return { from: '', present };
   const snapshot = { kind: 'snapshot', volumes: present, ...about } as const;
-  return { from: steps.add(existing.record.master, 'put aside what is there', snapshot), present };
+  return {
+    from: steps.add(existing.record.master, 'take safety snapshots of the current data', snapshot),
+    present,
+  };
 }

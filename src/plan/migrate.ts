@@ -36,23 +36,24 @@ export function planMigrate(input: MigrateInput): Plan {
   const taken = takeData(steps, input);
   const maintenance = { kind: 'maintenance', operation: requestId } as const;
   if (!input.inMaintenance)
-    steps.add(master, `put ${target.name} into maintenance`, { ...maintenance, on: true });
+    steps.add(master, `turn on maintenance mode for ${target.name}`, { ...maintenance, on: true });
   const app = releaseSteps(steps, { ...input, inMaintenance: true });
   app.stop();
   putInPlace(steps, input, taken.from);
   const unlock = { kind: 'unlock', app: source.name } as const;
-  steps.add(master, `leave ${source.name} to other operations`, unlock);
+  steps.add(master, `release the lock on ${source.name}`, unlock);
   // A tenant's run in a container of the app, so that has to run.
   const isInside = Boolean(target.record.owner);
   if (!isInside) addScripts(steps, input);
   app.start({}, () => isInside && addScripts(steps, input));
-  steps.seal('note that it is migrated');
-  if (!input.inMaintenance) steps.add(master, 'end its maintenance', { ...maintenance, on: false }, 'end');
+  steps.seal('mark the migration as complete');
+  if (!input.inMaintenance)
+    steps.add(master, 'turn off maintenance mode', { ...maintenance, on: false }, 'end');
   steps.acknowledge();
   makeNewest(steps, input);
   if (taken.passing) {
     const drop = { kind: 'drop', snapshots: {}, from: taken.from } as const;
-    steps.add(master, `remove the snapshots of ${source.name}`, drop);
+    steps.add(master, `remove the received snapshots of ${source.name}`, drop);
   }
   const warnings = [...warningsOf(input, common), ...writerWarnings(steps.list, input.survey)];
   return { app: target.name, operation: 'migrate', steps: steps.list, warnings };
@@ -68,13 +69,14 @@ function takeData(
   const to = existing.record.master;
   const volumes = common.pairs.map((pair) => pair.source);
   const keep = { kind: 'keep', volumes } as const;
-  const from = steps.add(at, `keep a snapshot of each volume of ${name}`, keep, 'source', name);
+  const from = steps.add(at, `take a snapshot of each volume of ${name}`, keep, 'source', name);
   if (at === to) return { from, passing: false };
   // On the slave they are replicas like any other; nobody else would ever remove them.
   const passing = to !== slave;
-  if (passing) steps.add(to, `expect snapshots of ${name}`, { kind: 'expect', snapshots: {}, from });
+  if (passing)
+    steps.add(to, `prepare to receive the snapshots of ${name}`, { kind: 'expect', snapshots: {}, from });
   const send = { kind: 'send', volumes, to, rounds: 1, from, passing } as const;
-  steps.add(at, `send them to ${to}`, send, 'source', name);
+  steps.add(at, `send the snapshots to ${to}`, send, 'source', name);
   return { from, passing };
 }
 
@@ -85,7 +87,7 @@ function putInPlace(steps: Steps, input: MigrateInput, taken: string): void {
   const volumes = Object.fromEntries(common.pairs.map(({ source, target }) => [target, source]));
   const of = { from: taken, volumes };
   const restore = { kind: 'restore', project, snapshots: {}, kept: {}, ...aside, of } as const;
-  steps.add(existing.record.master, 'put the snapshots in place', restore);
+  steps.add(existing.record.master, 'restore the volumes from the snapshots', restore);
 }
 
 /** What makes foreign data the target's own. */
@@ -108,10 +110,16 @@ function addScripts(steps: Steps, { root, project, existing, source, release, up
 function makeNewest(steps: Steps, { existing, common, live }: MigrateInput): void {
   const { master, slave } = existing.record;
   const volumes = common.pairs.map((pair) => pair.target);
-  const from = steps.add(master, 'keep a snapshot of each volume', { kind: 'keep', volumes });
+  const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
   const sent = volumes.filter((volume) => replicateEvery(existing.record, volume) > 0);
   if (slave === null || !live.includes(slave) || sent.length === 0) return;
-  steps.add(master, `send it to ${slave}`, { kind: 'send', volumes: sent, to: slave, rounds: 1, from });
+  steps.add(master, `send the snapshots to ${slave}`, {
+    kind: 'send',
+    volumes: sent,
+    to: slave,
+    rounds: 1,
+    from,
+  });
 }
 
 function warningsOf(

@@ -37,13 +37,13 @@ export function createMountGuard(
   return {
     refusal: (volume) => {
       if (view() === undefined)
-        return `${volume} may be another node's: this one has read no records yet, and asks Consul for them.`;
+        return `Volume ${volume} may belong to another node: this node is still waiting for the app records from Consul.`;
       const app = owner(volume);
       if (app && forbids(app.name))
-        return `${volume} belongs to ${app.name}, which another node may have taken over: this one does not hold its lease.`;
+        return `Volume ${volume} belongs to ${app.name}, which may have failed over to another node: this node does not hold its lease.`;
       if (app === undefined || app.record.master === node || allowed.get(volume) === app.index)
         return undefined;
-      return `${volume} belongs to ${app.name}, whose master is ${app.record.master}.`;
+      return `Volume ${volume} belongs to ${app.name}, whose master is ${app.record.master}.`;
     },
     allows: (volume) => allowed.has(volume) && allowed.get(volume) === owner(volume)?.index,
     allow: (volumes) => {

@@ -59,11 +59,15 @@ export function planDeploy(input: DeployInput): Plan {
     ...(startFirst?.isPart && { services: [...startFirst.services] }),
     ...sealOf(record),
   });
-  steps.add(master, 'check the routes', { kind: 'check', name, record: JSON.stringify(record) });
+  steps.add(master, 'validate the proxy configuration', {
+    kind: 'check',
+    name,
+    record: JSON.stringify(record),
+  });
   addImportCheck(steps, input);
   addFurther(steps, input, built);
   const kept = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
-  steps.commit('record the release');
+  steps.commit('record the release in Consul');
   if (startFirst) addRetire(steps, input, startFirst);
   if (data.from === 'snapshots') addNewest(steps, { ...input, choices: data.choices });
   if (old) addClear(steps, input, old);
@@ -90,7 +94,7 @@ export function planDeploy(input: DeployInput): Plan {
 
 function titleOf(images: DeployInput['images'], giver: string | undefined): string {
   if (!images || images.areLost) return 'build the images';
-  return giver ? `take the images from ${giver}` : 'use the images of that release';
+  return giver ? `copy the images from ${giver}` : 'reuse the existing images';
 }
 
 const runsScript = ({ update, release }: DeployInput): boolean => update && release.hasUpdateScript;

@@ -37,7 +37,7 @@ export async function checkPreview(options: {
   ];
   if (refusals.length === 0) return notes.warnings;
   throw new CoveyError('refused', `The preview could reach live data: ${refusals.join('; ')}.`, {
-    hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with covey secret set.',
+    hint: 'Remove or change these settings in the branch, and address services by their service names. A variable without a value can be set for the preview alone with `covey secret set`.',
   });
 }
 
@@ -49,7 +49,7 @@ async function scriptsUsing(folder: string, liveNames: readonly string[]): Promi
     const commands = text.match(/^[^#\n]*\bdocker[ \t]+(?!compose\b).*/gm) ?? [];
     const words = new Set(commands.flatMap((command) => command.split(/[^\w.-]+/)));
     for (const name of liveNames.filter((each) => words.has(each)))
-      found.push(`${script} runs docker on the live app's ${name} (use docker compose)`);
+      found.push(`${script} runs \`docker\` on the live app's ${name} (use \`docker compose\`)`);
   }
   return found;
 }

@@ -37,7 +37,7 @@ function addComingBack(steps: Steps, input: DeployInput, choices: readonly Choic
   const { identity, record, survey } = input;
   if (choices.length === 0) return;
   const about = { master: record.master, project: identity.project, survey, from: '' };
-  addRestore(steps, { ...about, title: 'put its data in place' }, choices);
+  addRestore(steps, { ...about, title: "restore the app's volumes" }, choices);
 }
 
 /** Requests wait, or other nodes answer them; then it is stopped, if it does not go on for now. */
@@ -48,7 +48,7 @@ function addStop(steps: Steps, input: DeployInput, old: AppRecord): void {
   if (isStoppedLast(input)) return;
   const { images, running } = oldSurvey;
   const place = deploymentOf(input.root, name, project, old);
-  steps.add(old.master, 'stop', { kind: 'stop', ...place, images, running });
+  steps.add(old.master, 'stop the containers', { kind: 'stop', ...place, images, running });
 }
 
 /** The volumes stay. What they hold is kept first, for an undo or a rollback. Gives that step. */
@@ -62,12 +62,12 @@ function addStaying(steps: Steps, input: DeployInput, old: AppRecord): string {
   const shared = all.filter((volume) => ofBoth.includes(volume));
   // Another app writes to them meanwhile: a snapshot is kept for people, and no undo puts it back.
   if (shared.length > 0)
-    steps.add(master, 'keep a snapshot of what another app has too', { kind: 'keep', volumes: shared });
+    steps.add(master, 'take a snapshot of each shared volume', { kind: 'keep', volumes: shared });
   const volumes = all.filter((volume) => !ofBoth.includes(volume));
   if (volumes.length === 0) return '';
-  const from = steps.add(master, 'keep a snapshot of each volume', { kind: 'snapshot', volumes, project });
+  const from = steps.add(master, 'take a snapshot of each volume', { kind: 'snapshot', volumes, project });
   if (data.from !== 'snapshots' || data.choices.length === 0) return from;
-  const title = 'put the data of that release in place';
+  const title = 'restore the data of the target release';
   addRestore(steps, { master, project, survey, title, from }, data.choices);
   return from;
 }
@@ -84,18 +84,18 @@ function addMoving(steps: Steps, input: DeployInput, old: AppRecord): string {
   let rest = '';
   if (volumes.length > 0) {
     const first = { ...send, rounds: MOST_ROUNDS };
-    copy = steps.add(from, `send a first copy to ${to}, while it runs`, first, 'first');
+    copy = steps.add(from, `send the volumes to ${to} while the app runs`, first, 'first');
   }
   const isCreated = addCreate(steps, input, { volumes, from: copy });
   addCertificates(steps, input, { node: to, from });
   addStop(steps, input, old);
   if (volumes.length > 0) {
-    rest = steps.add(from, `send the rest to ${to}`, send);
+    rest = steps.add(from, `send the remaining changes to ${to}`, send);
     const present = survey.volumes.filter((volume) => volumes.includes(volume));
     const adopt = { kind: 'adopt', volumes, snapshots: {}, from: rest, present } as const;
-    steps.add(to, 'put the volumes in place', { ...adopt, ...(isCreated && { project }) });
+    steps.add(to, 'activate the received volumes', { ...adopt, ...(isCreated && { project }) });
   }
-  steps.add(from, 'deregister its checks', registerAction(name, undefined, old));
+  steps.add(from, 'deregister the Consul health checks', registerAction(name, undefined, old));
   return rest;
 }
 
@@ -133,13 +133,19 @@ function addReplicas(
   const { record, survey } = input;
   const { master } = record;
   // Nothing of the app may run here before.
-  if (fence) steps.add(master, `take the lease of ${fence.holder}`, fence);
+  if (fence) steps.add(master, `revoke the lease of ${fence.holder}`, fence);
   const volumes = arrivingVolumes(input);
   if (volumes.length === 0) return { from: '', snapshots: {} };
   const removed = addHidingVolumeRemoval(steps, input);
   const present = survey.volumes.filter((volume) => volumes.includes(volume) && !removed.includes(volume));
   const snapshots = snapshotsOf(survey.replicas, volumes);
-  steps.add(master, 'put the replicas in place', { kind: 'adopt', volumes, snapshots, from: '', present });
+  steps.add(master, 'restore the volumes from the replicas', {
+    kind: 'adopt',
+    volumes,
+    snapshots,
+    from: '',
+    present,
+  });
   return { from: '', snapshots };
 }
 

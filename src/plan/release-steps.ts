@@ -25,7 +25,7 @@ export function addFetch(
   const { commit } = release;
   const hosts = trial?.hosts;
   const fetch = { kind: 'fetch', folder, project, repo, branch, commit, from, hosts } as const;
-  steps.add(node, `fetch ${short(commit)} from ${from}`, fetch);
+  steps.add(node, `fetch commit ${short(commit)} from ${from}`, fetch);
 }
 
 /** No app waits for a slave that is away: it does not need it to run. */
@@ -42,12 +42,12 @@ export function addCertificates(
 ): void {
   const hosts = siteHosts(identity.name, record);
   if (hosts.length > 0)
-    steps.add(node, `take its certificates from ${from}`, { kind: 'certificates', node: from, hosts });
+    steps.add(node, `copy the TLS certificates from ${from}`, { kind: 'certificates', node: from, hosts });
 }
 
 /** What a node does that is to have the images of the master's release. */
 export function titleOfTaking({ record, insecure }: Pick<DeployInput, 'record' | 'insecure'>): string {
-  return insecure ? 'build the images' : `take the images from ${record.master}`;
+  return insecure ? 'build the images' : `copy the images from ${record.master}`;
 }
 
 /** A node gets the images that the step `from` has made or taken on the master. */
@@ -69,7 +69,7 @@ export function addAdmit(steps: Steps, { record, data, target }: DeployInput, no
   const { owner: tenant } = record;
   if (!tenant) return;
   const grows = data.from === 'volumes' && target === undefined;
-  steps.add(node, `get ready for apps of ${tenant}`, { kind: 'admit', tenant, grows });
+  steps.add(node, `prepare the node for tenant ${tenant}`, { kind: 'admit', tenant, grows });
 }
 
 /** For the step `build`: whose app is sealed, and where its members are that decide by majority. */
@@ -97,11 +97,17 @@ export function addStart(
   const { master } = record;
   const registered = existing?.record.master === master ? existing.record : undefined;
   const inherits = registered !== undefined && { inherits: true };
-  steps.add(master, 'start', { kind: 'start', folder, project, newVolumes, ...inherits });
+  steps.add(master, 'start the containers', { kind: 'start', folder, project, newVolumes, ...inherits });
   if (script) steps.add(master, `run ${script.script}`, { kind: 'inside', folder, project, ...script });
   const sites = upstreamsOf(record);
-  steps.add(master, 'wait until it is healthy', { kind: 'health', folder, project, sites, known });
-  steps.add(master, 'register its checks', registerAction(name, record, registered));
+  steps.add(master, 'wait until the containers are healthy', {
+    kind: 'health',
+    folder,
+    project,
+    sites,
+    known,
+  });
+  steps.add(master, 'register the Consul health checks', registerAction(name, record, registered));
 }
 
 /** After the commit each node that had a role keeps what its role now needs. */
@@ -130,7 +136,7 @@ export function addClearOn(
   const spared = [...(input.spared ?? []), ...externalVolumes(existing?.record, record), ...staying];
   const { name, project } = identity;
   const { stays, everything, volumes, isOut } = about;
-  steps.add(node, isOut ? 'remove what is left of the app' : 'remove what the old release left', {
+  steps.add(node, isOut ? 'remove the app from this node' : 'clean up the previous release', {
     kind: 'clear',
     folder: stays ? folder : '',
     project,
@@ -201,7 +207,7 @@ function addPruneOn(
   const keep = [...new Set([...past.flatMap(({ images }) => idsOf(images)), ...now])];
   const needed = { keep, ...(from && { from }), ...(isOut && { everything: true }) };
   const prune = { kind: 'prune', project: identity.project, ...needed } as const;
-  steps.add(node, 'let go of images that no release needs', prune, which);
+  steps.add(node, 'remove unused images', prune, which);
 }
 
 export function short(commit: string): string {

@@ -28,7 +28,7 @@ export function planRestore(input: RestoreInput): Plan {
   app.stop();
   putInPlace(steps, input, input.project, choices);
   app.start();
-  steps.seal('note that it is restored');
+  steps.seal('mark the restore as complete');
   addNewest(steps, { record, choices, live });
   return {
     app: name,
@@ -51,7 +51,7 @@ export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string
   const steps = newSteps(input.coordinator);
   const isThere = survey.volumes.includes(to);
   putInPlace(steps, input, '', [{ ...choice, volume: to }]);
-  steps.seal('note that it is restored');
+  steps.seal('mark the restore as complete');
   return {
     app: existing.name,
     operation: 'restore',
@@ -77,7 +77,11 @@ function putInPlace(steps: Steps, input: OnMaster, project: string, choices: rea
   const { from } = putAside(steps, input, replaced, { label: BEFORE_RESTORE, project });
   const { survey } = input;
   const { master } = input.existing.record;
-  addRestore(steps, { master, project, survey, title: 'put the snapshots in place', from }, choices);
+  addRestore(
+    steps,
+    { master, project, survey, title: 'restore the volumes from the snapshots', from },
+    choices,
+  );
 }
 
 /** Puts snapshots in the place of volumes; the step `from` has kept what those hold. */
@@ -110,10 +114,10 @@ export function addNewest(steps: Steps, restored: Restored): void {
   const { master, slave } = record;
   if (choices.length === 0) return;
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
-  const from = steps.add(master, 'make it the newest snapshot', { kind: 'promote', snapshots });
+  const from = steps.add(master, 'mark the restored snapshots as the newest', { kind: 'promote', snapshots });
   const volumes = replicated(restored);
   if (slave === null || !live.includes(slave) || volumes.length === 0) return;
-  steps.add(master, `send it to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1, from });
+  steps.add(master, `send the snapshots to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1, from });
 }
 
 /** Warns if the restored data cannot be sent to the slave. */

@@ -14,5 +14,5 @@ export const snapshotResult = z.object({ snapshots: z.record(z.string(), z.strin
 export function snapshotsOf(results: Results, from: string): Record<string, string> {
   const parsed = snapshotResult.safeParse(results.get(from));
   if (parsed.success) return parsed.data.snapshots;
-  throw new CoveyError('failed', `It needs what ${from} gives, and that has not been done.`);
+  throw new CoveyError('failed', `This step needs the result of step ${from}, which has not finished.`);
 }

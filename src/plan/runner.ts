@@ -69,11 +69,8 @@ export async function runPlan(
       await journal.end(step, entry.result);
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      if (journal.inDoubt()) {
-        const problems = ['it is not known whether it was committed'];
-        throw failure(step, error, { problems, remarks: [] });
-      }
-      throw failure(step, error, await undoAll(begun, options));
+      if (journal.inDoubt()) throw failure(step, error, [COMMIT_UNKNOWN]);
+      throw failure(step, error, describeUndo(await undoAll(begun, options)));
     }
   }
   return { warnings, results };
@@ -170,7 +167,7 @@ export async function undoAll(
       tell('UNDONE', -1, '');
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
-      problems.push(`${step.title} on ${step.node} could not be undone: ${message}`);
+      problems.push(`Cannot undo the step "${step.title}" on ${step.node}: ${message}`);
       stuck.add(step.node);
       tell('FAILED', -1, message);
     }
@@ -183,15 +180,20 @@ export function isUndoneAlone({ node, action }: Step): boolean {
   return kindOf(action).undoneAlone?.(action, node) ?? false;
 }
 
+const COMMIT_UNKNOWN =
+  'It is not known whether the operation was committed. covey will undo or finish it automatically.';
+
+function describeUndo({ problems, remarks }: Undone): string[] {
+  const summary =
+    problems.length === 0 ? 'The operation was undone.' : 'The undo is incomplete and will be retried.';
+  return [summary, ...problems, ...remarks];
+}
+
 /** Returns the cause with its output, then the step, then the result of the undo. */
-function failure(step: Step, error: CoveyError, { problems, remarks }: Undone): CoveyError {
+function failure(step: Step, error: CoveyError, outcome: readonly string[]): CoveyError {
   const code = error.code === 'internal' ? 'failed' : error.code;
-  const undone =
-    problems.length === 0
-      ? 'Everything is as it was.'
-      : `Not all of it is undone yet, and it is tried again: ${joinSentences(problems)}`;
   const where = `The step "${step.title}" failed on ${step.node}.`;
-  return new CoveyError(code, joinSentences([error.message, where, undone, ...remarks]), {
+  return new CoveyError(code, joinSentences([error.message, where, ...outcome]), {
     cause: error,
     ...(error.hint === undefined ? {} : { hint: error.hint }),
   });

@@ -96,13 +96,13 @@ export function addStartFirst(
   const { master, volumes } = record;
   const here = { folder, project };
   const keep = { kind: 'keep', volumes } as const;
-  const kept = volumes.length > 0 ? steps.add(master, 'keep a snapshot of each volume', keep) : '';
+  const kept = volumes.length > 0 ? steps.add(master, 'take a snapshot of each volume', keep) : '';
   const had = new Set(survey.containers.map(({ service }) => service));
   const counts = startFirst.services.map((service) => [service, had.has(service) ? 2 : 1]);
   const scale = Object.fromEntries(counts);
   const there = survey.containers.map(({ id }) => id);
-  const what = startFirst.isPart ? startFirst.services.join(', ') : 'it';
-  steps.add(master, `start ${what} beside the release before`, {
+  const what = startFirst.isPart ? `new containers of ${startFirst.services.join(', ')}` : 'new containers';
+  steps.add(master, `start the ${what} alongside the old ones`, {
     kind: 'beside',
     ...here,
     old: there,
@@ -110,11 +110,16 @@ export function addStartFirst(
   });
   // What runs on may have been restarted often enough in its time to be taken for broken.
   const sites = upstreamsOf(record);
-  steps.add(master, 'wait until it is healthy', { kind: 'health', ...here, sites, except: there });
-  steps.add(master, 'register its checks', registerAction(name, record, before.record));
+  steps.add(master, 'wait until the containers are healthy', {
+    kind: 'health',
+    ...here,
+    sites,
+    except: there,
+  });
+  steps.add(master, 'register the Consul health checks', registerAction(name, record, before.record));
   const { index } = before;
   const standIn = { kind: 'stand-in', name, project, old, ct, index } as const;
-  steps.add(master, 'have requests go to it once it is recorded', standIn);
+  steps.add(master, 'prepare to route requests to the new containers', standIn);
   return { from: kept, snapshots: {} };
 }
 
@@ -126,5 +131,5 @@ export function addRetire(
 ): void {
   const { name, project } = identity;
   const retire = { kind: 'retire', name, project, old, ct, index: before.index } as const;
-  steps.add(record.master, 'end the release before, once it has answered', retire);
+  steps.add(record.master, 'drain and remove the old containers', retire);
 }

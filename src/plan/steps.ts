@@ -73,7 +73,7 @@ export function newSteps(coordinator: string) {
   /** Gives its id; `which` tells two of a kind on one node apart, `app` is whose data it takes. */
   const add = (node: string, title: string, action: Action, which?: string, app?: string): string => {
     const id = `${action.kind}${which ? `-${which}` : ''}@${node}`;
-    if (list.some((step) => step.id === id)) throw new Error(`The plan has two steps ${id}.`);
+    if (list.some((step) => step.id === id)) throw new Error(`The plan has two steps with the ID ${id}.`);
     list.push({ id, node, title, afterCommit: committed, action, ...(app ? { app } : {}) });
     return id;
   };
@@ -83,7 +83,7 @@ export function newSteps(coordinator: string) {
     committed = true;
   };
   const acknowledge = (): void => {
-    add(coordinator, 'wait until every node serves it', { kind: 'acknowledge' });
+    add(coordinator, 'wait until every node has updated its routes', { kind: 'acknowledge' });
   };
   return {
     list,

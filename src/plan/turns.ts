@@ -54,7 +54,7 @@ export function createTurns(): Turns {
 }
 
 function givenUp(app: string): CoveyError {
-  const message = `What this node does for ${app} is given up: it is undone, or somebody else has the lock.`;
-  const hint = 'Look at the state of the app, then give the command again.';
+  const message = `Cancelled: the operation on ${app} is being undone, or another operation now holds the lock.`;
+  const hint = `Check the app with \`covey app ${app}\`, then run the command again.`;
   return new CoveyError('cancelled', message, { hint });
 }

@@ -4,7 +4,7 @@ import type { PastRelease } from '../app/releases.ts';
 import { formatAge } from '../durations.ts';
 import type { Problem } from '../problem.ts';
 import { createWarning, hasReason, readWarnings } from '../warnings.ts';
-import type { Choice } from './choose.ts';
+import { type Choice, volumeList } from './choose.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';
 import { goneVolumes, short } from './release-steps.ts';
@@ -43,9 +43,6 @@ const slaveDown = (node: string): Problem =>
     node,
     message: `The slave ${node} is down, so it does not receive this release now.`,
   });
-
-const volumeList = (volumes: readonly string[]): string =>
-  `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.join(', ')}`;
 
 /** The user may only have forgotten to name the slave. */
 function withoutSlave(former: string, { master, volumes }: AppRecord): Problem {

@@ -206,7 +206,7 @@ async function prepare(deps: Deps, operation: Operation, prepared: Prepared) {
   const isOld = target !== undefined || (old !== undefined && (old.commit ?? commit) === commit);
   const nodes = members.map(({ address }) => address);
   const inspect = { kind: 'inspect', folder, project, commit, isOld, nodes, ...before, ...judging } as const;
-  const read = releaseSchema.parse(await operation.prepare(master, 'read the release', inspect));
+  const read = releaseSchema.parse(await operation.prepare(master, 'validate the release', inspect));
   const counted = takingOnAll(read, master, members);
   const release = await withChangedSecrets(deps.vault, counted, { app: name, old }, signal);
   const lowered = owner ? assertJudged(owner, { takes: release.takes, others, hasRun, master }) : [];

@@ -50,12 +50,12 @@ export function refuseClashes(
   const names = namesOfOthers(app, others, { fresh, seen, course });
   const taken = [...clashes, ...names];
   if (taken.length === 0) return goOn(app, recorded.filter(isPair), course);
-  const message = `${app.name} claims what another app has: ${taken.join('; ')}.`;
-  const share = 'To share it: docs/reference/apps.md, "Sharing volumes and networks".';
+  const message = `${app.name} conflicts with another app: ${taken.join('; ')}.`;
+  const share = 'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
   const hint =
     names.length > 0
-      ? `Leave out the name in the compose file, or give another one. ${share}`
-      : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy its data before you destroy it: docs/guides/move.md, "Replace an app".';
+      ? `Remove or change the name in the compose file. ${share}`
+      : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.';
   throw new CoveyError('conflict', message, { hint });
 }
 
@@ -93,7 +93,7 @@ export async function newcomers(
 function goOn(app: App, pairs: readonly Taken[], course: Course): Problem[] {
   const apart = pairs.flatMap(({ value, other }) => whyApart(app, other, value, course) ?? []);
   if (apart.length === 0) return pairs.flatMap((pair) => pairWarning(app, pair, course));
-  const message = `${app.name} can't run on ${app.record.master}: ${apart.map(({ what }) => what).join('; ')}.`;
+  const message = `${app.name} cannot run on ${app.record.master}: ${apart.map(({ what }) => what).join('; ')}.`;
   throw new CoveyError('refused', message, { hint: [...new Set(apart.map(({ cure }) => cure))].join(' ') });
 }
 
@@ -113,7 +113,7 @@ function namesOfOthers(
     const other = others.find(({ name }) => projectOf(name) === project);
     // Who works on a volume by hand is no app, and a newer record says itself what is shared.
     if (kind === 'volume' && (!other || other.record.outside || isPair(value))) return [];
-    const somebody = project ? `the compose project ${project}` : 'somebody who made it by hand';
+    const somebody = project ? `the compose project ${project}` : 'a container that was created manually';
     return [`${kind} ${value} belongs to ${other?.name ?? somebody}`];
   });
   return [...new Set([...recorded, ...found])];
@@ -171,8 +171,8 @@ export function refuseSwarmClashes(
   const had = new Set(before ? tellClashes(before, swarm) : []);
   const taken = tellClashes(app, swarm).filter((clash) => !had.has(clash));
   if (taken.length === 0) return;
-  throw new CoveyError('conflict', `${app.name} claims what a swarm key has: ${taken.join('; ')}.`, {
-    hint: 'Change CADDYFILE or HAPROXY, or the swarm key in Consul.',
+  throw new CoveyError('conflict', `${app.name} conflicts with a swarm key: ${taken.join('; ')}.`, {
+    hint: "Change the app's CADDYFILE or HAPROXY, or change the swarm key in Consul.",
   });
 }
 

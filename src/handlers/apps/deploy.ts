@@ -101,13 +101,17 @@ async function assertRequest(
 /** @throws CoveyError `not-found` and `refused` where nobody knows which commit runs */
 function runningCommit(app: string, existing: Existing | undefined): string {
   if (existing === undefined)
-    throw new CoveyError('not-found', `There is no app ${app}, so there is no commit to keep.`, {
-      hint: 'Deploy it without --same-commit.',
+    throw new CoveyError('not-found', `There is no app ${app}, so it has no running commit.`, {
+      hint: 'Deploy the app without `--same-commit`.',
     });
   if (existing.record.commit !== undefined) return existing.record.commit;
-  throw new CoveyError('refused', `The record of ${app} does not say which commit runs.`, {
-    hint: 'Another program wrote it. Deploy it without --same-commit: from then on the commit is known.',
-  });
+  throw new CoveyError(
+    'refused',
+    `The running commit of ${app} is unknown, because another program wrote its record.`,
+    {
+      hint: 'Deploy the app once without `--same-commit`, which records the commit.',
+    },
+  );
 }
 
 /** Who asked, in the history. */
@@ -148,7 +152,10 @@ export async function takeOverByItself(
       const existing = findApp(records, app);
       const { record } = existing;
       if (record.master !== fence.holder || record.slave !== node || !record.takeover)
-        throw new CoveyError('refused', `${node} is not to take over ${app} from ${fence.holder} any more.`);
+        throw new CoveyError(
+          'refused',
+          `The automatic failover of ${app} from ${fence.holder} to ${node} no longer applies, because the app's record has changed.`,
+        );
       assertMaster(existing, live, { fromReplica: true });
       return {
         identity: findIdentity(record.repo_url, record.branch, known(records)),

@@ -18,7 +18,7 @@ export async function expectedOf(
   const { states = {} } = survey;
   // A peer of an older version does not tell what it has, nor what is lacking.
   const lacks = survey.states && Object.fromEntries(volumes.map((volume) => [volume, states[volume] ?? []]));
-  const title = 'estimate what is to be sent';
+  const title = 'estimate the amount of data to send';
   const found = lacks && (await lookAt(old.master, { operation, name, volumes, title, lacks }));
   const history = await operationsOf(kv, name, signal).catch(() => undefined); // no plan fails for it
   return { bytes: found?.lacking, hold: expectedHold(history ?? [], true) };

@@ -36,7 +36,7 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
     await assertSame(kv, app, index, operation.signal);
     const step: StepHere = (title, action) => operation.prepare(node, title, action);
     const balance = { kind: 'balance', name: app, project: here.project, record: '', index } as const;
-    const out = () => step('let the other nodes answer for it', { ...balance, in: false });
+    const out = () => step('route requests to the other nodes', { ...balance, in: false });
     try {
       if (failure) throw failure;
       if (isSlave) await ready(step);
@@ -54,12 +54,12 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
         { name: app, record, index },
         ifHeard(() => memory.nodes()),
       );
-    if (!isAlone) await step('wait until it is healthy', { kind: 'health', ...here, sites: [] });
-    await step('remove what the old release left', {
+    if (!isAlone) await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
+    await step('clean up the previous release', {
       ...{ kind: 'clear', ...here, name: app },
       ...{ everything: false, volumes: [], leftTo: '', past },
     });
-    await step('let it answer again', { ...balance, in: true });
+    await step('route requests to this node again', { ...balance, in: true });
     await letGo(step, wanted, keep);
   });
 }
@@ -169,11 +169,11 @@ async function obtain(
 /** Without any release it is not known which images are needed. */
 async function letGo(step: StepHere, { here, keep: known }: Wanted, keep: string[]): Promise<void> {
   if (known.length === 0) return;
-  await step('let go of images that no release needs', { kind: 'prune', project: here.project, keep });
+  await step('remove unused images', { kind: 'prune', project: here.project, keep });
 }
 
 /** Errors: `cancelled` where the record is another one by now. */
 async function assertSame(kv: Deps['kv'], app: string, index: number, signal: AbortSignal): Promise<void> {
   if ((await loadRecord(kv, app, signal))?.index === index) return;
-  throw new CoveyError('cancelled', `${app} has another release by now`);
+  throw new CoveyError('cancelled', `Cancelled: the record of ${app} has changed in the meantime.`);
 }

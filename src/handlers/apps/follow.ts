@@ -29,37 +29,40 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
     const about = { app, branch: record.branch, notBetween: '', url: '', secret: '', report: '', trials: '' };
     if (off) {
       if (request.webhook || `${request.notBetween}${request.report}${request.trials}` !== '')
-        throw new CoveyError('invalid', 'An app that does not follow has neither hours nor a git server.', {
-          hint: 'Leave out --off, or all else.',
-        });
+        throw new CoveyError(
+          'invalid',
+          '`--off` cannot be combined with options that configure automatic deploys.',
+          {
+            hint: 'Remove either `--off` or the other options.',
+          },
+        );
       // Else the compose file would have it follow again.
       if (record.follow) await kv.put(`${FOLLOW_PREFIX}${app}`, OFF, signal);
       else await kv.remove(`${FOLLOW_PREFIX}${app}`, undefined, signal);
-      logger.info({ app, by: caller.name }, 'follows its branch no more');
+      logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
       return about;
     }
     if (request.asDeclared) {
       if (!record.follow)
-        throw new CoveyError(
-          'refused',
-          `The compose file of ${app} does not say that it follows its branch.`,
-          {
-            hint: 'Write "x-covey: { follow: true }" there and deploy it, or leave out --as-declared.',
-          },
-        );
+        throw new CoveyError('refused', `The compose file of ${app} does not enable automatic deploys.`, {
+          hint: 'Add `x-covey: { follow: true }` to the compose file and deploy the app, or omit `--as-declared`.',
+        });
       const told = await changeFollow(kv, app, signal, (before) => {
         const declared = declaredFollow(undefined, record);
         // Their try-outs go with them, whoever has said that there are any.
         return declared && { ...declared, requests: before?.requests ?? [] };
       });
-      logger.info({ app, by: caller.name }, 'follows its branch as its compose file says');
+      logger.info(
+        { app, by: caller.name },
+        "Automatic deploys now use the settings in the app's compose file",
+      );
       return { ...about, ...(told && saidOf(told)) };
     }
     const hours = askedHours(request.notBetween, request.zone);
     const trials = askedTrials(request.trials);
     if (trials && record.trial)
-      throw new CoveyError('invalid', `${app} is a try-out itself.`, {
-        hint: `Name the app that it is a copy of: ${record.trial.of}.`,
+      throw new CoveyError('invalid', `${app} is a preview, so it cannot have previews of its own.`, {
+        hint: `Run the command for the original app, ${record.trial.of}.`,
       });
     if (request.reportOtherHost && caller.role === 'tenant')
       throw new CoveyError('denied', 'A tenant cannot report commit statuses to another host.', {
@@ -67,9 +70,13 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       });
     const report = reportOf(request, record.repo_url);
     if (report && !(await vault.find({ app, owner: record.owner, name: API_TOKEN }, signal)))
-      throw new CoveyError('refused', `${app} has no secret ${API_TOKEN}, by which the API lets covey in.`, {
-        hint: `Make a token there, and give it to covey secret set ${app} ${API_TOKEN} --trim`,
-      });
+      throw new CoveyError(
+        'refused',
+        `${app} has no secret ${API_TOKEN}, which covey needs to call the git server's API.`,
+        {
+          hint: `Create an API token on the git server, and pass it to \`covey secret set ${app} ${API_TOKEN} --trim\`.`,
+        },
+      );
     const id = randomUUID();
     const made = request.webhook ? await vault.derive(purposeOf(app, id), undefined, signal) : undefined;
     const { user: by = caller.name, role } = caller;
@@ -82,7 +89,7 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       ...(trials !== undefined && { trials: trials ?? undefined }),
       ...(made && { webhook: { key: made.key, id } }),
     }));
-    logger.info({ app, by: caller.name }, 'follows its branch');
+    logger.info({ app, by: caller.name }, 'Automatic deploys were enabled for the app');
     return {
       ...about,
       ...(next && saidOf(next)),

@@ -45,11 +45,11 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
       operation,
       name: app,
       volumes: record.volumes,
-      title: 'look what is left',
+      title: 'inspect the remaining containers and volumes',
     });
     const isSlave = record.slave === node;
     const releases = await releasesOf(deps, operation);
-    await operation.prepare(node, `leave it to ${record.master}`, {
+    await operation.prepare(node, `remove the app, which now runs on ${record.master}`, {
       kind: 'clear',
       folder: isSlave ? deployFolder(deps.deployRoot, app, record) : '',
       project,
@@ -67,7 +67,7 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
     // A rollback takes them from where the release ran.
     const keep = releases.filter(({ images }) => images.node === node).flatMap(({ images }) => idsOf(images));
     const prune = { kind: 'prune', project, keep, everything: true } as const;
-    await operation.prepare(node, 'let go of images that no release needs', prune);
+    await operation.prepare(node, 'remove unused images', prune);
   });
 }
 
@@ -80,5 +80,5 @@ async function clearOlder(deps: Deps, { name, record }: Existing, operation: Ope
   const past = pastFrom(name, record, await releasesOf(deps, operation));
   const here = { folder: deployFolder(deps.deployRoot, name, record), project: projectOf(name), name };
   const action: Action = { kind: 'clear', ...here, everything: false, volumes: [], leftTo: '', past };
-  await operation.prepare(deps.node, 'remove what other releases have left', action);
+  await operation.prepare(deps.node, 'clean up other releases', action);
 }

@@ -31,7 +31,7 @@ export async function lookAt(
     lacks?: Survey['states'];
   },
 ): Promise<Survey> {
-  const { operation, name, title = 'look what runs', source, host, first } = about;
+  const { operation, name, title = 'inspect the containers and volumes', source, host, first } = about;
   const { replicas = false, answers = false, states, lacks } = about;
   const volumes = [...about.volumes];
   const { names = { volumes, containers: [] } } = about;

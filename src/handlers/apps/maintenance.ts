@@ -21,14 +21,14 @@ export function maintenance({
   return async ({ app, on }, { signal, caller }) => {
     const begun = Date.now();
     if (app === '' || !(await kv.get(`${APP_PREFIX}${app}`, { signal })))
-      throw new CoveyError('not-found', `There is no app ${app || '(no name given)'}.`, {
-        hint: 'covey apps lists them.',
+      throw new CoveyError('not-found', app ? `There is no app ${app}.` : 'No app was specified.', {
+        hint: 'Run `covey apps` to list the apps.',
       });
     const key = `${MAINTENANCE_PREFIX}${app}`;
     const was = (await kv.get(key, { signal, consistent: true })) !== undefined;
     const value = on ? JSON.stringify({ by: caller.name, since: new Date().toISOString() }) : undefined;
     await setMaintained(kv, app, value, signal);
-    logger.info({ app, by: caller.name }, `maintenance ${on ? 'begins' : 'ends'}`);
+    logger.info({ app, by: caller.name }, `Maintenance mode was turned ${on ? 'on' : 'off'} for the app`);
     if (was === on) return {};
     const ended = { id: randomUUID(), coordinator: node, begun, ended: Date.now(), by: caller.name };
     await noteOperation({ kv, logger, app }, (history) =>

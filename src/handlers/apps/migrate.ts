@@ -43,15 +43,19 @@ export function migrate(deps: Deps): StreamHandler<MigrateRequest__Output, Progr
 /** @throws CoveyError `invalid` where it is not said which two apps are meant, `not-found` */
 function partiesOf(records: Records, { source: from, target: to }: MigrateRequest__Output): Parties {
   if (!from?.name && !from?.repo && !from?.branch)
-    throw new CoveyError('invalid', 'No source given.', { hint: 'Name the app whose data is to be taken.' });
+    throw new CoveyError('invalid', 'No source app was specified.', {
+      hint: 'Specify the app to copy the data from.',
+    });
   if (!to?.name && !to?.repo && !to?.branch)
-    throw new CoveyError('invalid', 'No target given.', { hint: 'Name the app that is to get the data.' });
+    throw new CoveyError('invalid', 'No target app was specified.', {
+      hint: 'Specify the app to copy the data to.',
+    });
   const source = find(records, from);
   const { repo_url: repo, branch } = source.record;
   const target = find(records, { ...to, repo: to.repo || repo, branch: to.branch || branch });
   if (source.name !== target.name) return { source, target };
-  throw new CoveyError('invalid', `${source.name} is both source and target.`, {
-    hint: 'Name two different apps.',
+  throw new CoveyError('invalid', `${source.name} is both the source and the target.`, {
+    hint: 'Specify two different apps.',
   });
 }
 
@@ -111,12 +115,12 @@ async function look(deps: Deps, operation: Operation, { name, record }: Existing
   const title = `read the release of ${name}`;
   const release = releaseSchema.parse(await operation.prepare(master, title, inspect, source));
   const volumes = release.volumes.map((volume) => volume.full);
-  const about = { operation, name, volumes, title: `look what ${name} has`, source };
+  const about = { operation, name, volumes, title: `inspect the containers and volumes of ${name}`, source };
   return { release, survey: await lookAt(master, about) };
 }
 
 function nothing({ source, target }: { source: string; target: string }): CoveyError {
-  return new CoveyError('refused', `${source} has nothing that ${target} may take.`, {
-    hint: 'A volume goes over where both compose files give it the same name and the replicating driver, and that of the target has no label "nonmigrable": docs/guides/migrate.md.',
+  return new CoveyError('refused', `${source} has no volume that can be copied to ${target}.`, {
+    hint: 'Declare a replicated volume with the same name in both compose files, without the `nonmigrable` label in the target. See docs/guides/migrate.md.',
   });
 }

@@ -32,12 +32,12 @@ export async function isNewest(
   if (images.length === 0 || images.some(mayBeNewer)) return false;
   const silent = images.filter(({ newest }) => newest === '');
   if (silent.length > 0) {
-    const reasons = silent.map(({ image, error }) => `${image}: ${error}`).join('; ');
+    const reasons = silent.map(({ image, error }) => `${image}: ${error}`);
     throw new CoveyError(
       'unavailable',
-      `Whether there is anything newer for ${app} is not known. ${reasons}`,
+      joinSentences([`Cannot check whether ${app} has newer images.`, ...reasons]),
       {
-        hint: "Look at the login of the app's master, and whether it reaches the registry.",
+        hint: "Check that the app's master can reach the registry and is logged in to it.",
       },
     );
   }

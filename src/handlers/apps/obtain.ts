@@ -46,7 +46,7 @@ interface Refusal {
 export async function obtain(input: Obtain): Promise<Obtained> {
   const { operation, nodes, master, fetch } = input;
   const refusals: Refusal[] = [];
-  const title = `fetch ${fetch.commit === '' ? fetch.branch : short(fetch.commit)}`;
+  const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${short(fetch.commit)}`}`;
   const fetched = async (node: string) => {
     try {
       const found = fetchResult.parse(await operation.prepare(node, title, fetch));
@@ -79,7 +79,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
       warnUnreachable(`${master} cannot reach the repository, so it gets the release from ${node}.`);
       const { commit } = found;
       const taking = { ...fetch, commit, from: node };
-      await operation.prepare(master, `fetch ${short(commit)} from ${node}`, taking);
+      await operation.prepare(master, `fetch commit ${short(commit)} from ${node}`, taking);
       return found;
     } finally {
       // Also where it failed: a fetch that was cut off from us may have ended well there.
@@ -92,7 +92,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
   );
   const { commit, release } = fetch.ran;
   const taking = { ...fetch, commit, from: master, release };
-  await operation.prepare(master, `take ${short(commit)} as it is here`, taking);
+  await operation.prepare(master, `use the local copy of commit ${short(commit)}`, taking);
   return { commit, takenFrom: master };
 }
 
@@ -136,7 +136,7 @@ function unreached(refusals: readonly Refusal[]): CoveyError {
   const reasons = [...nodesBy].map(
     ([message, all]) => `${all.map(({ node }) => node).join(', ')}: ${message}`,
   );
-  return new CoveyError('unavailable', `No live node reaches the repository. ${reasons.join('\n')}`, {
+  return new CoveyError('unavailable', `No live node can reach the repository. ${reasons.join('\n')}`, {
     cause: first?.error,
     ...(first?.error.hint === undefined ? {} : { hint: first.error.hint }),
   });

@@ -39,9 +39,9 @@ export async function ownerOf(
   if (user?.role === 'tenant' && user.removed !== true) return { name, limits: user.limits ?? NO_LIMITS };
   const fault = new CoveyError(
     'refused',
-    `${existing?.name} is an app of ${name}, who is no tenant any more.`,
+    `${existing?.name} belongs to ${name}, who is no longer a tenant.`,
     {
-      hint: `What ran before can be deployed again and moved. For a new commit make ${name} a tenant again, with limits.`,
+      hint: `To deploy a new commit, make ${name} a tenant again, with quotas. Commits that have already run can still be deployed and moved.`,
     },
   );
   // It is refused when its commit is known.
@@ -120,7 +120,7 @@ export async function judgeAgain(
 export function tooOld(node: string): CoveyError {
   return new CoveyError(
     'refused',
-    `The peer of ${node} has an older version, which judges no app of a tenant.`,
+    `${node} runs an older version of covey, which cannot check a tenant's app against the tenant policy.`,
     {
       hint: `Upgrade ${node}, or deploy to another node.`,
     },
@@ -152,8 +152,8 @@ export function identityFor(
 }
 
 function taken(name: string): CoveyError {
-  return new CoveyError('conflict', `The name ${name} is taken.`, {
-    hint: 'Deploy another branch, or a repository with another path, or ask who runs the cluster.',
+  return new CoveyError('conflict', `The app name ${name} is already taken.`, {
+    hint: "Deploy another branch or a repository with another path, or contact the cluster's admin.",
   });
 }
 

@@ -37,7 +37,7 @@ function asked(
   if (clone) return operations.Clone({ ...clone, planOnly }, call);
   if (migrate) return operations.Migrate({ ...migrate, planOnly }, call);
   if (rollback) return operations.Rollback({ ...rollback, planOnly }, call);
-  throw new CoveyError('invalid', 'No operation is given to be planned.', {
-    hint: 'Set one of deploy, destroy, snapshot, restore, clone, migrate and rollback.',
+  throw new CoveyError('invalid', 'The request does not specify an operation to plan.', {
+    hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate` or `rollback`.',
   });
 }

@@ -66,7 +66,9 @@ export function pushedHere({ pushed }: Pick<Deps, 'pushed'>): Handlers['Peer']['
 }
 
 const startSchema = z.object({
-  repo: z.string().refine(isPushed, 'is not covey:NAME, with a name of a to z, 0 to 9, ".", "_" and "-"'),
+  repo: z
+    .string()
+    .refine(isPushed, 'must be covey:NAME, and NAME may contain only a-z, 0-9, ".", "_" and "-"'),
   branch: z.string(),
   commit: z.string(),
   master: z.string(),
@@ -83,11 +85,11 @@ async function readStart(
   const iterator = inputs[Symbol.asyncIterator]();
   const { value: first, done } = await iterator.next();
   if (done || !first.start)
-    throw new CoveyError('invalid', 'The first message of a push says what comes, and this one does not.');
+    throw new CoveyError('invalid', 'The first message of a push must contain the `start` field.');
   const { success, data: start, error } = startSchema.safeParse(first.start);
   if (!success) {
     const problems = error.issues.map(({ path, message }) => `${path.join('.')} ${message}`).join('; ');
-    throw new CoveyError('invalid', `What is pushed is not well said: ${problems}`);
+    throw new CoveyError('invalid', `Invalid push request: ${problems}.`);
   }
   assertBranch(start.branch);
   assertCommit(start.commit);
@@ -176,8 +178,8 @@ async function spread(
 }
 
 const overtaken = (app: string) =>
-  new CoveyError('locked', `Somebody else has just pushed to ${app}.`, {
-    hint: 'Push again: then it is compared with that.',
+  new CoveyError('locked', `Another push to ${app} finished while this one was in progress.`, {
+    hint: 'Push again. Your commit is then compared with the one that was just pushed.',
   });
 
 /** What Consul's leader has of a branch that was pushed; undefined: nothing. */

@@ -24,8 +24,8 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
   return (request, call) => {
     const { app, codeOnly, dataOnly, wait, planOnly } = request;
     if (codeOnly && dataOnly)
-      throw new CoveyError('invalid', 'Only the code and only the data leave nothing to roll back.', {
-        hint: 'Leave out --code-only or --data-only.',
+      throw new CoveyError('invalid', '`--code-only` and `--data-only` cannot be used together.', {
+        hint: 'Use one of them, or omit both to roll back the code and the data.',
       });
     if (dataOnly) {
       const asked = { app, kind: 'rollback', wait, planOnly } as const;
@@ -80,8 +80,8 @@ async function planData(deps: Deps, request: RollbackRequest__Output, found: Fou
   const target: PastRelease = findTarget(existing, await loadReleases(deps.kv, name, signal), request);
   const choices = choicesOf(target, record.volumes);
   if (choices.length === 0) {
-    const message = `No snapshot was kept with ${target.record.deploy_id} of a volume that ${name} has.`;
-    const hint = `covey snapshots ${name} lists all snapshots, and covey restore puts them in place.`;
+    const message = `Release ${target.record.deploy_id} has no snapshot of any current volume of ${name}.`;
+    const hint = `Run \`covey snapshots ${name}\` to list all snapshots, and \`covey restore\` to restore one.`;
     throw new CoveyError('refused', message, { hint });
   }
   const replaced = choices.map(({ volume }) => volume);

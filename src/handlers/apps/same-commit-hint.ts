@@ -15,7 +15,7 @@ export function sameCommitHint(
     onFetched(commit: string): void {
       if (running?.commit === undefined || running.commit === commit) return;
       if (requested.commit !== '' || requested.master === running.master) return;
-      advice = `The move also tried to deploy a newer commit, ${commit.slice(0, 10)}. To move the running commit ${running.commit.slice(0, 10)} instead, add --same-commit.`;
+      advice = `The move also tried to deploy a newer commit, ${commit.slice(0, 10)}. To move the running commit ${running.commit.slice(0, 10)} instead, add \`--same-commit\`.`;
     },
     explain(thrown: unknown): unknown {
       const { code, message, hint } = asCoveyError(thrown);

@@ -66,14 +66,14 @@ function hintFor({ name, record: { master } }: App, others: readonly App[], oldM
   const forEach = (command: (other: string) => string) => others.map((other) => command(other.name));
   const theirs = others[0]?.record.master;
   if (oldMaster === undefined)
-    return `Deploy or restore it with --master ${theirs}, or give it another host.`;
+    return `Deploy or restore the app with \`--master ${theirs}\`, or use another host name.`;
   if (oldMaster === master)
-    return `Move it before it gets this host: covey move ${name} --to ${theirs} --same-commit.`;
+    return `Move the app before you add this host: run \`covey move ${name} --to ${theirs} --same-commit\`.`;
   const commands = [
     ...forEach((other) => `covey maintenance on ${other}`),
     `covey move ${name} --to ${master} --same-commit`,
     ...forEach((other) => `covey move ${other} --to ${master} --same-commit`),
     ...forEach((other) => `covey maintenance off ${other}`),
   ];
-  return `Move them together: ${commands.join(' && ')}`;
+  return `To move the apps together, run \`${commands.join(' && ')}\`.`;
 }

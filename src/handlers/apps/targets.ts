@@ -1,6 +1,7 @@
 import type { Member } from '../../consul/members.ts';
 import { CoveyError } from '../../errors.ts';
 import type { Survey } from '../../plan/actions/survey.ts';
+import { volumeList } from '../../plan/choose.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 
 /**
@@ -11,13 +12,13 @@ export function liveMember(role: 'master' | 'slave', name: string, members: read
   const member = members.find((each) => each.name === name);
   if (!member) {
     const names = members.map((each) => each.name).join(', ');
-    throw new CoveyError('invalid', `No node is named ${name} (${role}).`, {
-      hint: `The nodes are: ${names}.`,
+    throw new CoveyError('invalid', `Cannot use ${name} as the ${role}: there is no such node.`, {
+      hint: `Choose one of these nodes: ${names}.`,
     });
   }
   if (member.state !== 'alive') {
-    const message = `The node ${name} (${role}) is not alive: Consul says "${member.state}".`;
-    const hint = 'Name a live node, or bring this one back: covey nodes shows them.';
+    const message = `Cannot use ${name} as the ${role}: Consul reports the node as "${member.state}".`;
+    const hint = 'Bring the node back, or choose a live one. Run `covey nodes` to list the nodes.';
     throw new CoveyError('refused', message, { hint });
   }
   return member;
@@ -35,12 +36,12 @@ export function placesOf(
   const master = stays?.master ?? named;
   const slave = other || (stays?.slave ?? '');
   if (!master)
-    throw new CoveyError('invalid', 'No master given.', {
-      hint: 'Name the node that runs the app: --master NODE. covey nodes lists them.',
+    throw new CoveyError('invalid', 'No master was specified.', {
+      hint: 'Choose the node that runs the app with `--master NODE`. Run `covey nodes` to list the nodes.',
     });
   if (slave === master)
-    throw new CoveyError('invalid', `Master and slave are both ${master}.`, {
-      hint: 'Name two different nodes.',
+    throw new CoveyError('invalid', `${master} cannot be both the master and the slave.`, {
+      hint: 'Specify two different nodes.',
     });
   return { master, slave };
 }
@@ -48,7 +49,7 @@ export function placesOf(
 /** @throws CoveyError `refused` where nobody else can stand in for the app's master */
 export function assertMasterAlive({ name, record }: Existing, live: readonly string[]): void {
   if (live.includes(record.master)) return;
-  throw new CoveyError('refused', `${record.master}, the master of ${name}, is dead or cut off.`, {
+  throw new CoveyError('refused', `${record.master}, the master of ${name}, is down or unreachable.`, {
     hint: `Bring ${record.master} back first: it has the only copy of the newest data.`,
   });
 }
@@ -57,7 +58,7 @@ export function assertMasterAlive({ name, record }: Existing, live: readonly str
 export function assertMasterLost({ name, record }: Existing, live: readonly string[]): void {
   if (!live.includes(record.master)) return;
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
-    hint: 'Destroy it without --lost.',
+    hint: 'Destroy the app without `--lost`.',
   });
 }
 
@@ -76,22 +77,22 @@ export function assertMaster(
 ): void {
   if (!existing) {
     if (!fromReplica) return;
-    throw new CoveyError('not-found', 'There is no such app, so there is no replica to take over from.', {
-      hint: 'Deploy it without --from-replica.',
+    throw new CoveyError('not-found', 'The app does not exist, so there is no replica to fail over to.', {
+      hint: 'Deploy the app without `--from-replica`.',
     });
   }
   const { name, record } = existing;
   const isAlive = live.includes(record.master);
   if (fromReplica && isAlive)
     throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
-      hint: 'Deploy without --from-replica: its data is newer than any replica.',
+      hint: "Deploy without `--from-replica`: the master's data is newer than any replica.",
     });
   if (!fromReplica && !isAlive) {
     const replica = record.slave
-      ? `, or let ${record.slave} take over from its replica (--master ${record.slave} --from-replica)`
+      ? ` To fail over to ${record.slave} and lose the writes since the last replication, deploy with \`--master ${record.slave} --from-replica\`.`
       : '';
-    throw new CoveyError('refused', `${record.master}, the master of ${name}, is dead or cut off.`, {
-      hint: `Bring ${record.master} back, then deploy again: its data is the newest there is${replica}.`,
+    throw new CoveyError('refused', `${record.master}, the master of ${name}, is down or unreachable.`, {
+      hint: `Bring ${record.master} back, then deploy again: it has the newest data.${replica}`,
     });
   }
 }
@@ -109,10 +110,10 @@ export function assertReplicas(
   const missing = volumes.filter((volume) => !(volume in replicas));
   if (missing.length === 0) return;
   const { slave } = existing.record;
-  throw new CoveyError('refused', `${master} holds no replica of ${missing.join(', ')}.`, {
+  throw new CoveyError('refused', `${master} has no replica of ${volumeList(missing)}.`, {
     hint:
       slave && slave !== master
-        ? `The slave is ${slave}: let it take over.`
-        : `Bring ${existing.record.master} back: it has the only copy.`,
+        ? `Fail over to the app's slave instead, with \`--master ${slave}\`.`
+        : `Bring ${existing.record.master} back: it has the only copy of the data.`,
   });
 }

@@ -30,19 +30,19 @@ export async function containersOf(
   const all = await engine.containers({ project: projectOf(app), signal });
   if (all.length === 0) {
     throw new CoveyError('not-found', `${app} has no container on ${node}.`, {
-      hint: `covey app ${app} tells what is wrong with it.`,
+      hint: `Run \`covey app ${app}\` to see the app's state and problems.`,
     });
   }
   const services = [...new Set(all.map((one) => one.service))];
   if (service !== '' && !services.includes(service)) {
-    throw new CoveyError('not-found', `${app} has no container of a service ${service}.`, {
-      hint: `Its services are: ${services.join(', ')}.`,
+    throw new CoveyError('not-found', `${app} has no container for service ${service}.`, {
+      hint: `Choose one of these services: ${services.join(', ')}.`,
     });
   }
   const found = all.filter((one) => isWanted(wanted, one));
   if (found.length > 0) return found;
   throw new CoveyError('not-found', `${app} has no container ${container} on ${node}.`, {
-    hint: `Its containers are: ${all.map(({ name }) => name).join(', ')}.`,
+    hint: `Choose one of these containers: ${all.map(({ name }) => name).join(', ')}.`,
   });
 }
 
@@ -58,12 +58,12 @@ export function nodeMeant(existing: Existing, named: string, members: readonly M
   const all = [record.master, ...furtherNodes(record)];
   if (node === record.master) assertMasterAlive(existing, live);
   else if (!all.includes(node)) {
-    throw new CoveyError('refused', `${name} runs nothing on ${node}.`, {
-      hint: `It runs on: ${all.join(', ')}.`,
+    throw new CoveyError('refused', `${name} runs no services on ${node}.`, {
+      hint: `Choose one of the app's nodes: ${all.join(', ')}.`,
     });
   } else if (!live.includes(node)) {
-    throw new CoveyError('refused', `${node}, which runs services of ${name}, is dead or cut off.`, {
-      hint: `It runs on: ${all.join(', ')}. See covey nodes for which of them are alive.`,
+    throw new CoveyError('refused', `${node}, which runs services of ${name}, is down or unreachable.`, {
+      hint: `Choose another of the app's nodes: ${all.join(', ')}. Run \`covey nodes\` to see which are alive.`,
     });
   }
   return node;

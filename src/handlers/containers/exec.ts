@@ -19,7 +19,7 @@ export function exec(deps: Pick<Deps, 'kv' | 'members' | 'nodes' | 'logger'>): H
     const on = nodeMeant(existing, start.node, await deps.members());
     deps.logger.info(
       { app, service, container, argv, caller: caller.name, on },
-      'Has a command run in an app',
+      "Forwarding an exec request to the app's node",
     );
     yield* deps.nodes.exec(on, joined(first, rest), signal);
   };
@@ -43,7 +43,7 @@ export function containerExec(deps: ExecDeps): Handlers['Peer']['ContainerExec']
     const { start, rest } = await readStart(inputs);
     const { id, name } = choose(await containersOf(deps, start, signal), start, node);
     const { app, argv, size } = start;
-    logger.info({ app, container: name, argv, from: caller.name }, 'Runs a command in a container');
+    logger.info({ app, container: name, argv, from: caller.name }, 'Running a command in a container');
     const ending = new AbortController();
     const within = AbortSignal.any([signal, ending.signal]);
     const session = await engine.openExec(id, { ...start, size: size ?? undefined, name, signal: within });
@@ -61,7 +61,11 @@ export function containerExec(deps: ExecDeps): Handlers['Peer']['ContainerExec']
 /** Hands on what the caller sends, as fast as the command takes it. */
 async function feed(inputs: AsyncIterable<ExecInput__Output>, session: ExecSession): Promise<void> {
   for await (const { stdin, resize, start } of inputs) {
-    if (start) throw new CoveyError('invalid', 'Only the first message of an exec says what to start.');
+    if (start)
+      throw new CoveyError(
+        'invalid',
+        'Only the first message of an exec request may contain the `start` field.',
+      );
     if (resize) await session.resize(readSize(resize));
     else if (stdin) await session.write(stdin);
   }
@@ -77,19 +81,23 @@ function choose(
   const services = [...new Set(found.map((one) => one.service))];
   if (services.length > 1 && service === '' && container === '') {
     throw new CoveyError('invalid', `${app} has several services: ${services.join(', ')}.`, {
-      hint: 'Name the one that is meant: --service.',
+      hint: 'Choose one with `--service NAME`.',
     });
   }
   const running = found.find(({ state }) => state === 'running');
   if (running) return running;
   const states = found.map(({ name, state }) => `${name} is ${state}`).join(', ');
-  throw new CoveyError('refused', `No container to run it in runs on ${node}: ${states}.`, {
-    hint: `covey logs ${app} shows what it wrote, covey app ${app} what is wrong.`,
-  });
+  throw new CoveyError(
+    'refused',
+    `Cannot run the command, because no matching container is running on ${node}: ${states}.`,
+    {
+      hint: `Run \`covey logs ${app}\` to see the app's output, and \`covey app ${app}\` to see its problems.`,
+    },
+  );
 }
 
 // An argument may be anything but what no program can be given.
-const argument = z.string().regex(/^[^\0]*$/u, 'has a NUL');
+const argument = z.string().regex(/^[^\0]*$/u, 'must not contain a NUL character');
 const size = z.object({
   rows: z.number().int().min(1).max(10_000),
   columns: z.number().int().min(1).max(10_000),
@@ -99,10 +107,10 @@ const startSchema = z.object({
   app: z.string().min(1),
   service: z.string(),
   container: z.string(),
-  argv: z.tuple([argument.min(1, 'is empty')], argument),
+  argv: z.tuple([argument.min(1, 'must not be empty')], argument),
   tty: z.boolean(),
-  environment: z.array(argument.regex(/^[A-Za-z_][A-Za-z0-9_]*=/, 'is not NAME=value')),
-  user: z.string().regex(/^[A-Za-z0-9._:-]*$/, 'is no user'),
+  environment: z.array(argument.regex(/^[A-Za-z_][A-Za-z0-9_]*=/, 'must have the form NAME=value')),
+  user: z.string().regex(/^[A-Za-z0-9._:-]*$/, 'must be a valid user name or ID'),
   size: size.nullish(),
   node: z.string(),
 });
@@ -119,20 +127,17 @@ export async function readStart(
   const iterator = inputs[Symbol.asyncIterator]();
   const { value: first, done } = await iterator.next();
   if (done || !first.start) {
-    throw new CoveyError(
-      'invalid',
-      'The first message of an exec says what to start, and this one does not.',
-    );
+    throw new CoveyError('invalid', 'The first message of an exec request must contain the `start` field.');
   }
   const { success, data, error } = startSchema.safeParse(first.start);
   if (success) return { start: data, first, rest: { [Symbol.asyncIterator]: () => iterator } };
   const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
-  throw new CoveyError('invalid', `What to run is not well said: ${problems}`);
+  throw new CoveyError('invalid', `Invalid exec request: ${problems}.`);
 }
 
 /** @throws CoveyError `invalid` */
 function readSize(given: unknown): { rows: number; columns: number } {
   const { success, data } = size.safeParse(given);
   if (success) return data;
-  throw new CoveyError('invalid', 'A terminal has from 1 to 10000 rows and columns.');
+  throw new CoveyError('invalid', 'Invalid terminal size: rows and columns must be between 1 and 10000.');
 }

@@ -143,8 +143,8 @@ export interface LogBounds {
 export function readBounds({ tail, since }: LogsRequest__Output): LogBounds {
   const lines = tail ?? (since === '' ? USUAL_TAIL : LONGEST_TAIL);
   if (lines < 0 || lines > LONGEST_TAIL) {
-    throw new CoveyError('invalid', `tail is ${lines}, and has to be from 0 to ${LONGEST_TAIL}.`, {
-      hint: 'Of what is older `docker logs` on the node tells, or where the logs are shipped to.',
+    throw new CoveyError('invalid', `\`--tail\` must be between 0 and ${LONGEST_TAIL}, but is ${lines}.`, {
+      hint: 'For older lines, run `docker logs` on the node, or search the system that collects your logs.',
     });
   }
   return { tail: lines, since: since === '' ? undefined : parseMoment(since, Date.now(), 'first') };

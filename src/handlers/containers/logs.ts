@@ -23,8 +23,8 @@ export function logs(deps: Pick<Deps, 'kv' | 'members' | 'nodes'>): Handlers['Cl
       const existing = findApp(await loadRecords(deps.kv, signal), request.app);
       const node = nodeMeant(existing, request.node, await deps.members());
       if (node === before) {
-        throw new CoveyError('unavailable', `${node} does not follow the log of ${request.app} any more.`, {
-          hint: 'Ask again: the app may just have been moved.',
+        throw new CoveyError('unavailable', `${node} stopped streaming the logs of ${request.app}.`, {
+          hint: 'Run the command again. The app may have just moved.',
         });
       }
       yield* deps.nodes.logs(node, asked, signal);

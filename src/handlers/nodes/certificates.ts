@@ -24,15 +24,18 @@ export function internalRoot({ storage, encrypted }: CertificateDeps): Handlers[
     assertEncrypted(encrypted);
     const root = await storage.root();
     if (root?.fingerprint === fingerprint) return { certificate: root.certificate, key: root.key };
-    throw new CoveyError('not-found', `This node has no root with the fingerprint ${fingerprint}.`);
+    throw new CoveyError(
+      'not-found',
+      `This node has no root certificate with the fingerprint ${fingerprint}.`,
+    );
   };
 }
 
 /** @throws CoveyError `refused` without TLS: no key leaves the node then */
 export function assertEncrypted(encrypted: boolean): void {
   if (encrypted) return;
-  throw new CoveyError('refused', 'Keys cross between nodes by TLS only.', {
-    hint: 'This cluster runs without: see docs/guides/node-certificates.md.',
+  throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
+    hint: 'Set up node certificates. See docs/guides/node-certificates.md.',
   });
 }
 
@@ -42,10 +45,10 @@ export function rootCertificate({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['
     const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });
     if (entry !== undefined) return parseInternalRoot(entry.value);
     const hint =
-      'A node does as soon as its peer and its Caddy run; see docker logs covey-peer. Without TLS between peers none does.';
+      'Check `docker logs covey-peer` on a node. A node publishes the root certificate as soon as its peer and Caddy are running, but only if the peers use TLS.';
     throw new CoveyError(
       'not-found',
-      "No node has said yet which root is that of the cluster's certificates.",
+      "No node has published the root certificate of the cluster's internal CA yet.",
       { hint },
     );
   };

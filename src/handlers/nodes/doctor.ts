@@ -10,7 +10,9 @@ type DoctorDeps = Pick<Deps, 'node' | 'members' | 'nodes' | 'bounds'> & { examin
 export function doctor(deps: DoctorDeps): Handlers['Cluster']['Doctor'] {
   return async ({ node, all }, { signal }) => {
     if (all && node !== '')
-      throw new CoveyError('invalid', 'Either all nodes are examined, or the one named.');
+      throw new CoveyError('invalid', '`--all` cannot be combined with a node name.', {
+        hint: 'Specify either `--all` or one node.',
+      });
     const { names, unknown } = all ? await everybody(deps) : { names: [node || deps.node], unknown: [] };
     const found = await Promise.all(names.map((name) => examineNode(deps, name, signal)));
     return { findings: [...found.flat(), ...unknown] };
@@ -27,8 +29,8 @@ async function everybody({ node, members }: DoctorDeps): Promise<{ names: string
     const present = (await members()).filter(({ state }) => state !== 'left').map(({ name }) => name);
     return { names: present, unknown: [] };
   } catch (thrown) {
-    const found = `the other nodes are not known: ${asCoveyError(thrown).message}`;
-    const hint = 'docker start covey-consul, docker logs --tail 20 covey-consul';
+    const found = `Cannot list the other nodes: ${asCoveyError(thrown).message}`;
+    const hint = 'Run `docker start covey-consul`, then check `docker logs --tail 20 covey-consul`.';
     return { names: [node], unknown: [{ node, check: 'members', state: 'error', found, hint }] };
   }
 }
@@ -53,10 +55,13 @@ async function examineNode(deps: DoctorDeps, node: string, signal: AbortSignal):
     if (signal.aborted) throw asCoveyError(signal.reason);
     if (error.code === 'not-found') {
       // That there is no such node, as whoever looked for its address says it.
-      throw new CoveyError('not-found', error.message, { cause: thrown, hint: 'covey nodes lists them.' });
+      throw new CoveyError('not-found', error.message, {
+        cause: thrown,
+        hint: 'Run `covey nodes` to list the nodes.',
+      });
     }
-    const found = `the peer does not answer: ${error.message}`;
-    const hint = `on ${node}: docker start covey-peer; if it does not start, covey doctor there shows why`;
+    const found = `The peer is unreachable: ${error.message}`;
+    const hint = `Run \`docker start covey-peer\` on ${node}. If the peer does not start, run \`covey doctor\` on that node to see why.`;
     return [{ node, check: 'peer', state: 'error', found, hint }];
   }
 }

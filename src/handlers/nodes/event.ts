@@ -15,12 +15,16 @@ export function event({ node, logger, events }: EventDeps): Handlers['Cluster'][
   return async function* ({ name, payload, wait }, { signal, caller }) {
     readEvent({ name, payload });
     if (!events.enabled) {
-      throw new CoveyError('refused', `Events are switched off on ${node}: its setting "events" is false.`, {
-        hint: 'Ask a peer that acts on them (--peer), or use the command of the same name: covey deploy, destroy, migrate.',
-      });
+      throw new CoveyError(
+        'refused',
+        `Consul events are disabled on ${node}: its \`events\` setting is false.`,
+        {
+          hint: 'Use `--peer` to connect to a peer that handles events, or run `covey deploy`, `covey destroy` or `covey migrate` instead.',
+        },
+      );
     }
     const id = await events.fire(name, payload, signal);
-    logger.info({ event: id, caller: caller.name }, `Fires a ${name} event`);
+    logger.info({ event: id, caller: caller.name }, `Fired a ${name} event`);
     const fired = { id, name, payload, apps: appsOfEvent({ name, payload }), node, since: Date.now() };
     yield { ...fired, state: 'fired' };
     if (wait) yield* changesOf(id, events, signal);
@@ -47,8 +51,8 @@ async function* changesOf(
 export function events({ events: { list, enabled } }: Pick<Deps, 'events'>): Handlers['Cluster']['Events'] {
   return async ({ limit }, { signal }) => {
     if (limit < 0 || limit > MOST) {
-      throw new CoveyError('invalid', `${limit} events are not to be had.`, {
-        hint: `Ask for 1 to ${MOST}.`,
+      throw new CoveyError('invalid', `Cannot list ${limit} events: the limit is out of range.`, {
+        hint: `Use a limit between 1 and ${MOST}.`,
       });
     }
     const all = (await list(signal)).map(toldOf).toSorted((a, b) => a.since - b.since);

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
@@ -13,7 +14,7 @@ import {
   noNode,
 } from './membership.ts';
 
-const DRAIN = 'covey drain NODE --replicas gives all of it to other nodes.';
+const DRAIN = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
 
 /** Between two looks whether Consul has heard of it, in milliseconds. */
 const LOOK = 200;
@@ -26,7 +27,7 @@ export function leaveCluster(deps: Deps): Handlers['Cluster']['Leave'] {
     await assertNoMember(node, kv, signal);
     await assertWithoutApps(node, { kv, hint: DRAIN, signal });
     await assertIdle(node, kv, signal);
-    logger.info({ node, by: caller.name }, 'leaves the cluster');
+    logger.info({ node, by: caller.name }, 'The node is leaving the cluster');
     // Its own Consul tells nothing more then.
     if (node === deps.node) await deps.membership.leave(signal);
     else await haveLeave(deps, node, signal);
@@ -64,7 +65,7 @@ async function untilLeft(
   const state = async () => (await members()).find(({ name }) => name === node)?.state ?? 'left';
   while ((await state()) !== 'left') {
     if (Date.now() > end) {
-      logger.warn({ node }, 'is to have left, and Consul here does not say so yet');
+      logger.warn({ node }, 'The local Consul agent does not report yet that the node has left');
       return false;
     }
     await pause(LOOK, undefined, { signal });
@@ -73,8 +74,8 @@ async function untilLeft(
 }
 
 const TAKE_OVER =
-  'Of what it was master of let the slave take over (covey deploy … --from-replica), or covey destroy --lost; ' +
-  'give what it was slave of another slave, or none (covey deploy).';
+  'If the node is the master of an app, fail over with `covey deploy … --from-replica`, or remove the app with `covey destroy --lost`. ' +
+  'If it is the slave of an app, run `covey deploy` with another slave or without one.';
 
 /** Takes out a node that is lost for good, or one that has left off the list of each node. */
 export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
@@ -82,13 +83,13 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
   return async ({ node }, { signal, caller }) => {
     const state = (await deps.members()).find(({ name }) => name === node)?.state;
     if (state === 'alive') {
-      throw new CoveyError('refused', `${node} is alive.`, {
-        hint: 'covey drain NODE --replicas, then covey leave NODE. One that is only to be rebooted stays a member.',
+      throw new CoveyError('refused', `Cannot remove ${node}, because it is alive.`, {
+        hint: `Run \`covey drain ${node} --replicas\`, then \`covey leave ${node}\`. A node does not have to leave the cluster for a reboot.`,
       });
     }
     await assertWithoutApps(node, { kv, hint: TAKE_OVER, signal });
     if (state === 'failed') {
-      logger.info({ node, by: caller.name }, 'is removed from the cluster');
+      logger.info({ node, by: caller.name }, 'Removing the failed node from the cluster');
       await membership.remove(node, { forget: false, signal });
       await untilLeft(deps, node, signal);
       // If only Raft listed the node here, the other agents have not been notified.
@@ -97,7 +98,7 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
     } else {
       // Also where only others still list it: what was left undone the same command completes.
       if (!(await forgetEverywhere(deps, node, signal))) throw noNode(node);
-      logger.info({ node, by: caller.name }, 'is taken off the list of members');
+      logger.info({ node, by: caller.name }, 'Removed the node from the member list');
     }
     return { node };
   };
@@ -123,12 +124,12 @@ async function forgetEverywhere(
 
   /** Why it may still list it; undefined where it does not. */
   async function lacking(at: string): Promise<string | undefined> {
-    let reason = 'it does not answer';
+    let reason = 'The peer did not respond.';
     while (!limit.aborted) {
       try {
         if (!(await nodes.forget(at, node, limit))) return undefined;
         wasListed = true;
-        reason = 'it lists it still';
+        reason = 'Consul still lists the node.';
       } catch (thrown) {
         // An answer that was not waited for is no reason.
         if (!limit.aborted) reason = asCoveyError(thrown).message;
@@ -141,10 +142,14 @@ async function forgetEverywhere(
   const live = liveNames(await members());
   const found = await Promise.all(live.map(async (at) => ({ at, reason: await lacking(at) })));
   signal.throwIfAborted();
-  const left = found.flatMap(({ at, reason }) => (reason === undefined ? [] : [`${at} (${reason})`]));
+  const left = found.filter(({ reason }) => reason !== undefined);
   if (left.length === 0) return wasListed;
-  throw new CoveyError('timeout', `${node} may still be on the list of ${left.join(', ')}.`, {
-    hint: 'Give the command again once their peers answer (covey nodes); by itself it goes after a day.',
+  const message = joinSentences([
+    `${node} may still be on the member list of ${left.map(({ at }) => at).join(', ')}.`,
+    ...left.map(({ at, reason }) => `${at}: ${reason}`),
+  ]);
+  throw new CoveyError('timeout', message, {
+    hint: 'Run the command again when `covey nodes` shows that these peers are reachable. Otherwise, the entry expires after a day.',
   });
 }
 

@@ -22,31 +22,35 @@ function memberNamed(node: string, members: readonly Member[]): Member {
 }
 
 export const noNode = (node: string): CoveyError =>
-  new CoveyError('not-found', `There is no node ${node}.`, { hint: 'covey nodes lists them.' });
+  new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });
 
 /** @throws CoveyError `not-found`; `refused` where it is not alive, or the others need it */
 export function assertMayLeave(node: string, members: readonly Member[]): void {
   const { state, server } = memberNamed(node, members);
   if (state !== 'alive') {
-    throw new CoveyError('refused', `${node} is not alive: Consul says "${state}".`, {
-      hint: 'A node that is lost for good is taken out by covey remove, on another one.',
-    });
+    throw new CoveyError(
+      'refused',
+      `${node} cannot leave the cluster, because Consul reports it as "${state}".`,
+      {
+        hint: `If the node is permanently lost, run \`covey remove ${node}\` through another node.`,
+      },
+    );
   }
   const others = members.filter(({ name, state: of }) => name !== node && of !== 'left');
   const alive = liveNames(others);
   if (alive.length === 0) {
-    throw new CoveyError('refused', `${node} is the only node that is alive.`, {
-      hint: 'There is nothing that it could leave: docker compose down stops it.',
+    throw new CoveyError('refused', `${node} cannot leave the cluster, because it is the only live node.`, {
+      hint: 'To stop covey on the node, run `docker compose down` there.',
     });
   }
   const servers = others.filter((other) => other.server);
   const living = liveNames(servers);
   if (!server || living.length > servers.length / 2) return;
   const lacking = servers.filter(({ state: of }) => of !== 'alive').map(({ name }) => name);
-  const hint = 'Bring these nodes back first, or take them out by covey remove.';
+  const hint = 'Bring the failed nodes back first, or remove them with `covey remove`.';
   throw new CoveyError(
     'refused',
-    `Without ${node} Consul would have no majority: ${lacking.join(', ')} failed.`,
+    `Consul would lose its majority without ${node}, because ${lacking.join(', ')} failed.`,
     { hint },
   );
 }
@@ -59,14 +63,15 @@ export async function assertWithoutApps(
   const { readable, unreadable } = await loadRecords(kv, signal);
   const inRole = (role: 'master' | 'slave') => {
     const apps = readable.filter(({ record }) => record[role] === node).map(({ name }) => name);
-    return apps.length === 0 ? [] : [`${role} of ${apps.join(', ')}`];
+    return apps.length === 0 ? [] : [`the ${role} of ${apps.join(', ')}`];
   };
   const parts = [...inRole('master'), ...inRole('slave')];
-  if (parts.length > 0) throw new CoveyError('refused', `${node} is ${parts.join(', and ')}.`, { hint });
+  if (parts.length > 0)
+    throw new CoveyError('refused', `${node} is still ${parts.join(', and ')}.`, { hint });
   if (unreadable.length === 0) return;
   const names = unreadable.map(({ name }) => name).join(', ');
-  throw new CoveyError('refused', `It is not known whether ${node} has a part in ${names}.`, {
-    hint: 'The record cannot be read: correct its key app/… in Consul, see covey status.',
+  throw new CoveyError('refused', `Cannot read the record of ${names}, which may still use ${node}.`, {
+    hint: 'Run `covey status` to see the error, and correct the key `app/NAME` in Consul.',
   });
 }
 
@@ -77,8 +82,8 @@ export async function assertNoMember(node: string, kv: Kv, signal: AbortSignal):
     balanced?.quorum && balanced.nodes.includes(node) ? [`${balanced.quorum.join(', ')} of ${name}`] : [],
   );
   if (parts.length === 0) return;
-  throw new CoveyError('refused', `${node} has a member of ${parts.join(', and of ')}.`, {
-    hint: 'Name another node for it in covey.nodes of the compose file, commit, and deploy that first.',
+  throw new CoveyError('refused', `${node} still runs a quorum member of ${parts.join(', and of ')}.`, {
+    hint: "Replace the node in the service's `covey.nodes` label in the compose file, then commit and deploy the change.",
   });
 }
 
@@ -90,8 +95,8 @@ export async function assertIdle(node: string, kv: Kv, signal: AbortSignal): Pro
     if (!entry) continue;
     const steps = entry.committed ? unfinished(entry) : entry.steps;
     if (!steps.some((step) => step.node === node)) continue;
-    throw new CoveyError('refused', `A ${entry.operation} of ${app} that has not ended needs ${node}.`, {
-      hint: 'Wait until it has ended: covey history tells. What a dead peer has left is ended within a minute.',
+    throw new CoveyError('refused', `An unfinished ${entry.operation} of ${app} still needs ${node}.`, {
+      hint: `Wait until \`covey history ${app}\` shows that it has finished. If its coordinator has died, another peer recovers the operation within a minute.`,
     });
   }
 }

@@ -132,7 +132,7 @@ export function coordinate(deps: Deps, context: Context) {
     try {
       return (await deps.kv.get(path, { consistent: true }))?.modifyIndex ?? GONE;
     } catch (thrown) {
-      deps.logger.warn(`The generation is not known: ${asCoveyError(thrown).message}`);
+      deps.logger.warn(`Cannot read the generation of the new record: ${asCoveyError(thrown).message}`);
       return GONE;
     }
   };
@@ -151,7 +151,9 @@ export function coordinate(deps: Deps, context: Context) {
     try {
       await context.unlock?.();
     } catch (thrown) {
-      deps.logger.warn(`The other lock is free as soon as its session ends: ${asCoveyError(thrown).message}`);
+      deps.logger.warn(
+        `Cannot release the source app's lock, so it stays locked until its session expires: ${asCoveyError(thrown).message}`,
+      );
     }
   };
 
@@ -235,9 +237,13 @@ function writesOf({ app, change, existing, destroyed }: Context, results: Result
 }
 
 function taken(key: string): CoveyError {
-  return new CoveyError('conflict', `The record ${key}, or its lock, was taken by somebody else meanwhile.`, {
-    hint: 'Look at the app, then give the command again.',
-  });
+  return new CoveyError(
+    'conflict',
+    `The record ${key} changed during the operation, or the operation lost its lock.`,
+    {
+      hint: 'Check the app with `covey app`, then run the command again.',
+    },
+  );
 }
 
 /** An older peer refuses a step that it does not know as `invalid`; what else fails fails. */
@@ -271,15 +277,19 @@ export async function takeLease(
     await time.sleep(notBefore - time.now(), signal);
   }
   if ((memory.lease(holder)?.seenAfter ?? 0) > UNGUARDED_AFTER)
-    throw new CoveyError('refused', `${holder} does not renew its lease, but is there: the app may run on.`, {
-      hint: `Look at its peer; where the machine is gone for good, deploy with --from-replica.`,
-    });
+    throw new CoveyError(
+      'refused',
+      `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
+      {
+        hint: `Check the peer on ${holder}. If the machine is permanently lost, deploy with \`--from-replica\`.`,
+      },
+    );
   for (;;) {
     const found = await kv.get(key, { signal, consistent: true });
     const lease = found && parseLease(found.value);
     if (!found || lease?.incarnation !== incarnation || lease.counter !== counter)
-      throw new CoveyError('refused', `${holder} has renewed its lease: it is not lost.`, {
-        hint: 'Nothing has to be done: the app goes on there.',
+      throw new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
+        hint: `No action is needed: the app keeps running on ${holder}.`,
       });
     // Consul gives no new index to a value that is the same.
     const taken = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };

@@ -78,8 +78,8 @@ export function newHold(
       const ready = async (index: number) => {
         const problems = problemsOf(await ask(index, ends, ends, signal));
         if (problems === '') return;
-        throw new CoveyError('unavailable', `The requests for ${app} cannot wait: ${problems}.`, {
-          hint: 'See that HAProxy and Caddy run there (covey doctor), then give the command again.',
+        throw new CoveyError('unavailable', `Cannot hold the requests for ${app}: ${problems}`, {
+          hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
         });
       };
       // Who receives has to be ready before anybody sends, who passes on before anybody waits.
@@ -133,12 +133,12 @@ function endsOf({ node, from, longer }: Ends): Ends {
 }
 
 export const problemsOf = (missing: readonly Unserved[]): string =>
-  missing.map(({ problem }) => problem).join('; ');
+  joinSentences(missing.map(({ problem }) => problem));
 
 /** A node that does not serve what it should, and why. */
 interface Unserved {
   node: string;
-  /** With the name of the node, without a full stop. */
+  /** A message for `joinSentences` that starts with the name of the node. */
   problem: string;
   /** It has not answered in time: nobody knows what it serves. */
   isSilent: boolean;
@@ -155,9 +155,11 @@ export async function unserved(
     nodes.map(async (node): Promise<Unserved[]> => {
       try {
         const error = await calls.awaitGeneration(node, app, generation, signalOf(node));
-        return error ? [{ node, problem: `${node} does not serve it: ${error}`, isSilent: false }] : [];
+        return error
+          ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isSilent: false }]
+          : [];
       } catch (thrown) {
-        const problem = `${node} has not acknowledged: ${asCoveyError(thrown).message}`;
+        const problem = `${node} has not confirmed the app's routes: ${asCoveyError(thrown).message}`;
         return [{ node, problem, isSilent: true }];
       }
     }),

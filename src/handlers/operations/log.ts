@@ -73,7 +73,7 @@ export function openLog(
       () => true,
       (thrown: unknown) => {
         const { message } = asCoveyError(thrown);
-        logger.warn(`The journal is closed by the next holder of the lock: ${message}`);
+        logger.warn(`Cannot close the journal, so the next operation on the app will close it: ${message}`);
         return false;
       },
     );
@@ -125,12 +125,12 @@ async function rescue(
   for (;;) {
     try {
       if (await journal.writeAnew(lock))
-        logger.warn('Consul had forgotten what is to be undone or finished: it was written once more');
+        logger.warn('Wrote the journal of an unfinished operation again, because Consul had lost it');
       return;
     } catch (thrown) {
       if (performance.now() > end) {
         logger.error(
-          `What is left may stay as it is until the next operation: ${asCoveyError(thrown).message}`,
+          `Cannot check that Consul still has the journal, so this operation may stay unfinished until the next one: ${asCoveyError(thrown).message}`,
         );
         return;
       }
@@ -198,7 +198,9 @@ export function joinObservers(
     try {
       await observer.operation(event);
     } catch (thrown) {
-      logger.warn(`What was to be told of ${event.app} is not: ${asCoveyError(thrown).message}`);
+      logger.warn(
+        `Cannot report an operation on ${event.app} to metrics or webhooks: ${asCoveyError(thrown).message}`,
+      );
     }
   };
   return {
@@ -238,9 +240,9 @@ export async function noteOperation(
       if (written.ok) return found === undefined;
       if (written.failures.some((failure) => failure.key !== key)) throw lost(app);
     }
-    logger.warn({ app }, `The history does not have it: ${key} changes all the time`);
+    logger.warn({ app }, `Cannot add the operation to the history: ${key} keeps changing`);
   } catch (thrown) {
-    logger.warn({ app }, `The history does not have it: ${asCoveyError(thrown).message}`);
+    logger.warn({ app }, `Cannot add the operation to the history: ${asCoveyError(thrown).message}`);
   }
   return false;
 }
@@ -250,7 +252,7 @@ function read(key: string, value: string, logger: Logger): PastOperation[] {
   try {
     return parseOperations(key, value);
   } catch (thrown) {
-    logger.warn(`${asCoveyError(thrown).message} It begins anew.`);
+    logger.warn(`${asCoveyError(thrown).message} A new history is started.`);
     return [];
   }
 }
@@ -275,6 +277,6 @@ export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logge
     for (const { key, modifyIndex } of await kv.list(KNOWN_PREFIX, { signal }))
       if (!told.has(key.slice(KNOWN_PREFIX.length))) await kv.remove(key, modifyIndex, signal);
   } catch (thrown) {
-    logger.warn(`Old histories are removed another time: ${asCoveyError(thrown).message}`);
+    logger.warn(`Cannot remove old histories now, and will retry later: ${asCoveyError(thrown).message}`);
   }
 }

@@ -87,7 +87,7 @@ export async function operate(
       journal.forget(prepared);
     } catch (thrown) {
       const { node, title } = prepared;
-      logger.warn({ err: thrown, node }, `${title} could not be undone; it is tried again`);
+      logger.warn({ err: thrown, node }, `Cannot undo the step "${title}" now, and will retry later`);
       isLeft = true;
     }
   };
@@ -105,7 +105,7 @@ export async function operate(
       for (const each of [own, ...(source ? [source] : [])])
         await assertOwn(deps.kv, each.app, tenant, signal);
     const destroyed = await lastDestroyed(deps, app, signal);
-    logger.info(`${kind} begins`);
+    logger.info(`The ${kind} operation started`);
     await body({
       app,
       requestId,
@@ -160,10 +160,13 @@ export async function operate(
         emit({ outcome });
       },
     });
-    logger.info({ elapsedMs: Date.now() - begun }, `${kind} done`);
+    logger.info({ elapsedMs: Date.now() - begun }, `The ${kind} operation finished`);
   } catch (thrown) {
     failure = asCoveyError(thrown);
-    logger.error({ err: failure, elapsedMs: Date.now() - begun }, `${kind} failed: ${failure.message}`);
+    logger.error(
+      { err: failure, elapsedMs: Date.now() - begun },
+      `The ${kind} operation failed: ${failure.message}`,
+    );
     throw failure;
   } finally {
     const isFirst = await log.end(failure, isLeft);

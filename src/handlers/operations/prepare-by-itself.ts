@@ -22,7 +22,7 @@ export async function prepareByItself<T>(
 ): Promise<T> {
   const key = lockKey(app);
   const fence = await fenceOfNobody(key, signal);
-  if (fence === undefined) throw new CoveyError('locked', `An operation works on ${app}.`);
+  if (fence === undefined) throw new CoveyError('locked', `Another operation on ${app} is in progress.`);
   const performer = nodes.performer({ app, id: `prepare-${randomUUID()}`, fence });
   const options = { performer, onChange: () => undefined, signal };
   try {
@@ -33,6 +33,8 @@ export async function prepareByItself<T>(
     // Without an answer what has failed says more.
     const now = await fenceOfNobody(key, signal).catch(() => fence);
     if (now === fence) throw thrown;
-    throw new CoveyError('cancelled', `${app} is wanted by somebody else`, { cause: thrown });
+    throw new CoveyError('cancelled', `Cancelled: another operation on ${app} has started.`, {
+      cause: thrown,
+    });
   }
 }

@@ -52,14 +52,14 @@ export async function recover(
     // What it had begun was ended before the app was deployed as it runs now.
     logger.warn(
       { request: requestId },
-      `Drops the journal of a ${entry.operation}: an older backup of Consul brought it`,
+      `Discarding the journal of a ${entry.operation}, because it comes from an older backup of Consul`,
     );
     await journal.close();
     return;
   }
   logger.warn(
     { request: requestId, coordinator },
-    `${committed ? 'Finishes' : 'Undoes'} what was left of a ${entry.operation}`,
+    `${committed ? 'Finishing' : 'Undoing'} an interrupted ${entry.operation}`,
   );
   const generation = stored?.modifyIndex ?? 0;
   const members = await deps.members();
@@ -83,7 +83,7 @@ export async function recover(
     }
     if (!isFinished && isAll)
       throw new CoveyError('unavailable', `An earlier ${entry.operation} of ${app} is not finished yet.`, {
-        hint: 'It is tried again. The log of this peer says what is left to do, and on which nodes.',
+        hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });
   } else {
     const live = liveNames(members);
@@ -96,8 +96,8 @@ export async function recover(
     for (const remark of remarks) logger.warn(remark);
     told = remarks;
     if (problems.length > 0) {
-      const message = `An earlier ${entry.operation} of ${app} is not undone yet: ${joinSentences(problems)}`;
-      const hint = 'It is tried again; bring the nodes back that it names.';
+      const message = `An earlier ${entry.operation} of ${app} is not fully undone yet. ${joinSentences(problems)}`;
+      const hint = 'Bring these nodes back, or fix the cause on them. covey retries the undo automatically.';
       throw new CoveyError('unavailable', message, { hint });
     }
   }

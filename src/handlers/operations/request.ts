@@ -40,7 +40,9 @@ const REQUEST_ID = /^[A-Za-z0-9-]{1,64}$/;
 export function requestIdOf(given: string): string {
   if (given === '') return randomUUID();
   if (REQUEST_ID.test(given)) return given;
-  throw new CoveyError('invalid', `"${given}" is no request id: letters, digits and "-", at most 64.`);
+  throw new CoveyError('invalid', `"${given}" is not a valid request ID.`, {
+    hint: 'Use at most 64 letters, digits and hyphens.',
+  });
 }
 
 /**

@@ -76,8 +76,8 @@ export function createSpoken(): Spoken {
     follow: async function* (app, id, signal) {
       const found = operations.get(id);
       if (found?.app !== app) {
-        throw new CoveyError('not-found', `The steps of ${id} are not known here.`, {
-          hint: `covey history ${app} says how it ended.`,
+        throw new CoveyError('not-found', `This peer has no step details for operation ${id}.`, {
+          hint: `Run \`covey history ${app}\` to see its outcome.`,
         });
       }
       let told = 0;
@@ -118,7 +118,7 @@ async function coordinatorOf(
   const lock = await kv.get(lockKey(app), { signal });
   const holder = lock?.session === undefined ? undefined : readHolder(lock.value);
   if (holder?.requestId === id) return holder.node;
-  throw new CoveyError('not-found', `No operation ${id} on ${app} is known.`, {
-    hint: `covey history ${app} lists the last ones.`,
+  throw new CoveyError('not-found', `There is no operation ${id} on ${app}.`, {
+    hint: `Run \`covey history ${app}\` to list the recent operations.`,
   });
 }

@@ -49,7 +49,7 @@ function perform(
       await fences.pass(app, fence);
       const given = request.result === '' ? undefined : JSON.parse(request.result);
       // What is empty nobody passes on.
-      let last = { percent: -1, detail: 'it goes on' };
+      let last = { percent: -1, detail: 'still in progress' };
       const say = () => emit({ ...last, result: '' });
       const result = await heard(say, (said) =>
         turns.take({ app, fence, undoes }, context.signal, (signal) => {
@@ -72,7 +72,7 @@ function perform(
 function readAction(text: string): Action {
   const parsed = actionSchema.safeParse(JSON.parse(text));
   if (parsed.success) return parsed.data;
-  throw new CoveyError('invalid', 'The other peer asks for a step that this one does not know.', {
-    hint: 'All peers of a cluster run the same version of covey, but for the time of an upgrade.',
+  throw new CoveyError('invalid', 'The coordinator requested a step that this peer does not support.', {
+    hint: 'Upgrade all nodes to the same version of covey.',
   });
 }

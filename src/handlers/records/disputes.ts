@@ -22,6 +22,7 @@ import type { DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts'
 import type { DisputedVolume } from '../../generated/covey/v1/DisputedVolume.ts';
 import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { type Survey, surveyResult } from '../../plan/actions/survey.ts';
+import { volumeList } from '../../plan/choose.ts';
 import { readJournal } from '../../plan/journal.ts';
 import { runningOn } from '../../plan/release-steps.ts';
 import { runStep, warningsOf } from '../../plan/runner.ts';
@@ -105,7 +106,10 @@ async function releasesWith(
   const releases = await keptOf(deps, app, lock);
   if (releases.some((each) => each.record.deploy_id === record.deploy_id)) return undefined;
   const about = { name: app, project: projectOf(app), volumes: [], replicas: false };
-  const told = await askMaster(deps, { app, record, lock }, 'look what runs', { kind: 'survey', ...about });
+  const told = await askMaster(deps, { app, record, lock }, 'inspect the containers and volumes', {
+    kind: 'survey',
+    ...about,
+  });
   const survey = surveyResult.safeParse(told).data;
   if (survey === undefined) return undefined;
   const last = releases.at(-1);
@@ -135,7 +139,7 @@ async function askMaster(
     return result;
   } catch (thrown) {
     lock.signal.throwIfAborted();
-    logger.warn({ app }, `${title} on ${master}: ${asCoveyError(thrown).message}`);
+    logger.warn({ app }, `The step "${title}" failed on ${master}: ${asCoveyError(thrown).message}`);
     return undefined;
   }
 }
@@ -186,9 +190,13 @@ async function write({ kv }: Pick<Deps, 'kv'>, app: string, lock: Lock, ops: KvO
 }
 
 function changed(app: string): CoveyError {
-  return new CoveyError('conflict', `The record of ${app} in Consul, or its lock, has changed meanwhile.`, {
-    hint: 'Look at it with covey records, then give the command again.',
-  });
+  return new CoveyError(
+    'conflict',
+    `The record of ${app} in Consul changed during the operation, or the operation lost its lock.`,
+    {
+      hint: 'Run `covey records` to check the record, then run the command again.',
+    },
+  );
 }
 
 const disputesOf = (view: Pick<View, 'disputes'>): readonly Dispute[] => view.disputes ?? [];
@@ -242,7 +250,10 @@ export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] 
       try {
         if (accepts) await accept(deps, dispute, lock);
         else if (!(await writeBack(deps, app, lock))) throw changed(app);
-        deps.logger.info({ app, by: caller.name }, `${about.operation} done`);
+        deps.logger.info(
+          { app, by: caller.name },
+          `Resolved a record conflict with \`covey ${about.operation}\``,
+        );
         await noteOperation({ ...deps, app, guard: lock.guard }, (history) =>
           withOperation(history, {
             ...{ ...about, id: requestId, coordinator: deps.node, begun, ended: Date.now() },
@@ -276,8 +287,8 @@ async function assertTaken(deps: Deps, settled: readonly Dispute[], signal: Abor
 function find(all: readonly Dispute[], app: string): Dispute {
   const found = all.find((each) => each.app === app);
   if (found) return found;
-  throw new CoveyError('not-found', `Consul's record of ${app} is not disputed.`, {
-    hint: 'covey records lists those that are.',
+  throw new CoveyError('not-found', `${app} has no record conflict.`, {
+    hint: 'Run `covey records` to list the conflicts.',
   });
 }
 
@@ -344,10 +355,10 @@ async function dataOf(
 function assertData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
   const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume }) => volume);
   if (missing.length === 0) return;
-  const hint = `Give covey records restore ${app}, then covey move ${app} --to ${master}, which brings its data.`;
+  const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
   throw new CoveyError(
     'refused',
-    `${master}, which Consul's record of ${app} names, has neither the volume nor a snapshot of ${missing.join(', ')}.`,
+    `Consul's record of ${app} names ${master} as the master, but that node has neither a live copy nor a snapshot of ${volumeList(missing)}.`,
     { hint },
   );
 }
@@ -360,7 +371,7 @@ async function look(
   const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
   const about = { name: app, project: projectOf(app), volumes, replicas: true };
   return prepareByItself({ node, fenceOfNobody, nodes }, app, bounded, async (step) =>
-    surveyResult.parse(await step('look what it has', { kind: 'survey', ...about })),
+    surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...about })),
   );
 }
 

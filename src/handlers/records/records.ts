@@ -53,11 +53,13 @@ export function assertReadable({ unreadable }: Records, app: string): void {
   const broken = unreadable.find(({ name }) => name === app);
   // What is wrong with the app's record.
   if (broken)
-    throw new CoveyError('invalid', broken.error, { hint: `Correct the key app/${app} in Consul.` });
+    throw new CoveyError('invalid', broken.error, { hint: `Correct the key \`app/${app}\` in Consul.` });
 }
 
 export function noApp(app: string): CoveyError {
-  return new CoveyError('not-found', `There is no app ${app}.`, { hint: 'covey apps lists them.' });
+  return new CoveyError('not-found', `There is no app ${app}.`, {
+    hint: 'Run `covey apps` to list the apps.',
+  });
 }
 
 /**
@@ -75,7 +77,7 @@ export function findAppOf(records: Records, of: { repo: string; branch: string }
   if (found) return found;
   assertReadable(records, wanted.name);
   throw new CoveyError('not-found', `There is no app ${wanted.name} (${wanted.repoUrl}, ${wanted.branch}).`, {
-    hint: 'covey apps lists them.',
+    hint: 'Run `covey apps` to list the apps.',
   });
 }
 

@@ -173,10 +173,10 @@ export function findTarget(
   { to, from }: Pick<RollbackRequest__Output, 'to' | 'from'>,
 ): PastRelease {
   if (from !== '' && from !== record.deploy_id) {
-    const hint = 'Look at the plan again: covey rollback APP --plan.';
+    const hint = `Run \`covey rollback ${name} --plan\` to review the new plan.`;
     throw new CoveyError(
       'conflict',
-      `${name} was deployed meanwhile: ${record.deploy_id} runs, not ${from}.`,
+      `${name} was deployed after the plan was shown: it runs release ${record.deploy_id}, not ${from}.`,
       { hint },
     );
   }
@@ -207,12 +207,16 @@ export async function assertHeld(
   const elsewhere = await askEach(deps, others, heldOf(existing.name, [target]), signal);
   const lines = missing.map(({ volume, snapshot: { name } }) => {
     const holders = elsewhere.filter(({ snapshots }) => snapshots?.includes(name)).map(({ node }) => node);
-    const where = holders.length > 0 ? `${holders.join(', ')} has it` : 'no live node has it';
-    return `of ${volume} the snapshot ${name} (${where})`;
+    const where = holders.length > 0 ? `found on ${holders.join(', ')}` : 'not found on any live node';
+    return `snapshot ${name} of volume ${volume} (${where})`;
   });
-  throw new CoveyError('refused', `${master}, the master of ${existing.name}, lacks ${lines.join('; ')}.`, {
-    hint: '--code-only goes back to the release with the data of now. Or deploy the app to a node that has them first.',
-  });
+  throw new CoveyError(
+    'refused',
+    `${master}, the master of ${existing.name}, is missing ${lines.join('; ')}.`,
+    {
+      hint: 'Use `--code-only` to roll back the code and keep the current data, or first move the app to a node that has the snapshots.',
+    },
+  );
 }
 
 /** What was kept with a release of those volumes that there is a place for. */

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { NO_POOL } from './host-ready.ts';
 import { onNode } from './kind.ts';
 
@@ -20,9 +21,9 @@ export const admit = onNode({
     if (runtime !== undefined && !(await engine.runtimes({ signal })).includes(runtime)) {
       throw new CoveyError(
         'refused',
-        `Docker on this node has no runtime ${runtime}, by which ${tenant} runs.`,
+        `Docker on this node does not have the runtime ${runtime}, which tenant ${tenant} requires.`,
         {
-          hint: `Install it and add it to "runtimes" in /etc/docker/daemon.json, or choose a node whose "docker info" lists it.`,
+          hint: 'Install the runtime and add it to `runtimes` in /etc/docker/daemon.json, or choose a node whose `docker info` lists it.',
         },
       );
     }
@@ -30,7 +31,7 @@ export const admit = onNode({
     await tenants.join(tenant, signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
-      const what = `Docker has no room for the network of ${tenant} (${message}).`;
+      const what = joinSentences([`Docker cannot create the network of tenant ${tenant}: ${message}`]);
       throw new CoveyError('refused', what, { cause: thrown, hint: NO_POOL });
     });
   },

@@ -55,8 +55,8 @@ export const balanceSeen = (seen: number) => {
     while (!(await control.answers(name, 'http', signal))) {
       signal.throwIfAborted();
       if (bound.aborted) {
-        const message = `The sites of ${name} did not answer here within ${health.timeout / 1000} s.`;
-        const hint = 'Look at the log of its container, and at the port in CADDYFILE.';
+        const message = `The sites of ${name} did not respond on this node within ${health.timeout / 1000} s.`;
+        const hint = "Check the container's logs and the port in CADDYFILE.";
         throw new CoveyError('failed', message, { hint });
       }
       await pause(POLL, undefined, { signal });
@@ -99,8 +99,8 @@ export async function tellCaddy(
   } catch (cause) {
     signal.throwIfAborted();
     if (!bound.aborted) throw cause;
-    const message = `Caddy here did not take ${app}'s sites within ${timeout / 1000} s.`;
-    const hint = 'Look at the logs of the peer and of Caddy on this node.';
+    const message = `Caddy on this node did not load the sites of ${app} within ${timeout / 1000} s.`;
+    const hint = 'Check the logs of the peer and of Caddy on this node.';
     throw new CoveyError('unavailable', message, { cause, hint });
   }
 }

@@ -57,7 +57,7 @@ export const clear = onNode({
     const { engine, store, registration, deployRoot } = deps;
     const nameless = unnamed ? ownUnnamed(await engine.containers({ signal }), project) : [];
     if (everything) {
-      report(-1, 'containers');
+      report(-1, 'removing the containers');
       await removeContainers(engine, project, signal);
       await engine.removeNetworks(project, { signal });
       for (const service of await registration.registered(signal)) {
@@ -71,7 +71,7 @@ export const clear = onNode({
     const local: Problem[] = [];
     for (const volume of new Set([...volumes, ...others, ...nameless])) {
       if (spared.includes(volume)) continue;
-      report(-1, volume);
+      report(-1, `removing volume ${volume}`);
       const isData = (await store.exists(volume)) && !provisional.includes(volume);
       // Docker lets go of no volume that a container names, be it stopped.
       const holders = present.has(volume) ? await engine.containers({ volume, signal }) : [];
@@ -83,7 +83,7 @@ export const clear = onNode({
       if (present.has(volume)) await removeKept(volume, () => engine.removeVolume(volume, { signal }));
       await store.remove(volume, { signal });
     }
-    report(-1, 'folders');
+    report(-1, 'removing old release directories');
     const left = await removeFolders(deployRoot, name, { keep: folder, past }, signal);
     return { left, local: local.map(problemText), ...(local.length > 0 && { warningDetails: local }) };
   },
@@ -145,9 +145,13 @@ async function keepCopy(
 
 function heldBy(volume: string, holders: readonly { name: string }[]): CoveyError {
   const names = holders.map(({ name }) => name).join(' ');
-  return new CoveyError('conflict', `${volume} stays here, since a container has it: ${names}.`, {
-    hint: `Remove it with docker rm --force ${names}, then the volume goes by itself.`,
-  });
+  return new CoveyError(
+    'conflict',
+    `Cannot remove volume ${volume}, because a container still uses it: ${names}.`,
+    {
+      hint: `Run \`docker rm --force ${names}\`. covey then removes the volume automatically.`,
+    },
+  );
 }
 
 /**

@@ -36,7 +36,7 @@ export const command = onNode({
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code === 'unavailable' || signal.aborted) throw thrown;
-      return [`did not end what the backup had begun in the app: ${message}`];
+      return [`could not take the app out of its backup state: ${message}`];
     }
   },
 });

@@ -120,8 +120,8 @@ export const inside = onNode({
       (each) => each.service === service && !each.oneOff && each.state === 'running',
     );
     if (found === undefined) {
-      throw new CoveyError('failed', `${name} runs in the service ${service}, which does not run.`, {
-        hint: 'Let it go on before its data is up to date, or name another one: x-covey: { scripts: SERVICE }',
+      throw new CoveyError('failed', `Cannot run ${name}, because service ${service} is not running.`, {
+        hint: 'Make the service keep running even if its data is not updated yet, or choose another service with `x-covey: { scripts: SERVICE }`.',
       });
     }
     const about = { script: name, text, args, timeoutMs: SCRIPT_WITHIN };
@@ -156,7 +156,7 @@ export async function stopContainers(
   const containers = await engine.containers({ project, signal });
   const warnings: Problem[] = [];
   const beforeStop = async (container: Container) => {
-    report(-1, `stop ${container.name}`);
+    report(-1, `stopping ${container.name}`);
     warnings.push(...(await runPreStopHooks(engine, container, { signal, report })));
   };
   await stopAll(engine, containers, { signal, beforeStop });
@@ -290,9 +290,9 @@ async function regainImages(
     // Only its name may be gone.
     const isHere = await engine.tagImage(keptId(name) ?? name, name, { signal }).then(() => true, isMissing);
     if (isHere || (await regainImage(name, signal))) continue;
-    const message = `The image ${name} of the service ${service} is gone from this node, and no other node gives it.`;
+    const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
     const hint =
-      'Deploy the app again, or go back with "covey rollback". "docker image prune -a" removes the images of apps that are stopped.';
+      'Deploy the app again, or run `covey rollback`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
     throw new CoveyError('not-found', message, { hint });
   }
   return wasLost;

@@ -38,7 +38,7 @@ export const create = onNode({
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (!scripted || code !== 'failed') throw thrown;
-      report(-1, `none is made before update.sh: ${message}`);
+      report(-1, `cannot create the containers until update.sh has run: ${message}`);
       await removeAll({ engine, store }, action, signal);
     } finally {
       mounts.revoke(volumes);

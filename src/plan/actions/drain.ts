@@ -151,7 +151,7 @@ async function untilNone(
       const count = await underWay(bounded);
       quietSince = count === 0 ? (quietSince ?? since ?? looked) : undefined;
       if (isLast && quietSince !== undefined && looked - quietSince >= quiet) return;
-      if (count > 0 && count !== told) report(-1, `${count} under way`);
+      if (count > 0 && count !== told) report(-1, `${count} in flight`);
       told = count;
       const left = quietSince === undefined || !isLast ? POLL : quietSince + quiet - performance.now();
       await pause(Math.max(1, Math.min(POLL, left)), undefined, { signal: bounded });
@@ -160,7 +160,7 @@ async function untilNone(
     signal.throwIfAborted();
     // The time is over, or nobody can look: what is stopped next has to be stopped all the same.
     if (!bounded.aborted) report(-1, asCoveyError(thrown).message);
-    else if (told > 0) report(-1, `${told} under way, and the time for them is over`);
+    else if (told > 0) report(-1, `timed out with ${told} still in flight`);
   }
 }
 

@@ -60,8 +60,8 @@ export const fetch = onNode({
     const { place, mounted } = left;
     return [
       mounted === undefined
-        ? `keeps what the release had written into its folder in ${place}`
-        : `keeps ${place}, since something is mounted in it: umount ${mounted.join(' ')}`,
+        ? `saved the files that the release wrote to its directory in ${place}`
+        : `did not remove ${place}, because something is mounted in it. Run \`umount ${mounted.join(' ')}\``,
     ];
   },
 });
@@ -96,7 +96,7 @@ async function takeRan(
       return { ...(await take(deps, { ...action, from, release: ran.release }, options)), takenFrom: from };
     } catch (thrown) {
       options.signal.throwIfAborted();
-      options.report(-1, `not from ${from}: ${asCoveyError(thrown).message}`); // git has it, most likely
+      options.report(-1, `cannot copy the release from ${from}: ${asCoveyError(thrown).message}`); // git has it, most likely
     }
   }
   return undefined;
@@ -111,7 +111,8 @@ async function take(
   { branch, commit, folder, from, release = basename(folder) }: Fetch,
   options: ActionOptions,
 ): Promise<Fetched> {
-  if (commit === '') throw new CoveyError('invalid', `A release from ${from} needs a commit.`);
+  if (commit === '')
+    throw new CoveyError('invalid', `Cannot copy a release from ${from}: no commit was specified.`);
   if (await isAt(git, folder, commit)) return { commit };
   await placeDeployment(folder, async (staging) => {
     const own = join(staging, '.git');
@@ -127,9 +128,13 @@ async function take(
     await git.restore(kept, { branch, commit }, staging, { signal: options.signal }).catch((thrown) => {
       const cause = asCoveyError(thrown);
       if (cause.code !== 'not-found') throw cause;
-      throw new CoveyError('failed', `${from} does not have all of the commit ${commit} in ${release}.`, {
-        cause,
-      });
+      throw new CoveyError(
+        'failed',
+        `Release ${release} on ${from} does not contain the complete commit ${commit}.`,
+        {
+          cause,
+        },
+      );
     });
     await rm(given, { recursive: true });
     await dropOwnLines(staging);

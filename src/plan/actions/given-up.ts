@@ -17,8 +17,8 @@ export async function assertUnused(
   signal: AbortSignal,
 ): Promise<void> {
   for (const { volume, users } of await usersOf(deps, volumes, signal)) {
-    const message = `${volume} is mounted by ${namesOf(users)}, which the app is not stopped with.`;
-    const hint = 'Stop it with docker stop, then give the command again.';
+    const message = `Volume ${volume} is still in use by ${namesOf(users)}, which covey does not stop with the app.`;
+    const hint = `Run \`docker stop ${namesOf(users, ' ')}\`, then run the command again.`;
     throw new CoveyError('refused', message, { hint });
   }
 }
@@ -38,12 +38,12 @@ async function awaitUsers(
     if (awaited.length === 0) continue;
     throw new CoveyError(
       'refused',
-      `${volume} is mounted by ${namesOf(awaited)}, which is not of the app: this goes on as soon as that has ended (docker stop ${namesOf(awaited, ' ')})`,
+      `Volume ${volume} is in use outside the app, by ${namesOf(awaited)}. To let the undo continue, run \`docker stop ${namesOf(awaited, ' ')}\`.`,
     );
   }
   return used.map(
     ({ volume, users }) =>
-      `has ${namesOf(users)}, which goes on reading what ${volume} held until now: docker restart ${namesOf(users, ' ')}`,
+      `still has the replaced data of volume ${volume} mounted in ${namesOf(users)}. Run \`docker restart ${namesOf(users, ' ')}\``,
   );
 }
 
@@ -66,7 +66,7 @@ export async function putBack(
     remarks.push(
       app === undefined
         ? keptAs(volume, kept)
-        : `keeps what ${volume} had got by then: covey restore ${app} --snapshot ${kept} brings it back`,
+        : `saved volume ${volume} before the undo. To get that data back, run \`covey restore ${app} --snapshot ${kept}\``,
     );
   }
   return remarks;
@@ -95,7 +95,7 @@ export async function removeAdded(
 }
 
 const keptAs = (volume: string, snapshot: string) =>
-  `keeps what ${volume} had got by then as ${snapshot}: see docs/guides/volumes.md`;
+  `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/volumes.md`;
 
 /** Volume -> the running containers that may write to it: an undo waits for those of others. */
 export async function writersOf(

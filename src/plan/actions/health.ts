@@ -118,7 +118,7 @@ export async function untilUp(
         ];
       }
       signal.throwIfAborted();
-      const names = waiting.map(({ container }) => container).join(', ') || 'a first container';
+      const names = waiting.map(({ container }) => container).join(', ') || 'the first container';
       const unanswered = waiting.find(({ port }) => port !== undefined);
       if (bound.aborted) {
         const after = late.aborted ? bounds.within() : performance.now() - begun;
@@ -135,7 +135,7 @@ export async function untilUp(
 }
 
 /** What visitors get by now. */
-const OVER = '; its requests have waited for as long as they may, and get the maintenance page';
+const OVER = '; held requests have timed out and now get the maintenance page';
 
 /** What has to be up, and by which sites it is asked. */
 interface Awaited {
@@ -279,14 +279,14 @@ async function broke(
   const { id, name, exitCode, restarts } = container;
   const said = await logTail(engine, id, { signal });
   const how = hasEnded(container)
-    ? `exited with ${exitCode}`
-    : `ends again and again (Docker restarted it ${restarts} times)`;
+    ? `exited with status ${exitCode}`
+    : `keeps exiting (Docker restarted it ${restarts} times)`;
   const why =
     hasEnded(container) && exitCode === 0 && isAsked
-      ? 'A site sends requests there, so it has to go on running. '
+      ? 'A site sends requests to this container, so it must keep running. '
       : '';
-  return new CoveyError('failed', withOutput(`${name} ${how}.`, said), {
-    hint: `${why}Correct the release and deploy again.`,
+  return new CoveyError('failed', withOutput(`Container ${name} ${how}.`, said), {
+    hint: `${why}Fix the release and deploy again.`,
   });
 }
 
@@ -298,20 +298,27 @@ function tooLate(
 ): CoveyError {
   const seconds = isEarly ? Math.round(after / 1000) : Math.round(after / 100) / 10;
   if (silent === undefined) {
-    const message = `${names} did not become healthy within ${seconds} s.`;
+    const message =
+      containers.length === 0
+        ? `No container started within ${seconds} s.`
+        : `${names} did not become healthy within ${seconds} s.`;
     return new CoveyError('failed', joinSentences([message, ...containers.map(healthCheckReport)]), {
-      hint: 'Look at its healthcheck and its log. One that takes longer to start says so by start_period.',
+      hint: "Check the container's healthcheck and logs. If it needs longer to start, set `start_period` in the healthcheck.",
     });
   }
   const look =
-    'Its site sends requests there. Look at its log, at the port in CADDYFILE, and whether it listens on all of its addresses.';
+    "A site sends requests to this port. Check the container's logs, the port in CADDYFILE, and that the app listens on all addresses.";
   const { container, port } = silent;
   if (isEarly) {
-    const message = `${container} did not answer on port ${port} within ${seconds} s, and does nothing, while requests wait.`;
-    const hint = `${look} If it does come up, but waits for something first: give it a healthcheck, or let requests wait longer (cutover.hold).`;
+    const message = `Container ${container} did not respond on port ${port} within ${seconds} s, and is idle while requests are held.`;
+    const hint = `${look} If the container only needs longer to start, give it a healthcheck, or increase \`cutover.hold\`.`;
     return new CoveyError('failed', message, { hint });
   }
-  return new CoveyError('failed', `${container} did not answer on port ${port} within ${seconds} s.`, {
-    hint: look,
-  });
+  return new CoveyError(
+    'failed',
+    `Container ${container} did not respond on port ${port} within ${seconds} s.`,
+    {
+      hint: look,
+    },
+  );
 }

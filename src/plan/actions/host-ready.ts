@@ -4,6 +4,7 @@ import { quoted } from '../../command.ts';
 import { isInTheWay, type Listener } from '../../docker/connections.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError, type ErrorReason } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 
 /** What a node knows of itself besides Docker. */
 export interface Host {
@@ -62,7 +63,9 @@ export async function assertHostReady(
     ...(await noNetworks(engine, needs.networks, signal)),
   ];
   if (found.length === 0) return;
-  const message = `The app could not start here: ${found.map(({ what }) => what).join('; ')}.`;
+  const message = joinSentences([
+    `The app cannot start on this node: ${found.map(({ what }) => what).join('; ')}`,
+  ]);
   throw new CoveyError('refused', message, {
     hint: [...new Set(found.map(({ cure }) => cure))].join('\n'),
     reason: found.every(({ reason }) => reason === 'missing-secret') ? 'missing-secret' : undefined,
@@ -79,7 +82,7 @@ async function fullDisk(host: Host): Promise<Obstacle[]> {
   const { root, free, files = Number.POSITIVE_INFINITY } = await host.dockerDisk();
   if (free >= LEAST.free && files >= LEAST.files) return [];
   const cure =
-    'Make room there: "docker system df" says what takes it, "docker builder prune" removes what builds have left.';
+    'Free disk space on the node. Run `docker system df` to see the usage, and `docker builder prune` to delete the build cache.';
   return [{ what: `Docker's disk is full (${root})`, cure }];
 }
 
@@ -116,16 +119,16 @@ async function takenPorts(
     const [holder] = holders;
     // One free port of several is enough.
     if (holder === undefined || holders.includes(undefined)) continue;
-    const which = from === to ? `port ${from}` : `each port from ${from} to ${to}`;
+    const which = from === to ? `port ${from}` : `every port from ${from} to ${to}`;
     const who =
       'container' in holder
-        ? `the container ${holder.container}`
+        ? `container ${holder.container}`
         : (await host.haproxySockets(signal)).has(holder.inode)
           ? "covey's HAProxy, for an app with that port in HAPROXY"
-          : `a program of the node (ss -lnp 'sport = :${from}' names it)`;
+          : `a process on the node (see \`ss -lnp 'sport = :${from}'\`)`;
     taken.push({
-      what: `${which} of the service ${service} is taken by ${who}`,
-      cure: 'Publish another port, or end what has it.',
+      what: `${which} of service ${service} is already used by ${who}`,
+      cure: 'Publish another port, or stop the program that uses this one.',
     });
   }
   return taken;
@@ -142,8 +145,8 @@ async function missingSecrets(
   // Which app is meant does not depend on who fetches it, and a password would be covered.
   const [of, branch] = first ? [withoutUsers(first.repo), ` --branch ${quoted(first.branch)}`] : [app, ''];
   return lacking.map((name) => ({
-    what: `there is no secret ${name}, which the compose file calls external`,
-    cure: `Set it: covey secret set ${quoted(of)} ${quoted(name)}${branch}`,
+    what: `external secret ${name} is not set`,
+    cure: `Run \`covey secret set ${quoted(of)} ${quoted(name)}${branch}\`.`,
     reason: 'missing-secret',
   }));
 }
@@ -165,8 +168,8 @@ async function missing(
   return lacking
     .filter(({ kind }) => !(kind === 'network' && isHidden))
     .map(({ kind, name }) => ({
-      what: `there is no ${kind} ${name}, which the compose file calls external`,
-      cure: `Make it there (docker ${kind} create ${quoted(name)}), or take "external" out.`,
+      what: `external ${kind} ${name} does not exist`,
+      cure: `Run \`docker ${kind} create ${quoted(name)}\` on the node, or remove \`external\` from the compose file.`,
     }));
 }
 
@@ -182,9 +185,9 @@ async function noNetworks(
   const problem = await engine.networkProblem(lacking, { signal });
   if (problem === undefined) return [];
   const names = lacking.map(({ name }) => name).join(', ');
-  return [{ what: `Docker has no room for the network ${names} (${problem})`, cure: NO_POOL }];
+  return [{ what: `Docker cannot create network ${names}: ${problem}`, cure: NO_POOL }];
 }
 
 export const NO_POOL =
-  '"docker network prune" removes networks that nobody uses; default-address-pools in /etc/docker/daemon.json gives more of them. ' +
-  'Set "bip" there too, to the current address of docker0 (usually "172.17.0.1/16"), or that address changes.';
+  'Run `docker network prune` to remove unused networks, or allow more networks with `default-address-pools` in /etc/docker/daemon.json. ' +
+  'In that file, also set `bip` to the current address of docker0 (usually 172.17.0.1/16), or that address will change.';

@@ -226,7 +226,7 @@ async function take(
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'not-found' || giverOnly) throw thrown;
-    options.report(-1, joinSentences([message, 'They are made anew, and may differ.']));
+    options.report(-1, joinSentences([message, 'The images are built or pulled again, and may differ.']));
     return [];
   }
 }
@@ -248,10 +248,10 @@ async function unusableServices(
     const platform = declared[service]?.platform;
     const architecture = await foreignArchitecture(engine, keptName(project, id), { platform, signal });
     if (architecture === undefined) continue;
-    const message = `The image of ${service} is for ${architecture}, and this node is ${NODE_ARCHITECTURE}.`;
+    const message = `The image of service ${service} is for ${architecture}, and this node is ${NODE_ARCHITECTURE}.`;
     if (giverOnly) {
       throw new CoveyError('not-found', message, {
-        hint: 'Choose nodes with the same architecture. If they emulate another one, set "platform" in the service.',
+        hint: 'Choose nodes with the same architecture. If they emulate another one, set `platform` in the service.',
       });
     }
     report(-1, `${message} It is built or pulled again, and may differ.`);
@@ -264,7 +264,7 @@ async function unusableServices(
 function assertPinned(declared: Declared, services: readonly string[]): void {
   const unknown = services.filter((service) => !declared[service]?.name.includes('@'));
   if (unknown.length === 0) return;
-  throw new CoveyError('not-found', `Which image ${unknown.join(', ')} has in this release is not known.`, {
+  throw new CoveyError('not-found', `This release does not record the image of ${unknown.join(', ')}.`, {
     hint: 'Deploy the app again.',
   });
 }
@@ -282,7 +282,10 @@ async function made(
     await assertBuildsStrictly(engine, signal);
     cgroup = await tenants.cgroup(tenant, signal);
     if (cgroup === undefined)
-      report(-1, 'The node does not limit what RUN takes: see docs/reference/tenants.md.');
+      report(
+        -1,
+        'This node cannot limit the resources that RUN instructions use. See docs/reference/tenants.md.',
+      );
   }
   const options = { signal, onLine: lines(report), services: others, tenant, newest };
   const alias = (service: string) => aliasOf(project, service);
@@ -296,8 +299,8 @@ async function made(
     const { name = '', isBuilt = false } = declared[service] ?? {};
     const id = await engine.imageId(isBuilt ? alias(service) : name, { signal });
     if (id === undefined) {
-      const message = `The image ${name} of the service ${service} is not here, and is not pulled either.`;
-      const hint = 'Its pull_policy says so. Bring it to the node by hand, or change that.';
+      const message = `Image ${name} of service ${service} is not on this node, and its \`pull_policy\` prevents a pull.`;
+      const hint = 'Load the image on the node manually, or change `pull_policy`.';
       throw new CoveyError('not-found', message, { hint });
     }
     ids[service] = id;
@@ -315,9 +318,9 @@ const STRICT_SINCE = 24;
 async function assertBuildsStrictly(engine: ActionDeps['engine'], signal: AbortSignal): Promise<void> {
   const { version } = await engine.version({ signal });
   if (Number.parseInt(version, 10) >= STRICT_SINCE) return;
-  const message = `Docker ${version} on this node lets a build read what only the node reaches, so it builds for no tenant.`;
+  const message = `Cannot build a tenant's image on this node, because Docker ${version} lets a build access addresses that only the node can reach.`;
   throw new CoveyError('refused', message, {
-    hint: `Install Docker ${STRICT_SINCE} or later there, choose another node, or have the compose file name an image.`,
+    hint: `Install Docker ${STRICT_SINCE} or later on the node, choose another node, or use a prebuilt image in the compose file.`,
   });
 }
 
@@ -381,7 +384,7 @@ export const prune = onNode({
     const all = await engine.imageNames(keptRepository(project), { signal });
     for (const name of [...all.filter((each) => !kept.has(each)), ...names, ...built]) {
       const isGone = await engine.untagImage(name, { signal });
-      report(-1, isGone ? name : `${name} is in use`);
+      report(-1, isGone ? `removed ${name}` : `${name} is in use`);
     }
   },
   undo: null, // no release needs them

@@ -49,10 +49,8 @@ export const restore = onNode({
         (await isUnchangedSince(store, volume, before, { signal }));
       const of = assertSnapshotName(snapshot).volume;
       const done = await store.restore(of, snapshot, { to: volume, keep: !isKept, signal });
-      report(
-        -1,
-        done.kept ? `${volume} from ${snapshot}; put aside ${done.kept}` : `${volume} from ${snapshot}`,
-      );
+      const saved = done.kept ? `; the previous data is in safety snapshot ${done.kept}` : '';
+      report(-1, `restored volume ${volume} from ${snapshot}${saved}`);
     }
   },
   undo: async (deps, { project, snapshots, present, of }, _result, { signal, report }) => {

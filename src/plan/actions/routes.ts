@@ -31,11 +31,11 @@ export const certificates = onNode({
     try {
       const taken = await takeCertificates(node, hosts, signal);
       for (const { host, issuer, outcome } of taken) report(-1, `${host} (${issuer}): ${outcome}`);
-      if (taken.length === 0) report(-1, `${node} has none`);
+      if (taken.length === 0) report(-1, `${node} has no certificates for the app`);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed' && code !== 'refused') throw thrown;
-      report(-1, `none is taken: ${message}`);
+      report(-1, `cannot copy the certificates: ${message}`);
     }
   },
   // Caddy looks at none that it has no site for, and never replaces what ends later.

@@ -4,6 +4,7 @@ import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
 import { type Container, unnamedVolumes } from '../../docker/containers.ts';
 import { ownName } from '../../docker/own-names.ts';
 import { slowStop } from '../../docker/stop-order.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { Problem } from '../../problem.ts';
 import { problemText } from '../../problem.ts';
 import type { Trouble } from '../../volumes/tell.ts';
@@ -183,7 +184,9 @@ const blockedWarning = ({ volume, path, error }: Trouble): Problem =>
   createWarning('volume-blocked', {
     volume,
     subject: path,
-    message: `Volume ${volume} cannot be replaced, because the leftover ${path} cannot be removed (${error}).`,
+    message: joinSentences([
+      `Volume ${volume} cannot be replaced, because the leftover ${path} cannot be removed: ${error}`,
+    ]),
     fix: 'Save anything that you need from the leftover. Then move it out of the volume store, or remove it with `btrfs subvolume delete` or `rm -r`.',
   });
 

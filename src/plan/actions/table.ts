@@ -77,7 +77,7 @@ export function createActions(deps: ActionDeps): NodeActions {
   const find = (action: Action): NodeKind<Action> => {
     const kind = kindOf(action);
     if (kind.by === 'node') return kind;
-    throw new CoveyError('internal', `${action.kind} is done by the coordinator, not by a node.`);
+    throw new CoveyError('internal', `The ${action.kind} step must run on the coordinator, not on a node.`);
   };
   return {
     run: async (action, options) => find(action).run(deps, action, options),

@@ -88,7 +88,10 @@ it.each([
       from: 'n1',
     });
   });
-  expect(await following).toMatchObject({ code: 'cancelled', message: 'shop is wanted by somebody else' });
+  expect(await following).toMatchObject({
+    code: 'cancelled',
+    message: expect.stringMatching(/^Cancelled: another operation .*on shop\b/),
+  });
   const rest = begun.slice(before.length);
   expect(begun.slice(0, before.length)).toEqual(before);
   expect(rest.toSorted()).toEqual(['deploy', `end of ${endless}`, 'fetch']);

@@ -148,7 +148,7 @@ describe('requests that wait', () => {
 
   it('go on once the old release answers again, where the new one does not come up', async () => {
     const { did, deploy } = cluster({ fails: 'health@n1' });
-    await expect(deploy('n1')).rejects.toThrow('Everything is as it was.');
+    await expect(deploy('n1')).rejects.toThrow('The operation was undone.');
     expect(did.slice(did.indexOf('health@n1 held') + 1)).toEqual([
       'undo health@n1 held',
       'undo start@n1 held',
@@ -162,7 +162,7 @@ describe('requests that wait', () => {
 
   it('go on when the old master serves again, where a move is undone', async () => {
     const { did, deploy } = cluster({ fails: 'health@n2' });
-    await expect(deploy('n2')).rejects.toThrow('Everything is as it was.');
+    await expect(deploy('n2')).rejects.toThrow('The operation was undone.');
     const undone = did.slice(did.indexOf('undo stop@n1 held'));
     expect(undone.slice(0, 4)).toEqual([
       'undo stop@n1 held',
@@ -175,13 +175,15 @@ describe('requests that wait', () => {
 
 describe('nothing is stopped', () => {
   it.each<[string, World, string]>([
-    ['the new master cannot let them wait', { refuses: 'n2' }, 'n2 does not serve it: no room'],
-    ['the old master is silent', { silent: ['n1'] }, 'n1 has not acknowledged'],
+    ['the new master cannot let them wait', { refuses: 'n2' }, "n2 cannot apply the app's routes: no room"],
+    ['the old master is silent', { silent: ['n1'] }, 'n1 has not confirmed'],
   ])('where %s', async (_, world, why) => {
     const { did, deploy } = cluster(world);
     await expect(deploy('n2')).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringMatching(new RegExp(`cannot wait: ${why}.* Everything is as it was\\.$`)),
+      message: expect.stringMatching(
+        new RegExp(`Cannot hold the requests for \\S+: ${why}.* The operation was undone\\.$`),
+      ),
     });
     expect(did.filter((line) => /stop@|drain@/.test(line))).toEqual([]);
     expect(await stateOf()).toBe('returned');
@@ -192,8 +194,8 @@ it('a node that is silent is named, and does not hinder a move between two other
   const { deploy, warnings } = cluster({ silent: ['n3'] });
   await deploy('n2');
   expect(warnings).toEqual([
-    expect.stringMatching(/^n3 has not acknowledged: .* n3 still sends requests to n1/),
-    expect.stringContaining('n3 has not acknowledged'),
+    expect.stringMatching(/^n3 has not confirmed the app's routes: .* n3 still sends requests to n1/),
+    expect.stringContaining('n3 has not confirmed'),
   ]);
   expect(await stateOf()).toBe('open');
 });
@@ -215,7 +217,7 @@ describe('whoever comes next lets them go on', () => {
 
   it('where the lock is lost in between', async () => {
     const { deploy, recover } = cluster({ loses: 'end:stop@n1' });
-    await expect(deploy('n2')).rejects.toThrow('Not all of it is undone yet');
+    await expect(deploy('n2')).rejects.toThrow('The undo is incomplete');
     expect(await stateOf()).toBe('held');
     await recover();
     expect([await stateOf(), await journal()]).toEqual(['returned', undefined]);

@@ -196,11 +196,11 @@ it('a move of what the branch still has takes it from the old master too, as its
 it('is refused where nobody knows which commit runs', async () => {
   await expect(cluster({ isKnown: false }).move(true)).rejects.toMatchObject({
     code: 'refused',
-    message: `The record of ${name} does not say which commit runs.`,
+    message: `The running commit of ${name} is unknown, because another program wrote its record.`,
   });
   await expect(cluster({ isNew: true }).move(true)).rejects.toMatchObject({
     code: 'not-found',
-    message: `There is no app ${name}, so there is no commit to keep.`,
+    message: `There is no app ${name}, so it has no running commit.`,
   });
 });
 

@@ -130,7 +130,7 @@ describe('a journal', () => {
     const other = await take();
     await expect(journal.undone(commit)).rejects.toMatchObject({
       code: 'conflict',
-      message: `The lock of ${APP} was lost.`,
+      message: `The operation lost its lock on ${APP}.`,
     });
     await expect(journal.resolve()).rejects.toMatchObject({ code: 'conflict' });
     expect(journal.inDoubt()).toBe(true);

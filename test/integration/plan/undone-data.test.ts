@@ -64,7 +64,7 @@ describe('the undo of a redeploy', () => {
     const [kept, ...more] = await aside();
     expect([kept?.mark, await inSnapshot(kept?.name), more]).toEqual(['undone', 'before, order 4711', []]);
     expect(remarks).toEqual([
-      `keeps what ${DATA} had got by then: covey restore ${APP} --snapshot ${kept?.name} brings it back`,
+      `saved volume ${DATA} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${kept?.name}\``,
     ]);
   });
 
@@ -91,7 +91,7 @@ describe('the undo of a redeploy', () => {
       writeSync(log, ', a row');
       await expect(actions.undo(snapshot, result, options)).rejects.toMatchObject({
         code: 'refused',
-        message: expect.stringContaining(`${DATA} is mounted by importer, `),
+        message: expect.stringContaining(`${DATA} is in use outside the app, by importer. `),
       });
       writeSync(log, ', another');
       fsyncSync(log);
@@ -114,7 +114,9 @@ describe('the undo of a redeploy', () => {
     const result = await actions.run(snapshot, options);
     await writeFile(row(), 'after');
     expect(remarksOf(await actions.undo(snapshot, result, options))).toContainEqual(
-      expect.stringMatching(/^has backup, which goes on reading what .*: docker restart backup$/),
+      expect.stringMatching(
+        /^still has the replaced data of volume .* mounted in backup\. Run `docker restart backup`$/,
+      ),
     );
     expect(await read()).toBe('before');
   });
@@ -136,14 +138,16 @@ describe('what a release has written to volumes that were not there before it', 
       { name: 'importer', mounts: [{ volume: true, writable: true, source: row('new') }] },
     ]);
     all.push(...users.all);
-    await expect(actions.undo(action, undefined, options)).rejects.toThrow('new is mounted by importer');
+    await expect(actions.undo(action, undefined, options)).rejects.toThrow(
+      'new is in use outside the app, by importer',
+    );
     expect(await read('new')).toBe('mail');
     all.length = 0;
     const remarks = remarksOf(await actions.undo(action, undefined, options));
     expect(await store.exists('new')).toBe(false);
     const [kept] = await aside();
     expect(await inSnapshot(kept?.name)).toBe('mail');
-    expect(remarks).toEqual([expect.stringContaining(`as ${kept?.name}`)]);
+    expect(remarks).toEqual([expect.stringContaining(`as snapshot ${kept?.name}`)]);
   });
 
   it('is put back where it was somebody’s before', async () => {

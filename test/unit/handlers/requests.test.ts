@@ -49,26 +49,30 @@ async function all(events: AsyncIterable<unknown>): Promise<void> {
 
 describe('a deploy is refused', () => {
   it.each<[string, Partial<DeployRequest__Output>, object]>([
-    ['without a master', { master: '' }, { code: 'invalid', message: 'No master given.' }],
+    ['without a master', { master: '' }, { code: 'invalid', message: 'No master was specified.' }],
     [
       'with one node in both roles',
       { master: 'node1', slave: 'node1' },
-      { code: 'invalid', message: 'Master and slave are both node1.' },
+      { code: 'invalid', message: 'node1 cannot be both the master and the slave.' },
     ],
     [
       'to a node that is none',
       { master: 'node7' },
-      { code: 'invalid', message: 'No node is named node7 (master).', hint: 'The nodes are: node1, node2.' },
+      {
+        code: 'invalid',
+        message: 'Cannot use node7 as the master: there is no such node.',
+        hint: 'Choose one of these nodes: node1, node2.',
+      },
     ],
     [
       'with a slave that is none',
       { master: 'node1', slave: 'node7' },
-      { code: 'invalid', message: 'No node is named node7 (slave).' },
+      { code: 'invalid', message: 'Cannot use node7 as the slave: there is no such node.' },
     ],
     [
       'to a node that is dead',
       { master: 'node2' },
-      { code: 'refused', message: 'The node node2 (master) is not alive: Consul says "failed".' },
+      { code: 'refused', message: 'Cannot use node2 as the master: Consul reports the node as "failed".' },
     ],
     [
       'without a repository',
@@ -83,7 +87,11 @@ describe('a deploy is refused', () => {
     [
       'under a request id that is none',
       { requestId: 'a b' },
-      { code: 'invalid', message: '"a b" is no request id: letters, digits and "-", at most 64.' },
+      {
+        code: 'invalid',
+        message: '"a b" is not a valid request ID.',
+        hint: 'Use at most 64 letters, digits and hyphens.',
+      },
     ],
   ])('%s', async (_, given, error) => {
     const request = { repo, branch: 'main', master: 'node1', slave: '', requestId: '', ...given };
@@ -115,9 +123,9 @@ describe('where an app is deployed again', () => {
 
   it('needs a master where the old one is lost, and two different nodes', () => {
     const asked = { master: '', slave: '', fromReplica: true };
-    expect(() => placesOf(asked, existing('node2'))).toThrow('No master given.');
+    expect(() => placesOf(asked, existing('node2'))).toThrow('No master was specified.');
     const same = { master: '', slave: 'node1', fromReplica: false };
-    expect(() => placesOf(same, existing('node2'))).toThrow('Master and slave are both node1.');
+    expect(() => placesOf(same, existing('node2'))).toThrow('node1 cannot be both the master and the slave.');
   });
 });
 
@@ -129,12 +137,12 @@ describe('what is asked of an app', () => {
     await expect(all(destroy(cluster())(request, call))).rejects.toMatchObject({
       code: 'not-found',
       message: expect.stringMatching(/^There is no app \S+ \(https:\/\/git.example.com\/shop, main\)\.$/),
-      hint: 'covey apps lists them.',
+      hint: 'Run `covey apps` to list the apps.',
     });
     for (const app of ['shop', '']) {
       await expect(maintenance(cluster())({ app, on: true }, call)).rejects.toMatchObject({
         code: 'not-found',
-        message: `There is no app ${app || '(no name given)'}.`,
+        message: app ? `There is no app ${app}.` : 'No app was specified.',
       });
     }
     await expect(volumes(cluster())({ app: 'shop', retention: false }, call)).rejects.toMatchObject({
@@ -147,7 +155,7 @@ describe('what is asked of an app', () => {
     const broken = {
       code: 'invalid',
       message: expect.stringContaining(`The record app/${name} is not valid JSON`),
-      hint: `Correct the key app/${name} in Consul.`,
+      hint: `Correct the key \`app/${name}\` in Consul.`,
     };
     const deps = cluster({ [`app/${name}`]: '{' });
     await expect(all(destroy(deps)(request, call))).rejects.toMatchObject(broken);
@@ -159,6 +167,6 @@ it('a step of another version is refused', async () => {
   const request = { app: 'shop', fence: 1, operationId: 'o', action: '{"kind":"fly"}', result: '' };
   await expect(all(runStep({} as StepDeps)(request as StepRequest__Output, call))).rejects.toMatchObject({
     code: 'invalid',
-    message: 'The other peer asks for a step that this one does not know.',
+    message: 'The coordinator requested a step that this peer does not support.',
   });
 });

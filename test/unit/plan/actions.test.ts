@@ -56,11 +56,11 @@ const options = {
 };
 
 it.each<[string, Partial<Container>, string]>([
-  ['ended', { state: 'exited', exitCode: 3 }, 'web exited with 3.\n    no such table'],
+  ['ended', { state: 'exited', exitCode: 3 }, 'Container web exited with status 3.\n    no such table'],
   [
     'does not stay up',
     { state: 'restarting', restarts: 6 },
-    'web ends again and again (Docker restarted it 6 times).\n    no such table',
+    'Container web keeps exiting (Docker restarted it 6 times).\n    no such table',
   ],
   [
     'is never ready',

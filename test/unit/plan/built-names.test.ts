@@ -88,5 +88,5 @@ it('images that no release needs lose the name that keeps them, those in use exc
   await run({ kind: 'prune', project: 'shop', keep: ['sha256:2'] });
   expect([...names.keys()]).toEqual([kept(WEB), kept(DB), 'other']);
   expect([...here]).toEqual([WEB, DB]);
-  expect(said).toEqual([kept(OLD), kept('sha256:3'), `${kept('x')}-y`]);
+  expect(said).toEqual([kept(OLD), kept('sha256:3'), `${kept('x')}-y`].map((name) => `removed ${name}`));
 });

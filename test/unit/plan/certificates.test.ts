@@ -51,14 +51,14 @@ describe('the step', () => {
   });
 
   it('is content where there is none', async () => {
-    expect(await take(async () => [])).toEqual(['n1 has none']);
+    expect(await take(async () => [])).toEqual(['n1 has no certificates for the app']);
   });
 
   it.each(['failed', 'refused'] as const)('goes on where none is given: %s', async (code) => {
     const taking = take(async () => {
       throw new CoveyError(code, 'not from here');
     });
-    expect(await taking).toEqual(['none is taken: not from here']);
+    expect(await taking).toEqual(['cannot copy the certificates: not from here']);
   });
 
   it.each(['unavailable', 'timeout', 'cancelled'] as const)(

@@ -82,10 +82,10 @@ describe('requests wait', () => {
         ['hold', 'drain'].includes(action.kind) ? [title] : [],
       );
     expect(titles({ before: at('n1'), after: at('n1') })).toEqual([
-      'let its requests wait',
-      'wait for the requests under way',
+      'hold new requests',
+      'wait for in-flight requests',
     ]);
-    expect(titles({ before: at('n1'), after: at('n2') })[0]).toBe('let its requests wait, on n2');
+    expect(titles({ before: at('n1'), after: at('n2') })[0]).toBe('hold new requests on n2');
   });
 
   it('while a snapshot is made, or put in place, of an app that is stopped for it', () => {

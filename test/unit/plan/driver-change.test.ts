@@ -99,7 +99,7 @@ it('warns of changed driver_opts, and refuses them for a preview', () => {
     withReason(planDeploy(deploy(onLocal, onLocal, local)).warnings, 'volume-storage-unchanged'),
   ).toEqual([]);
   const record = { ...changed.record, trial: { of: 'foo', label: 'x', hosts: {}, until: 0 } };
-  expect(() => planDeploy({ ...changed, record })).toThrow('driver_opts that may lead to live data');
+  expect(() => planDeploy({ ...changed, record })).toThrow('`driver_opts` that may point to live data');
 });
 
 it('replaces all containers of a preview, so that none stays on the shared network', () => {

@@ -28,7 +28,7 @@ it('without certificates each node makes its own images, and that is said once',
     warnings: [own],
   });
   expect(planned(spread)).toEqual({
-    builds: ['n1: build the images', 'n3: take the images from n1', 'n2: take the images from n1'],
+    builds: ['n1: build the images', 'n3: copy the images from n1', 'n2: copy the images from n1'],
     warnings: [],
   });
 });
@@ -36,7 +36,7 @@ it('without certificates each node makes its own images, and that is said once',
 it('a move of the same commit makes them anew, and says so where that is not plain', () => {
   const to = { master: 'n2', slave: null };
   const lost = { ...images, node: 'n2', areLost: true as const };
-  expect(planned({ images }, to)).toEqual({ builds: ['n2: take the images from n1'], warnings: [] });
+  expect(planned({ images }, to)).toEqual({ builds: ['n2: copy the images from n1'], warnings: [] });
   expect(planned({ images: lost, insecure: true }, to)).toEqual({
     builds: ['n2: build the images'],
     warnings: [own],

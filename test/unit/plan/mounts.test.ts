@@ -20,13 +20,13 @@ describe('refusal', () => {
       'another node’s',
       view(app('foo', 'n2', { volumes })),
       'foo_db',
-      'foo_db belongs to foo, whose master is n2.',
+      'Volume foo_db belongs to foo, whose master is n2.',
     ],
     [
       'that it is the slave of',
       view(app('foo', 'n2', { slave: 'n1', volumes })),
       'foo_db',
-      'foo_db belongs to foo, whose master is n2.',
+      'Volume foo_db belongs to foo, whose master is n2.',
     ],
     ['that nobody names: it is new', view(app('foo', 'n2', { volumes })), 'foo_other', undefined],
     ['where a record cannot be read', view(broken('foo')), 'foo_data', undefined],
@@ -34,13 +34,13 @@ describe('refusal', () => {
       'before it has read any record',
       undefined,
       'foo_data',
-      "foo_data may be another node's: this one has read no records yet, and asks Consul for them.",
+      'Volume foo_data may belong to another node: this node is still waiting for the app records from Consul.',
     ],
     [
       'that a later app has',
       view(app('bar', 'n1', { volumes: ['bar_data'] }), broken('baz'), app('foo', 'n2', { volumes })),
       'foo_data',
-      'foo_data belongs to foo, whose master is n2.',
+      'Volume foo_data belongs to foo, whose master is n2.',
     ],
   ])('judges a volume %s', (_, known, volume, expected) => {
     expect(
@@ -64,7 +64,7 @@ it('nothing of an app is mounted whose lease is not held, though this node is it
     (name) => name === 'foo',
   );
   expect(guard.refusal('foo_data')).toBe(
-    'foo_data belongs to foo, which another node may have taken over: this one does not hold its lease.',
+    'Volume foo_data belongs to foo, which may have failed over to another node: this node does not hold its lease.',
   );
   expect(guard.refusal('bar_data')).toBeUndefined();
   expect(guard.refusal('new_data')).toBeUndefined();
@@ -87,7 +87,7 @@ it('where two apps have a volume by one name, the one that runs here counts', ()
   expect(guard('n2').ownerHere('street-data')).toEqual({ name: 'foo', volumes });
   expect(guard('n2', 'foo').refusal('street-data')).toBeUndefined();
   expect(guard('n2', 'foo', 'qux').refusal('street-data')).toMatch(/does not hold its lease/);
-  expect(guard('n3').refusal('street-data')).toBe('street-data belongs to bar, whose master is n1.');
+  expect(guard('n3').refusal('street-data')).toBe('Volume street-data belongs to bar, whose master is n1.');
 });
 
 describe('what a move allows', () => {

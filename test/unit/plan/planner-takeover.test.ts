@@ -213,7 +213,7 @@ describe('a slave', () => {
     const all = plan(deployed(may));
     expect(ids(all).indexOf('build-ready@n2')).toBeGreaterThan(ids(all).indexOf('commit@n4'));
     const { action, title } = all.steps.find(({ id }) => id === 'build-ready@n2') ?? {};
-    expect(title).toBe('take the images from n1');
+    expect(title).toBe('copy the images from n1');
     expect(action).toMatchObject({ kind: 'build', from: 'build@n1', giver: 'n1' });
     expect(action).not.toHaveProperty('services');
   });

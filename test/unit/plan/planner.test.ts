@@ -175,7 +175,7 @@ describe('a deploy', () => {
     const all = plan({ ...(before ? { before } : {}), after: { master: 'n1', slave: 'n2' } });
     const { commit } = release({ master: 'n1' });
     expect(actionOf(all, 'fetch@n2')).toMatchObject({ from: 'n1', commit });
-    expect(all.steps.find(({ id }) => id === 'fetch@n2')?.title).toBe('fetch 0123456789 from n1');
+    expect(all.steps.find(({ id }) => id === 'fetch@n2')?.title).toBe('fetch commit 0123456789 from n1');
     expect(all.steps.filter(({ action }) => action.kind === 'fetch')).toHaveLength(1);
   });
 

@@ -55,7 +55,7 @@ it('ends when there was no connection for a moment, not at the first look', asyn
   await run();
   expect(looks()).toBeGreaterThanOrEqual(6);
   expect(performance.now() - begun).toBeGreaterThanOrEqual(300);
-  expect(said).toEqual(['1 under way']);
+  expect(said).toEqual(['1 in flight']);
 });
 
 it('does not end before Caddy has let go, and looks once more then', async () => {
@@ -91,7 +91,7 @@ it('waits for streams where Caddy does not tell', async () => {
   const caddyRequests = () => Promise.reject(new CoveyError('unavailable', 'Caddy does not answer.'));
   const { run, said } = node([TO_WEB], { wait: 150, caddyRequests });
   await run();
-  expect(said.at(-1)).toBe('1 under way, and the time for them is over');
+  expect(said.at(-1)).toBe('timed out with 1 still in flight');
 });
 
 it.each<[string, Parameters<typeof node>, string[]]>([

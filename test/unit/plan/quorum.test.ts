@@ -86,7 +86,10 @@ describe('members that decide by majority', () => {
 
   it('do not change while one of them is on a node that does not answer', () => {
     expect(() => plan(['leader', 'replica'])).toThrow(
-      expect.objectContaining({ code: 'refused', message: expect.stringContaining('n3 does not answer') }),
+      expect.objectContaining({
+        code: 'refused',
+        message: expect.stringMatching(/^Cannot reach the quorum member of .* on n3\./),
+      }),
     );
   });
 

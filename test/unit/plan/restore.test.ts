@@ -214,7 +214,7 @@ describe('the choice', () => {
           )
           .map(({ at }) => at);
         const choose = () => newestOfEach(['shop_db'], held(names), until);
-        if (good.length === 0) expect(choose).toThrow(/^n1 has no snapshot of shop_db/);
+        if (good.length === 0) expect(choose).toThrow(/^n1 has no snapshot of volume shop_db/);
         else expect(choose()).toEqual([choice(formatSnapshotName('shop_db', Math.max(...good)))]);
       }),
     );
@@ -222,7 +222,7 @@ describe('the choice', () => {
 
   it('fails for all volumes without one, and says from when', () => {
     expect(() => newestOfEach(['shop_db', 'a', 'b'], held([at(1)]), (NOW - MINUTE) * 1000)).toThrow(
-      'n1 has no snapshot of a, b of 2026-03-01T09:59:00.000Z or before.',
+      'n1 has no snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.',
     );
   });
 
@@ -236,19 +236,25 @@ describe('the choice', () => {
     [
       'one of another app',
       [at(1, 'other_db')],
-      { code: 'refused', message: `${at(1, 'other_db')} is of no replicated volume of the app.` },
+      {
+        code: 'refused',
+        message: `Snapshot ${at(1, 'other_db')} does not belong to a replicated volume of the app.`,
+      },
     ],
     [
       'one that is half received',
       [at(5)],
-      { code: 'refused', message: `${at(5)} is writable, so it was half received: it is no whole state.` },
+      {
+        code: 'refused',
+        message: `Snapshot ${at(5)} is incomplete: it is still writable, so it was only partly received.`,
+      },
     ],
     [
       'a part of a first copy',
       [`${at(1)}@+part-257-40`],
       {
         code: 'refused',
-        message: `${at(1)}@+part-257-40 is a part of a first copy that broke off: it is no whole state.`,
+        message: `Snapshot ${at(1)}@+part-257-40 is incomplete: it is part of an initial transfer that was interrupted.`,
       },
     ],
     [
@@ -259,7 +265,7 @@ describe('the choice', () => {
     [
       'two of a volume',
       [at(1), at(2)],
-      { code: 'invalid', message: 'Two snapshots are of shop_db: name one a volume.' },
+      { code: 'invalid', message: 'More than one snapshot of volume shop_db was specified.' },
     ],
   ])('by name refuses %s', (_, wanted, error) => {
     const all = held([at(1), at(2), at(1, 'other_db')], [at(5)]);

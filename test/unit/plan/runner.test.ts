@@ -84,7 +84,7 @@ describe('runPlan', () => {
     await expect(run(fake)).rejects.toMatchObject({
       code: 'failed',
       hint: 'mend it',
-      message: 'broke. The step "two" failed on node1. Everything is as it was.',
+      message: 'broke. The step "two" failed on node1. The operation was undone.',
     });
     expect(did).toEqual(['one', 'two', 'undo two (no result)', 'undo one (result of one)']);
   });
@@ -98,7 +98,7 @@ describe('runPlan', () => {
       message: [
         'web exited with 3.',
         '    no such table',
-        'The step "one" failed on node1. Not all of it is undone yet, and it is tried again: one on node1 could not be undone: rm exited with 1.',
+        'The step "one" failed on node1. The undo is incomplete and will be retried. Cannot undo the step "one" on node1: rm exited with 1.',
         '    busy',
       ].join('\n'),
     });
@@ -120,7 +120,7 @@ describe('runPlan', () => {
       holding: signal,
     };
     await expect(runPlan(elsewhere, { ...options, signal })).rejects.toThrow(
-      /two on node1 could not be undone: stuck/,
+      /Cannot undo the step "two" on node1: stuck/,
     );
     expect(did.at(-1)).toBe('undo one (result of one)');
     expect(written.filter((line) => line.startsWith('undone'))).toEqual(['undone three', 'undone one']);
@@ -137,7 +137,7 @@ describe('runPlan', () => {
     const holding = new AbortController().signal;
     const options = { performer: fake, onChange: () => undefined, undoTimeoutMs: 1000, journal, holding };
     const running = runPlan({ ...plan, steps: [hold, ...others] }, { ...options, signal: holding });
-    await expect(running).rejects.toThrow('Not all of it is undone yet');
+    await expect(running).rejects.toThrow('The undo is incomplete');
     expect(did.filter((line) => line.startsWith('undo')).map((line) => line.split(' ')[1])).toEqual([
       'three',
       ...undone,

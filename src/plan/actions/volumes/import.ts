@@ -45,7 +45,7 @@ export const importVolumes = onNode({
           signal.throwIfAborted();
           throw new CoveyError(
             'refused',
-            `${name} cannot be copied to BTRFS: ${asCoveyError(thrown).message}`,
+            `Volume ${name} cannot be copied to BTRFS: ${asCoveyError(thrown).message}`,
             {
               cause: thrown,
               hint: 'See "Change the driver of a volume" in docs/guides/volumes.md.',
@@ -73,12 +73,14 @@ export const importVolumes = onNode({
       // A node that boots without Consul starts the app before the undo, so it may have new data.
       if (isLocal && (await deps.engine.containers({ volume: name, signal })).length > 0) {
         remarks.push(
-          `keeps ${name} local, because the app was started on it after its removal was interrupted. If files are missing, copy them from the snapshot @+${action.label}`,
+          `keeps volume ${name} on the local driver, because the app was started on it after its removal was interrupted. If files are missing, copy them from the snapshot @+${action.label}`,
         );
         continue;
       }
       if (isLocal) await removeLocal(deps, name, signal);
-      remarks.push(`has ${name} on BTRFS now, with the same data; the next successful deploy replicates it`);
+      remarks.push(
+        `now has volume ${name} on BTRFS, with the same data. The next successful deploy replicates it`,
+      );
     }
     return remarks;
   },
@@ -128,7 +130,7 @@ async function ownContainers(
   if (others.length === 0) return containers;
   throw new CoveyError(
     'refused',
-    `${volume} cannot be copied to BTRFS while other containers mount it: ${others.join(', ')}.`,
+    `Volume ${volume} cannot be copied to BTRFS while other containers mount it: ${others.join(', ')}.`,
     {
       hint: 'Remove those containers, even if they are stopped, and deploy again.',
     },

@@ -26,12 +26,12 @@ describe('a migrate is refused', () => {
   const nobody = name('');
 
   it.each<[string, Partial<MigrateRequest__Output>, object]>([
-    ['without a source', { source: nobody }, { code: 'invalid', message: 'No source given.' }],
-    ['without a target', { target: null }, { code: 'invalid', message: 'No target given.' }],
+    ['without a source', { source: nobody }, { code: 'invalid', message: 'No source app was specified.' }],
+    ['without a target', { target: null }, { code: 'invalid', message: 'No target app was specified.' }],
     [
       'to itself',
       { target: { ...nobody, branch: 'prod' } },
-      { code: 'invalid', message: `${PROD} is both source and target.` },
+      { code: 'invalid', message: `${PROD} is both the source and the target.` },
     ],
     ['from none', { source: name('none') }, { code: 'not-found', message: 'There is no app none.' }],
     ['to none', { target: { ...nobody, branch: 'x' } }, { code: 'not-found' }],
@@ -46,7 +46,7 @@ describe('a migrate is refused', () => {
   ])('while %s is dead, the master of %s', async (node, app) => {
     await expect(made({ dead: [node] }).migrate()).rejects.toMatchObject({
       code: 'refused',
-      message: `${node}, the master of ${app}, is dead or cut off.`,
+      message: `${node}, the master of ${app}, is down or unreachable.`,
     });
   });
 
@@ -60,7 +60,7 @@ describe('a migrate is refused', () => {
     await kv.put(`app/other_x.1`, JSON.stringify({ repo_url: 'https://h/other', branch: 'x', master: 'n4' }));
     await expect(made().migrate({ ...given, source: name('other_x.1') })).rejects.toMatchObject({
       code: 'refused',
-      message: `other_x.1 has nothing that ${PROD} may take.`,
+      message: `other_x.1 has no volume that can be copied to ${PROD}.`,
     });
     await kv.remove('app/other_x.1');
   });

@@ -132,7 +132,7 @@ describe('a migrate', () => {
   it('leaves a maintenance that an operator has set, before it or meanwhile', async () => {
     await kv.put(MAINTENANCE, 'by hand');
     await made().migrate();
-    await expect(made({ fails: 'health@n2' }).migrate()).rejects.toThrow('Everything is as it was.');
+    await expect(made({ fails: 'health@n2' }).migrate()).rejects.toThrow('The operation was undone.');
     expect(await now()).toEqual({ ...after, maintenance: 'by hand' });
     await kv.remove(MAINTENANCE);
     const meanwhile = async (point: string) => {
@@ -146,7 +146,7 @@ describe('a migrate', () => {
 describe('a migrate that fails', () => {
   it.each(['send-source@n1', 'script-post_migrate@n2', 'health@n2'])('at %s is undone', async (fails) => {
     const { migrate, states } = made({ fails });
-    await expect(migrate()).rejects.toThrow(/Everything is as it was\.$/);
+    await expect(migrate()).rejects.toThrow(/The operation was undone\.$/);
     expect(await now()).toEqual(before);
     expect([...states.values()]).toEqual(['running', 'running']);
   });

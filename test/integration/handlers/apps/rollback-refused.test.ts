@@ -18,7 +18,9 @@ describe('is refused, with all as it was:', () => {
       {},
       {
         code: 'refused',
-        message: expect.stringMatching(/^n1, the master of .* lacks of .*_db the snapshot .*n2, n3/),
+        message: expect.stringMatching(
+          /^n1, the master of .* is missing snapshot .* of volume .*_db \(found on n2, n3/,
+        ),
       },
     ],
     [
@@ -39,7 +41,7 @@ describe('is refused, with all as it was:', () => {
     const without = { ...first, ended: { at: 1, snapshots: {} } };
     await kv.put(`${RELEASES_PREFIX}${name}`, JSON.stringify({ releases: [without, ...rest] }));
     await expect(back({ dataOnly: true })).rejects.toMatchObject({
-      message: `No snapshot was kept with first of a volume that ${name} has.`,
+      message: `Release first has no snapshot of any current volume of ${name}.`,
     });
   });
 });

@@ -125,7 +125,7 @@ describe('a rollback', () => {
   it.each(['build@n1', 'restore@n1', 'health@n1'])('that fails at %s is undone', async (fails) => {
     const before = await releasesOf();
     app.world.fails = fails;
-    await expect(back()).rejects.toThrow('Everything is as it was.');
+    await expect(back()).rejects.toThrow('The operation was undone.');
     expect([await met(), await read('new'), await releasesOf()]).toEqual([['b', 'b', 'b'], 'b', before]);
   });
 

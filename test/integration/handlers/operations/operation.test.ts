@@ -170,7 +170,7 @@ describe('an app whose master is dead', () => {
   it('is not destroyed as if it were alive', async () => {
     await expect(destroyed(['n2'], false)).rejects.toMatchObject({
       code: 'refused',
-      message: `n1, the master of ${name}, is dead or cut off.`,
+      message: `n1, the master of ${name}, is down or unreachable.`,
       hint: 'Bring n1 back first: it has the only copy of the newest data.',
     });
     expect(await kv.get(`app/${name}`)).toBeDefined();
@@ -181,7 +181,7 @@ describe('an app whose master is dead', () => {
     await expect(destroyed(['n1', 'n2'], true)).rejects.toMatchObject({
       code: 'refused',
       message: `n1, the master of ${name}, is alive.`,
-      hint: 'Destroy it without --lost.',
+      hint: 'Destroy the app without `--lost`.',
     });
     await destroyed(['n2'], true);
     expect(await kv.get(`app/${name}`)).toBeUndefined();

@@ -92,7 +92,7 @@ async function next(kind: 'recover' | 'deploy', dead: string[], isMasterLost = f
   return { did, error, open: (await readJournal(kv, APP, signal))?.entry };
 }
 
-const NOT_UNDONE = /^unavailable: An earlier deploy of \S+ is not undone yet: .*n\d does not answer/;
+const NOT_UNDONE = /^unavailable: An earlier deploy of \S+ is not fully undone yet\. .*n\d does not answer/;
 const NOT_FINISHED = /^unavailable: An earlier deploy of \S+ is not finished yet\.$/;
 
 describe('what a dead coordinator had begun', () => {

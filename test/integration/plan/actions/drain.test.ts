@@ -79,12 +79,12 @@ it.each(ways)('a request that the app is answering is waited for, and gets its a
   const slow = node.visit(HOST, '/slow');
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
   const { said, state, ending } = await drained(way, 60_000);
-  await expect.poll(() => said, { timeout: 10_000 }).toEqual(['1 under way']);
+  await expect.poll(() => said, { timeout: 10_000 }).toEqual(['1 in flight']);
   expect(state.ended).toBe(false);
   await app.ask('/go');
   expect(await slow).toMatchObject({ status: 200, body: 'slow' });
   await ending;
-  expect(said).toEqual(['1 under way']);
+  expect(said).toEqual(['1 in flight']);
 });
 
 it.each(ways)('a connection that Caddy keeps for later is not: %s', async (way) => {
@@ -101,7 +101,7 @@ it.each(ways)('who takes too long is no longer waited for: %s', async (way) => {
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
   const { said, ending } = await drained(way, 900);
   await ending;
-  expect(said.at(-1)).toBe('1 under way, and the time for them is over');
+  expect(said.at(-1)).toBe('timed out with 1 still in flight');
   await app.ask('/go');
   await slow;
 });

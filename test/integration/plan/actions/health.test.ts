@@ -53,8 +53,8 @@ it.each([
   app = await startApp(env);
   await expect(waiting(app, { timeout: 1_500 }).up).rejects.toMatchObject({
     code: 'failed',
-    message: `${app.name} did not answer on port 8080 within 1.5 s.`,
-    hint: expect.stringContaining('whether it listens on all of its addresses'),
+    message: `Container ${app.name} did not respond on port 8080 within 1.5 s.`,
+    hint: expect.stringContaining('that the app listens on all addresses'),
   });
 });
 
@@ -67,9 +67,9 @@ describe('while requests wait', () => {
     await expect(waiting(app, { patience: 1_000 }).up).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
-        `^${app.name} did not answer on port 8080 within \\d+ s, and does nothing, while requests wait\\.$`,
+        `^Container ${app.name} did not respond on port 8080 within \\d+ s, and is idle while requests are held\\.$`,
       ),
-      hint: expect.stringContaining('give it a healthcheck, or let requests wait longer (cutover.hold)'),
+      hint: expect.stringContaining('give it a healthcheck, or increase `cutover.hold`'),
     });
   });
 
@@ -85,7 +85,7 @@ describe('while requests wait', () => {
       { kind: 'health', folder: '', project, sites, waited: 2_000 },
       { signal, report: () => undefined, mandate },
     );
-    await expect(gate).rejects.toThrow('and does nothing, while requests wait.');
+    await expect(gate).rejects.toThrow('and is idle while requests are held.');
     // That leaves 6 s before there is only the time to go back.
     expect(performance.now() - begun).toBeGreaterThan(5_900);
   });
@@ -93,7 +93,7 @@ describe('while requests wait', () => {
   it('one that works is waited for', async () => {
     app = await startApp({ LATE: '1', BUSY: '1' });
     await expect(waiting(app, { patience: 1_000, timeout: 9_000 }).up).rejects.toThrow(
-      'did not answer on port 8080 within 9 s.',
+      'did not respond on port 8080 within 9 s.',
     );
   });
 });

@@ -11,7 +11,8 @@ const record = (more: object) => ({
 });
 
 /** What is under the lock may be other than what the slave went by. */
-const notAnyMore = 'node2 is not to take over a from node1 any more.';
+const notAnyMore =
+  "The automatic failover of a from node1 to node2 no longer applies, because the app's record has changed.";
 it.each<[string, object, string]>([
   ['has another master', { master: 'node3' }, notAnyMore],
   ['has another slave', { slave: 'node3' }, notAnyMore],

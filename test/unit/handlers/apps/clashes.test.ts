@@ -80,7 +80,7 @@ it('refuses names that containers of others have on the node, where no record te
   expect(seen('volume', 'other')).toMatch(/volume shop belongs to other/);
   expect(seen('container', 'other')).toMatch(/container shop belongs to other/);
   expect(seen('container', 'byhand')).toMatch(/container shop belongs to the compose project byhand/);
-  expect(seen('container', '')).toMatch(/container shop belongs to somebody who made it by hand/);
+  expect(seen('container', '')).toMatch(/container shop belongs to a container that was created manually/);
   // It may be a backup that somebody makes.
   expect(seen('volume', '')).toBe('');
   // What its record says goes before: it may say that the volume is shared.

@@ -281,7 +281,7 @@ describe('where two apps have one volume by now, as versions before allowed', ()
     const { error } = await deployed({ bakery, butcher }, { master: 'n2' }, [], source);
     expect(error).toMatchObject({
       code: 'refused',
-      message: expect.stringMatching(/ can't run on n2: street-data is a volume of butcher_master/),
+      message: expect.stringMatching(/ cannot run on n2: street-data is a volume of butcher_master/),
       hint: expect.stringContaining('another name'),
     });
   });

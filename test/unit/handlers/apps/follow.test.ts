@@ -84,7 +84,7 @@ it('refuses what makes no sense, and changes nothing', async () => {
   await expect(ask({ app: 'shopp' })).rejects.toThrow('There is no app shopp.');
   await expect(ask({ notBetween: 'nights' })).rejects.toThrow('"nights" names no hours of the day.');
   await expect(ask({ off: true, notBetween: '08:00-18:00' })).rejects.toThrow(
-    'An app that does not follow has neither hours nor a git server.',
+    '`--off` cannot be combined with options that configure automatic deploys.',
   );
   expect([...kv.entries.keys()]).toEqual(['app/shop']);
 });
@@ -98,7 +98,7 @@ it('tells the API of its own git server alone how deploys go, and only with a to
   ])
     await expect(ask({ report: other })).rejects.toThrow('is no API of git.example.com.');
   await expect(ask({ report })).rejects.toThrow(
-    'shop has no secret git-server-token, by which the API lets covey in.',
+    "shop has no secret git-server-token, which covey needs to call the git server's API.",
   );
   await vault.set({ app: 'shop', name: 'git-server-token' }, Buffer.from('t'), 'alice', call.signal);
   expect(await ask({ report: `${report}/` })).toMatchObject({ report });
@@ -129,7 +129,9 @@ it('has merge requests tried out for as long as is said, but not those of a try-
   expect(kept().trials).toBeUndefined();
   const trial = { of: 'web', label: 'cart', hosts: {}, until: 0 };
   kv.write('app/shop', JSON.stringify({ ...JSON.parse(record), trial }));
-  await expect(ask({ trials: '7d' })).rejects.toThrow('shop is a try-out itself.');
+  await expect(ask({ trials: '7d' })).rejects.toThrow(
+    'shop is a preview, so it cannot have previews of its own.',
+  );
 });
 
 it('an app that does not follow is not made to by a push or a rollback', async () => {
@@ -201,7 +203,7 @@ it('follows as the compose file says, until somebody says otherwise, and again w
   const { ask, kept, kv } = cluster();
   const { signal } = call;
   await expect(ask({ asDeclared: true })).rejects.toThrow(
-    'The compose file of shop does not say that it follows its branch.',
+    'The compose file of shop does not enable automatic deploys.',
   );
   const about = {
     repo_url: REPO,

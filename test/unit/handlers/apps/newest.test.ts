@@ -58,6 +58,6 @@ it('is refused where no registry has anything newer, but not all have answered',
   const away = { ...image, image: 'away.lab/x:1', newest: '', error: 'no route' };
   await expect(found(async () => [image, away])).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'Whether there is anything newer for shop is not known. away.lab/x:1: no route',
+    message: 'Cannot check whether shop has newer images. away.lab/x:1: no route.',
   });
 });

@@ -63,7 +63,7 @@ describe('a release', () => {
   it('comes from git where the master reaches it; nobody else is asked', async () => {
     const { did, warnings, folders, answer } = cluster({});
     expect(await answer(['n2', 'n3'])).toEqual({ commit: COMMIT });
-    expect(did).toEqual(['fetch master on n1']);
+    expect(did).toEqual(['fetch branch master on n1']);
     expect([...folders]).toEqual(['n1']);
     expect(warnings).toEqual([]);
   });
@@ -72,10 +72,10 @@ describe('a release', () => {
     const { did, warnings, folders, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
     expect(await answer(['n2', 'n1', 'n2', 'n3', 'n4'])).toEqual({ commit: COMMIT });
     expect(did).toEqual([
-      'fetch master on n1',
-      'fetch master on n2',
-      'fetch master on n3',
-      'fetch 0123456789 from n3 on n1',
+      'fetch branch master on n1',
+      'fetch branch master on n2',
+      'fetch branch master on n3',
+      'fetch commit 0123456789 from n3 on n1',
     ]);
     expect([...folders]).toEqual(['n1']);
     expect(warnings).toEqual([
@@ -104,7 +104,7 @@ describe('a release', () => {
     });
     await expect(answer(['n2', 'n3'])).rejects.toMatchObject({
       code: 'unavailable',
-      message: 'No live node reaches the repository. n1, n2, n3: git says unavailable',
+      message: 'No live node can reach the repository. n1, n2, n3: git says unavailable',
       hint: 'mend it',
     });
     expect([...folders]).toEqual([]);
@@ -115,7 +115,7 @@ describe('a release', () => {
     const { did, warnings, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
     const ran = { commit: COMMIT, release: 'foo-0', nodes: ['n1'] };
     expect(await answer(['n2'], ran)).toEqual({ commit: COMMIT, takenFrom: 'n1' });
-    expect(did.at(-1)).toBe('take 0123456789 as it is here on n1');
+    expect(did.at(-1)).toBe('use the local copy of commit 0123456789 on n1');
     expect(warnings).toEqual([expect.stringContaining('n1 runs the release that it already has.')]);
   });
 
@@ -127,7 +127,7 @@ describe('a release', () => {
   it('is not looked for elsewhere when it is the master itself that does not answer', async () => {
     const { did, answer } = cluster({ n1: 'unavailable' }, { silent: ['n1'] });
     await expect(answer(['n2'])).rejects.toMatchObject({ message: 'n1 does not answer' });
-    expect(did).toEqual(['fetch master on n1']);
+    expect(did).toEqual(['fetch branch master on n1']);
   });
 
   it('that does not arrive leaves nothing where it came from', async () => {

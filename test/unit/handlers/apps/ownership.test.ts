@@ -192,12 +192,17 @@ it("no field of a tenant's warning names another app, and its reason is never re
 
 describe('what a tenant may not have is refused before anything is written', () => {
   it.each<[string, World, string, RegExp]>([
-    ["an operators' app", { tenant: anna, records: { bakery: {} } }, 'conflict', /^The name \S+ is taken\.$/],
+    [
+      "an operators' app",
+      { tenant: anna, records: { bakery: {} } },
+      'conflict',
+      /^The app name \S+ is already taken\.$/,
+    ],
     [
       "another tenant's app",
       { tenant: anna, records: { bakery: { owner: 'ben' } } },
       'conflict',
-      /^The name \S+ is taken\.$/,
+      /^The app name \S+ is already taken\.$/,
     ],
     [
       'more than is left by other apps of the tenant',
@@ -215,20 +220,20 @@ describe('what a tenant may not have is refused before anything is written', () 
       'a peer that does not keep to bounds',
       { tenant: anna, isBounded: false },
       'refused',
-      /n1 has an older version/,
+      /n1 runs an older version/,
     ],
-    ['a peer that does not judge', { tenant: anna, takes: undefined }, 'refused', /n1 has an older version/],
+    ['a peer that does not judge', { tenant: anna, takes: undefined }, 'refused', /n1 runs an older version/],
     [
       'a new commit of nobody',
       { records: own, user: undefined },
       'refused',
-      /anna, who is no tenant any more/,
+      /anna, who is no longer a tenant/,
     ],
     [
       'a new commit of who is none',
       { records: own, user: { role: 'viewer' } },
       'refused',
-      /no tenant any more/,
+      /no longer a tenant/,
     ],
   ])('%s', async (_, world, code, message) => {
     const { error, record } = await deployed(world);
@@ -240,7 +245,10 @@ describe('what a tenant may not have is refused before anything is written', () 
 
 it("an app that becomes the operators' while a tenant waits for its lock stays theirs", async () => {
   const { error, inspect } = await deployed({ tenant: anna, meanwhile: { bakery: {} } });
-  expect(error).toMatchObject({ code: 'conflict', message: expect.stringMatching(/^The name \S+ is taken/) });
+  expect(error).toMatchObject({
+    code: 'conflict',
+    message: expect.stringMatching(/^The app name \S+ is already taken/),
+  });
   expect(inspect).toBeUndefined();
 });
 

@@ -53,8 +53,8 @@ describe('a plan', () => {
     const { asked, ask } = setUp();
     await expect(ask({})).rejects.toMatchObject({
       code: 'invalid',
-      message: 'No operation is given to be planned.',
-      hint: 'Set one of deploy, destroy, snapshot, restore, clone, migrate and rollback.',
+      message: 'The request does not specify an operation to plan.',
+      hint: 'Set one of the fields `deploy`, `destroy`, `snapshot`, `restore`, `clone`, `migrate` or `rollback`.',
     });
     expect(asked).toEqual([]);
   });

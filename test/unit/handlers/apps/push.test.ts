@@ -85,16 +85,12 @@ it('names those that have not got it yet, and goes by where the app runs', async
 });
 
 it.each([
-  [
-    'a repository elsewhere',
-    { repo: 'https://git.example.com/shop' },
-    'What is pushed is not well said: repo is not',
-  ],
+  ['a repository elsewhere', { repo: 'https://git.example.com/shop' }, 'Invalid push request: repo must be'],
   ['a wrong branch', { branch: '--all' }, 'it starts with a dash'],
   ['a short commit', { commit: 'abc' }, '"abc" is not a commit'],
-  ['nobody to run it', { master: '' }, 'No master given.'],
-  ['a dead master', { master: 'n2' }, 'The node n2 (master) is not alive'],
-  ['a slave that there is not', { slave: 'n9' }, 'No node is named n9 (slave).'],
+  ['nobody to run it', { master: '' }, 'No master was specified.'],
+  ['a dead master', { master: 'n2' }, 'Cannot use n2 as the master: Consul reports the node as'],
+  ['a slave that there is not', { slave: 'n9' }, 'Cannot use n9 as the slave: there is no such node.'],
 ])('refuses %s before anything comes', async (_what, changed, message) => {
   const { kv, added, send } = node();
   await expect(send(changed)).rejects.toThrow(message);
@@ -102,7 +98,7 @@ it.each([
 });
 
 it('refuses what begins with anything else', async () => {
-  const message = 'The first message of a push says what comes, and this one does not.';
+  const message = 'The first message of a push must contain the `start` field.';
   await expect(node().say([{ pack: Buffer.from('PACK') }])).rejects.toThrow(message);
   await expect(node().say([])).rejects.toThrow(message);
 });
@@ -116,7 +112,7 @@ it('of two that push at the same time one has to look again', async () => {
   });
   await expect(send()).rejects.toMatchObject({
     code: 'locked',
-    message: `Somebody else has just pushed to ${APP}.`,
+    message: `Another push to ${APP} finished while this one was in progress.`,
   });
   expect(parsePushed(APP, kv.entries.get(`covey/pushed/${APP}`)?.value ?? '')).toEqual(before);
 });

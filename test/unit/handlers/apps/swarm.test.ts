@@ -29,7 +29,7 @@ const keys = () =>
 it('refuses what a swarm key has, naming all of it and each key', async () => {
   const swarm = await keys();
   expect(() => refuseSwarmClashes(app(['a.example.com', 'c.example.com'], 2222), undefined, swarm)).toThrow(
-    'foo claims what a swarm key has: bind 2222 belongs to swarm/ssh; domain a.example.com belongs to swarm/site.',
+    'foo conflicts with a swarm key: bind 2222 belongs to swarm/ssh; domain a.example.com belongs to swarm/site.',
   );
 });
 

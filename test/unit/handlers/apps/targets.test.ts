@@ -12,7 +12,7 @@ const existing = (slave: string | null): Existing => ({
 describe('assertMaster', () => {
   it.each<[string, Existing | undefined, string[], boolean, RegExp | undefined]>([
     ['a new app', undefined, ['n2'], false, undefined],
-    ['a new app from a replica', undefined, ['n2'], true, /no such app/],
+    ['a new app from a replica', undefined, ['n2'], true, /The app does not exist/],
     ['a live master', existing('n2'), ['n1', 'n2'], false, undefined],
     [
       'a live master, from a replica',
@@ -21,7 +21,7 @@ describe('assertMaster', () => {
       true,
       /^n1, the master of \S+, is alive\.$/,
     ],
-    ['a dead master', existing('n2'), ['n2'], false, /n1.*is dead or cut off/],
+    ['a dead master', existing('n2'), ['n2'], false, /n1.*is down or unreachable/],
     ['a dead master, from a replica', existing('n2'), ['n2'], true, undefined],
   ])('%s', (_, app, live, fromReplica, problem) => {
     const check = () => assertMaster(app, live, { fromReplica });
@@ -47,12 +47,12 @@ describe('assertReplicas', () => {
   it('wants one of each volume that stays', () => {
     expect(() => assertReplicas(existing('n2'), 'n2', ['a'], { a: replica })).not.toThrow();
     expect(() => assertReplicas(existing('n2'), 'n2', ['a', 'b'], { a: replica })).toThrow(
-      /n2 holds no replica of b/,
+      /n2 has no replica of volume b/,
     );
   });
 
   it.each([
-    ['n2', 'n3', /The slave is n2/],
+    ['n2', 'n3', /slave instead, with `--master n2`/],
     ['n2', 'n2', /Bring n1 back/],
     [null, 'n2', /Bring n1 back/],
   ])('says where to turn: slave %s, asked for %s', (slave, master, hint) => {

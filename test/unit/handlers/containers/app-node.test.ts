@@ -31,13 +31,18 @@ it('whose master is away can still be reached on another node', () => {
 });
 
 it.each([
-  ['its slave, which runs nothing', 'n4', 'shop runs nothing on n4.', 'It runs on: n1, n2, n3.'],
-  ['what is no node', 'x', 'shop runs nothing on x.', 'It runs on: n1, n2, n3.'],
+  [
+    'its slave, which runs nothing',
+    'n4',
+    'shop runs no services on n4.',
+    "Choose one of the app's nodes: n1, n2, n3.",
+  ],
+  ['what is no node', 'x', 'shop runs no services on x.', "Choose one of the app's nodes: n1, n2, n3."],
   [
     'a node that is away',
     'n2',
-    'n2, which runs services of shop, is dead or cut off.',
-    'It runs on: n1, n2, n3. See covey nodes for which of them are alive.',
+    'n2, which runs services of shop, is down or unreachable.',
+    "Choose another of the app's nodes: n1, n2, n3. Run `covey nodes` to see which are alive.",
   ],
 ])('refused is %s', (_, named, message, hint) => {
   const refused = expect.objectContaining({ code: 'refused', message, hint });
@@ -47,6 +52,6 @@ it.each([
 it('refused is a master that is away, named or not', () => {
   for (const named of ['', 'n1'])
     expect(() => nodeMeant(existing, named, members('n1'))).toThrow(
-      'n1, the master of shop, is dead or cut off.',
+      'n1, the master of shop, is down or unreachable.',
     );
 });

@@ -11,7 +11,7 @@ it.each([[[]], [[{ stdin: Buffer.from('ls') }]]])(
   async (inputs) => {
     await expect(readStart(of(...inputs))).rejects.toMatchObject({
       code: 'invalid',
-      message: 'The first message of an exec says what to start, and this one does not.',
+      message: 'The first message of an exec request must contain the `start` field.',
     });
   },
 );

@@ -40,7 +40,7 @@ it('an app that moves is followed with all that it writes there; a node that sto
   })();
   await expect(reading).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'n2 does not follow the log of shop any more.',
+    message: 'n2 stopped streaming the logs of shop.',
   });
   expect(seen).toEqual(['n1', 'n2']);
   expect(asked).toEqual([
@@ -58,6 +58,6 @@ it('what is not followed ends', async () => {
 it('a node that is named is followed there, wherever the master is', async () => {
   const { asked, read } = cluster('n1', 'n3');
   const reading = Array.fromAsync(read({ ...request, node: 'n2' }, call));
-  await expect(reading).rejects.toMatchObject({ message: 'n2 does not follow the log of shop any more.' });
+  await expect(reading).rejects.toMatchObject({ message: 'n2 stopped streaming the logs of shop.' });
   expect(asked).toEqual([['n2', { ...request, node: 'n2' }]]);
 });

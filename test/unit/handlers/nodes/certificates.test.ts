@@ -29,12 +29,15 @@ it('a node gives the root that is asked for, and no other', async () => {
   expect(await theRoot('AA:BB')).toEqual({ certificate: 'c', key: 'k' });
   await expect(theRoot('CC:DD')).rejects.toMatchObject({
     code: 'not-found',
-    message: 'This node has no root with the fingerprint CC:DD.',
+    message: 'This node has no root certificate with the fingerprint CC:DD.',
   });
 });
 
 it('without TLS no key is given', async () => {
-  const refused = { code: 'refused', message: 'Keys cross between nodes by TLS only.' };
+  const refused = {
+    code: 'refused',
+    message: 'Cannot send keys to another node, because the peers do not use TLS.',
+  };
   await expect(all(['a.lab'], false)).rejects.toMatchObject(refused);
   await expect(theRoot('AA:BB', false)).rejects.toMatchObject(refused);
 });
@@ -46,7 +49,7 @@ it("tells the cluster's root once a node has said which it is", async () => {
   expect(await rootCertificate({ kv: kv(formatInternalRoot(agreed)) })({}, call)).toEqual(agreed);
   await expect(rootCertificate({ kv: kv() })({}, call)).rejects.toMatchObject({
     code: 'not-found',
-    message: "No node has said yet which root is that of the cluster's certificates.",
+    message: "No node has published the root certificate of the cluster's internal CA yet.",
   });
 });
 

@@ -49,7 +49,7 @@ it('examines this node, the one that is named, or all; who does not answer is a 
         node: 'n3',
         check: 'peer',
         state: 'error',
-        found: expect.stringContaining('does not answer'),
+        found: expect.stringContaining('The peer is unreachable'),
         hint: expect.stringContaining('docker start covey-peer'),
       },
     ],
@@ -57,7 +57,7 @@ it('examines this node, the one that is named, or all; who does not answer is a 
   await expect(ask({ node: 'n9', all: false }, call)).rejects.toMatchObject({ code: 'not-found' });
   await expect(ask({ node: 'n2', all: true }, call)).rejects.toMatchObject({
     code: 'invalid',
-    message: 'Either all nodes are examined, or the one named.',
+    message: '`--all` cannot be combined with a node name.',
   });
 });
 

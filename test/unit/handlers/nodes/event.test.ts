@@ -84,7 +84,7 @@ describe('an event', () => {
     });
     await expect(fire().next()).rejects.toMatchObject({
       code: 'refused',
-      message: 'Events are switched off on n1: its setting "events" is false.',
+      message: 'Consul events are disabled on n1: its `events` setting is false.',
     });
     expect(fired).toEqual([]);
   });
@@ -115,7 +115,7 @@ describe('a list of events', () => {
   it('has no more than a thousand', async () => {
     await expect(setUp().list(1_001)).rejects.toMatchObject({
       code: 'invalid',
-      message: '1001 events are not to be had.',
+      message: 'Cannot list 1001 events: the limit is out of range.',
     });
   });
 });

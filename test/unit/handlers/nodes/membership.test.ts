@@ -125,7 +125,7 @@ describe('a node that is alive', () => {
       {},
       {
         code: 'refused',
-        message: 'node4 is not alive: Consul says "failed".',
+        message: 'node4 cannot leave the cluster, because Consul reports it as "failed".',
         hint: expect.stringMatching(/remove/),
       },
     ],
@@ -133,13 +133,13 @@ describe('a node that is alive', () => {
       'that is all there is',
       { node4: 'alive', node3: 'failed', node2: 'left' },
       {},
-      { code: 'refused', message: 'node4 is the only node that is alive.' },
+      { code: 'refused', message: 'node4 cannot leave the cluster, because it is the only live node.' },
     ],
     [
       'without which the others have no majority',
       { node1: 'alive', node2: 'failed', node4: 'alive' },
       {},
-      { code: 'refused', message: 'Without node4 Consul would have no majority: node2 failed.' },
+      { code: 'refused', message: 'Consul would lose its majority without node4, because node2 failed.' },
     ],
     [
       'with apps',
@@ -147,7 +147,7 @@ describe('a node that is alive', () => {
       { 'app/a': record('node4'), 'app/b': record('node4', 'node1'), 'app/c': record('node1', 'node4') },
       {
         code: 'refused',
-        message: 'node4 is master of a, b, and slave of c.',
+        message: 'node4 is still the master of a, b, and the slave of c.',
         hint: expect.stringMatching(/drain NODE --replicas/),
       },
     ],
@@ -157,7 +157,7 @@ describe('a node that is alive', () => {
       { 'app/a': JSON.stringify({ ...JSON.parse(record('node1')), balanced: deciding }) },
       {
         code: 'refused',
-        message: 'node4 has a member of db of a.',
+        message: 'node4 still runs a quorum member of db of a.',
         hint: expect.stringContaining('covey.nodes'),
       },
     ],
@@ -165,19 +165,19 @@ describe('a node that is alive', () => {
       'that an app may be on',
       alive,
       { 'app/a': record('node1'), 'app/b': 'no JSON' },
-      { code: 'refused', message: 'It is not known whether node4 has a part in b.' },
+      { code: 'refused', message: 'Cannot read the record of b, which may still use node4.' },
     ],
     [
       'that an operation needs',
       alive,
       { 'covey/journal/a': journal(false, false) },
-      { code: 'refused', message: 'A deploy of a that has not ended needs node4.' },
+      { code: 'refused', message: 'An unfinished deploy of a still needs node4.' },
     ],
     [
       'that an operation still has to clear',
       alive,
       { 'covey/journal/a': journal(true, true) },
-      { code: 'refused', message: 'A deploy of a that has not ended needs node4.' },
+      { code: 'refused', message: 'An unfinished deploy of a still needs node4.' },
     ],
   ])('does not leave: one %s', async (_, states, keys, error) => {
     const world = cluster(states, keys);
@@ -199,7 +199,9 @@ describe('a node that is alive', () => {
     const world = cluster();
     world.deps.nodes.leave = async () => undefined;
     expect(await leave(world)).toEqual({ node: 'node4' });
-    expect(world.warn.mock.calls.flat()).toContain('is to have left, and Consul here does not say so yet');
+    expect(world.warn.mock.calls.flat()).toContain(
+      'The local Consul agent does not report yet that the node has left',
+    );
   });
 
   it('does it when it is asked by another node', async () => {
@@ -230,19 +232,27 @@ describe('a node that is lost', () => {
       'that is alive',
       alive,
       {},
-      { code: 'refused', message: 'node4 is alive.', hint: expect.stringMatching(/covey leave/) },
+      {
+        code: 'refused',
+        message: 'Cannot remove node4, because it is alive.',
+        hint: expect.stringMatching(/covey leave/),
+      },
     ],
     [
       'that the master of an app is',
       { ...alive, node4: 'failed' },
       { 'app/a': record('node4', 'node1') },
-      { code: 'refused', message: 'node4 is master of a.', hint: expect.stringMatching(/--from-replica/) },
+      {
+        code: 'refused',
+        message: 'node4 is still the master of a.',
+        hint: expect.stringMatching(/--from-replica/),
+      },
     ],
     [
       'that the slave of an app is, though it has left',
       { ...alive, node4: 'left' },
       { 'app/a': record('node1', 'node4') },
-      { code: 'refused', message: 'node4 is slave of a.' },
+      { code: 'refused', message: 'node4 is still the slave of a.' },
     ],
   ])('stays: one %s', async (_, states, keys, error) => {
     const world = cluster(states, keys);

@@ -75,8 +75,9 @@ describe('a node that has left goes off the list', () => {
     world.bounds.acknowledge = 10;
     await expect(remove()).rejects.toMatchObject({
       code: 'timeout',
-      message: 'node4 may still be on the list of node2 (it lists it still), node3 (no route).',
-      hint: 'Give the command again once their peers answer (covey nodes); by itself it goes after a day.',
+      message:
+        'node4 may still be on the member list of node2, node3. node2: Consul still lists the node. node3: no route.',
+      hint: 'Run the command again when `covey nodes` shows that these peers are reachable. Otherwise, the entry expires after a day.',
     });
   });
 

@@ -41,7 +41,7 @@ function coordinator() {
 it('a commit that Consul refuses changes nothing', async () => {
   await expect(coordinator().performer.run(step('commit'), options)).rejects.toMatchObject({
     code: 'conflict',
-    message: 'The record app/shop, or its lock, was taken by somebody else meanwhile.',
+    message: 'The record app/shop changed during the operation, or the operation lost its lock.',
   });
 });
 
@@ -49,7 +49,8 @@ it('the nodes that do not serve a generation are named, with their reasons', asy
   const made = coordinator();
   await expect(made.performer.run(step('acknowledge'), options)).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'node2 does not serve it: the port 25 is taken; node3 has not acknowledged: it hangs',
+    message:
+      "node2 cannot apply the app's routes: the port 25 is taken. node3 has not confirmed the app's routes: it hangs.",
   });
   expect(made.silentNodes()).toEqual(['node3']);
 });
@@ -151,7 +152,7 @@ it('a step gets what an earlier one gave, and is not done without', async () => 
   ]);
   await expect(run(at({ kind: 'send', from }), options)).rejects.toMatchObject({
     code: 'failed',
-    message: 'It needs what before gives, and that has not been done.',
+    message: 'This step needs the result of step before, which has not finished.',
   });
 });
 

@@ -92,7 +92,7 @@ describe('the lease of a lost master', () => {
     await put(more);
     expect(await take('node2')).toMatchObject({
       code: 'refused',
-      message: 'node1 has renewed its lease: it is not lost.',
+      message: 'node1 has renewed its lease, so it is not lost.',
     });
     expect(lease()?.taken_by).toBeUndefined();
   });
@@ -101,7 +101,8 @@ describe('the lease of a lost master', () => {
     await put({});
     expect(await take('node2', { seenAfter: 5_001 })).toMatchObject({
       code: 'refused',
-      message: 'node1 does not renew its lease, but is there: the app may run on.',
+      message:
+        'node1 has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.',
     });
     expect(lease()?.taken_by).toBeUndefined();
   });

@@ -75,12 +75,12 @@ it.each<[string, Says, string]>([
   [
     'is silent',
     { n3: { held: 'silent' } },
-    'n3 has not acknowledged: The operation was aborted due to timeout. n3 still sends requests to n1, which forwards them.',
+    "n3 has not confirmed the app's routes: The operation was aborted due to timeout. n3 still sends requests to n1, which forwards them.",
   ],
   [
     'cannot',
     { n3: { held: 'port 25 is taken' } },
-    'n3 does not serve it: port 25 is taken. n3 still sends requests to n1, which forwards them.',
+    "n3 cannot apply the app's routes: port 25 is taken. n3 still sends requests to n1, which forwards them.",
   ],
 ])('a node that has no part in it and %s is named, and nobody waits for it', async (_, says, warning) => {
   const { held, did, warnings } = cluster(says);
@@ -91,16 +91,20 @@ it.each<[string, Says, string]>([
 });
 
 it.each<[string, Says, string]>([
-  ['the new master is silent', { n2: { preparing: 'silent' } }, 'n2 has not acknowledged: '],
-  ['the old master cannot pass on', { n1: { preparing: 'refused' } }, 'n1 does not serve it: refused.'],
-  ['the new master cannot', { n2: { held: 'refused' } }, 'n2 does not serve it: refused.'],
-  ['the old master is silent', { n1: { held: 'silent' } }, 'n1 has not acknowledged: '],
+  ['the new master is silent', { n2: { preparing: 'silent' } }, "n2 has not confirmed the app's routes: "],
+  [
+    'the old master cannot pass on',
+    { n1: { preparing: 'refused' } },
+    "n1 cannot apply the app's routes: refused.",
+  ],
+  ['the new master cannot', { n2: { held: 'refused' } }, "n2 cannot apply the app's routes: refused."],
+  ['the old master is silent', { n1: { held: 'silent' } }, "n1 has not confirmed the app's routes: "],
 ])('fails where %s, and nothing is held', async (_, says, why) => {
   const { held } = cluster(says);
   await expect(held.begin(move, 5, signal)).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining(`The requests for shop cannot wait: ${why}`),
-    hint: 'See that HAProxy and Caddy run there (covey doctor), then give the command again.',
+    message: expect.stringContaining(`Cannot hold the requests for shop: ${why}`),
+    hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
   });
   expect(held.waited() !== undefined).toBe(false);
 });
@@ -110,7 +114,7 @@ it('holds nothing where a node does not even serve the record: the operation may
   await held.begin(redeploy, 5, signal);
   expect(did).toEqual(['n1 record']);
   expect(warnings).toEqual([
-    'Requests are not held during this operation: n1 does not serve it: line 3: unknown directive.',
+    "Requests are not held during this operation: n1 cannot apply the app's routes: line 3: unknown directive.",
   ]);
   expect(held.waited() !== undefined).toBe(false);
   // The record that is committed is another one, so what an earlier hold says is over.
@@ -154,7 +158,7 @@ it('is undone also where the old master does not answer', async () => {
 it('is nobody’s who has lost the lock', async () => {
   const before: Hold = { ...move, operation: 'r', state: 'held' };
   const { held, stored } = cluster({}, { before, lost: true });
-  const conflict = { code: 'conflict', message: 'The lock of shop was lost.' };
+  const conflict = { code: 'conflict', message: 'The operation lost its lock on shop.' };
   await expect(held.begin(move, 5, signal)).rejects.toMatchObject(conflict);
   await expect(held.giveBack(signal)).rejects.toMatchObject(conflict);
   expect(stored()).toEqual(before);

@@ -106,6 +106,6 @@ it('an observer that fails touches neither the others nor the operation', async 
     warn: ((message: string) => logged.resolve(message)) as never,
   });
   both.operation({ ...request, phase: 'started' });
-  expect(await logged.promise).toBe('What was to be told of shop is not: full');
+  expect(await logged.promise).toBe('Cannot report an operation on shop to metrics or webhooks: full');
   expect(events).toHaveLength(1);
 });

@@ -67,7 +67,7 @@ test('it ends with the error of the operation, and tells nobody of another app',
   await expect(Array.fromAsync(spoken.follow(APP, 'id-1', signal))).rejects.toBe(error);
   await expect(spoken.follow('blog_main.22222', 'id-1', signal).next()).rejects.toMatchObject({
     code: 'not-found',
-    message: 'The steps of id-1 are not known here.',
+    message: 'This peer has no step details for operation id-1.',
   });
 });
 
@@ -98,5 +98,5 @@ test('the node is asked that coordinates it, or did', async () => {
   const asked = (id: string) => Array.fromAsync(steps(deps)({ app: APP, id }, call));
   expect(await asked('old')).toEqual([{ warning: 'n2' }]);
   expect(await asked('new')).toEqual([{ warning: 'n3' }]);
-  await expect(asked('none')).rejects.toMatchObject({ message: `No operation none on ${APP} is known.` });
+  await expect(asked('none')).rejects.toMatchObject({ message: `There is no operation none on ${APP}.` });
 });

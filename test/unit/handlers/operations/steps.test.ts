@@ -43,7 +43,7 @@ function node() {
 }
 
 const never = new AbortController().signal;
-const GIVEN_UP = 'What this node does for foo is given up: it is undone, or somebody else has the lock.';
+const GIVEN_UP = 'Cancelled: the operation on foo is being undone, or another operation now holds the lock.';
 
 describe('what a node does for one app', () => {
   it.each([
@@ -133,7 +133,7 @@ describe('a step that says nothing for hours', () => {
   };
 
   it('is said to go on, more often than whoever asked gives up', async () => {
-    expect(await heardWithin(14, [])).toEqual(['it goes on', 'it goes on']);
+    expect(await heardWithin(14, [])).toEqual(['still in progress', 'still in progress']);
     expect(await heardWithin(14, ['dump', 'load'])).toEqual(['dump', 'load', 'load', 'load']);
   });
 

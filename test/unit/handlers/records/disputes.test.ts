@@ -232,7 +232,7 @@ it("does not take Consul's where its master is not there: the one that runs the 
   const before = new Map(said.entries);
   await expect(settleRecords(deps)({ apps: [], accept: true }, call)).rejects.toMatchObject({
     code: 'refused',
-    message: expect.stringContaining('n1 (master) is not alive'),
+    message: expect.stringContaining('Cannot use n1 as the master: Consul reports the node as'),
   });
   expect(said.entries).toEqual(before);
 });
@@ -269,8 +269,8 @@ describe('the data of an app that Consul has on another node', () => {
     const { accepted, said, before } = await of({ n1, n2 });
     await expect(accepted).rejects.toMatchObject({
       code: 'refused',
-      message: `n1, which Consul's record of shop names, has neither the volume nor a snapshot of ${missing}.`,
-      hint: expect.stringContaining('covey records restore shop, then covey move shop --to n1'),
+      message: `Consul's record of shop names n1 as the master, but that node has neither a live copy nor a snapshot of volume ${missing}.`,
+      hint: expect.stringContaining('`covey records restore shop`, then `covey move shop --to n1`'),
     });
     expect(said.entries).toEqual(before);
   });

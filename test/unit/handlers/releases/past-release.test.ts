@@ -31,7 +31,7 @@ it('a rollback is of the release that was shown', () => {
   expect(() => findTarget(existing, [past], { to: '', from: 'before' })).toThrow(
     expect.objectContaining({
       code: 'conflict',
-      message: 'shop was deployed meanwhile: now runs, not before.',
+      message: 'shop was deployed after the plan was shown: it runs release now, not before.',
     }),
   );
 });
@@ -41,7 +41,7 @@ it('a rollback of only the code and only the data is refused', () => {
   const call = { signal, caller: { name: 'alice', role: 'operator' } };
   const asked = [request, call] as unknown as Parameters<ReturnType<typeof rollback>>;
   expect(() => rollback({} as Deps)(...asked)).toThrow(
-    'Only the code and only the data leave nothing to roll back.',
+    '`--code-only` and `--data-only` cannot be used together.',
   );
 });
 
@@ -59,14 +59,14 @@ it('a snapshot that the master lacks is refused, with the nodes that have it', a
   } as unknown as Deps;
   const about = { existing, target: past, choices, signal };
   await assertHeld(deps, { ...about, held: { snapshots }, live: ['n1'] });
-  const lacks = 'n1, the master of shop, lacks of db the snapshot db@2026-03-01T10:00:00.000000';
+  const lacks = 'n1, the master of shop, is missing snapshot db@2026-03-01T10:00:00.000000 of volume db';
   await expect(assertHeld(deps, { ...about, held: {}, live: ['n1', 'n2', 'n3'] })).rejects.toMatchObject({
     code: 'refused',
-    message: `${lacks} (n2 has it).`,
+    message: `${lacks} (found on n2).`,
     hint: expect.stringContaining('--code-only'),
   });
   await expect(assertHeld(deps, { ...about, held: {}, live: ['n1'] })).rejects.toMatchObject({
-    message: `${lacks} (no live node has it).`,
+    message: `${lacks} (not found on any live node).`,
   });
 });
 

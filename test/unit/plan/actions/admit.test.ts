@@ -35,8 +35,12 @@ it('a node has the network before the app comes, and room for what may grow', as
 });
 
 it.each([
-  ['the runtime', { runtimes: ['runc'] }, /no runtime runsc/],
-  ['room for a network', { error: 'join alice' }, /no room for the network of alice \(no pool is left\)/],
+  ['the runtime', { runtimes: ['runc'] }, /does not have the runtime runsc/],
+  [
+    'room for a network',
+    { error: 'join alice' },
+    /cannot create the network of tenant alice: no pool is left\./,
+  ],
 ])('one that lacks %s refuses it', async (_, lacking, message) => {
   await expect(admit(lacking)).rejects.toMatchObject({
     ...{ code: 'refused', message: expect.stringMatching(message) },

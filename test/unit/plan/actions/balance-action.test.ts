@@ -74,14 +74,14 @@ describe('balance', () => {
   it('fails where it does not answer in time', async () => {
     const { run } = node({ upAfter: 1e9, timeout: 50 });
     await expect(run({ ...action, in: true, record })).rejects.toThrow(
-      'The sites of shop did not answer here within 0.05 s.',
+      'The sites of shop did not respond on this node within 0.05 s.',
     );
   });
 
   it.each([true, false])('does not wait for a Caddy that does not answer, in: %s', async (goesIn) => {
     const { run } = node({ timeout: 50, isDeaf: true });
     await expect(run({ ...action, in: goesIn, record })).rejects.toThrow(
-      "Caddy here did not take shop's sites within 0.05 s.",
+      'Caddy on this node did not load the sites of shop within 0.05 s.',
     );
   });
 
@@ -92,6 +92,6 @@ describe('balance', () => {
     const silent = node({ upAfter: 1e9, timeout: 50 });
     await silent.undo({ ...action, in: false });
     expect(silent.done).toEqual(['shop in']);
-    expect(silent.told).toEqual(['The sites of shop did not answer here within 0.05 s.']);
+    expect(silent.told).toEqual(['The sites of shop did not respond on this node within 0.05 s.']);
   });
 });

@@ -44,7 +44,7 @@ it('fails as the command does', async () => {
 it('an end that fails is told of, and tried again only where Docker did not answer', async () => {
   const { deps } = node({ exitCode: 1 });
   expect(await command.undo?.(deps, action, undefined, options)).toEqual([
-    'did not end what the backup had begun in the app: The end ended with exit status 1. There was no output.',
+    'could not take the app out of its backup state: The end ended with exit status 1. There was no output.',
   ]);
   const away = node(new CoveyError('unavailable', 'Docker is away'));
   await expect(command.undo?.(away.deps, action, undefined, options)).rejects.toThrow('Docker is away');

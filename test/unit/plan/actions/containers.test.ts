@@ -121,7 +121,7 @@ describe('a sealed release of which somebody has removed images', () => {
     const { did, start } = await node([DB], []);
     await expect(start()).rejects.toMatchObject({
       code: 'not-found',
-      message: `The image ${WEB} of the service web is gone from this node, and no other node gives it.`,
+      message: `Image ${WEB} of service web is missing on this node, and no other node can send it.`,
       hint: expect.stringContaining('covey rollback'),
     });
     expect(did).toEqual(['up', 'ask for web']);

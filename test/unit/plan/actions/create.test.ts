@@ -148,7 +148,7 @@ describe('the containers of a move', () => {
     containers.set('web', { project: 'foo', volumes: ['foo_db', 'foo_cache'], state: 'running' });
     await expect(run(adopt, options)).rejects.toMatchObject({
       code: 'refused',
-      message: 'foo_db is mounted by web, which the app is not stopped with.',
+      message: 'Volume foo_db is still in use by web, which covey does not stop with the app.',
     });
     expect(live.get('foo_db')).toBe('foo_db@first');
     for (const each of [adopt, create]) await undo(each, undefined, options);
@@ -177,7 +177,7 @@ describe('the containers of a move', () => {
     const report = (_: number, detail: string) => void said.push(detail);
     const { run, left } = node({ fails: new CoveyError('failed', 'secret.txt is missing') });
     await run({ ...create, scripted: true }, { ...options, report });
-    expect(said).toEqual(['none is made before update.sh: secret.txt is missing']);
+    expect(said).toEqual(['cannot create the containers until update.sh has run: secret.txt is missing']);
     expect(left()).toEqual(nothing);
     const gone = node({ fails: new CoveyError('unavailable', 'no Docker') });
     await expect(gone.run({ ...create, scripted: true }, options)).rejects.toMatchObject({

@@ -63,7 +63,7 @@ it('ends when nothing is under way, but not before what had just come is counted
   // On a busy machine the third look may come late enough to be the last one.
   expect(looks()).toBeGreaterThanOrEqual(3);
   expect(performance.now() - begun).toBeGreaterThanOrEqual(200);
-  expect(said).toEqual(['1 under way']);
+  expect(said).toEqual(['1 in flight']);
 });
 
 it('waits no longer than for the last answer where requests have been held back for a while', async () => {
@@ -115,7 +115,7 @@ it('is nothing where the setting says so', async () => {
 });
 
 it.each<[string, Parameters<typeof node>, string[]]>([
-  ['the time is over', [[one], { wait: 150 }], ['1 under way', '1 under way, and the time for them is over']],
+  ['the time is over', [[one], { wait: 150 }], ['1 in flight', 'timed out with 1 still in flight']],
   ['Caddy does not tell', [[]], ['Caddy does not answer.']],
 ])('goes on where %s', async (_, args, expected) => {
   const { run, said } = node(...args);
@@ -134,7 +134,7 @@ it('is undone when the old release is up again, which has run before, and also w
   expect(up.said).toEqual([]);
   const down = node([], { exitCode: 3 });
   await down.undo();
-  expect(down.said).toEqual(['web exited with 3.\n    no such table']);
+  expect(down.said).toEqual(['Container web exited with status 3.\n    no such table']);
   await expect(down.undo(AbortSignal.abort(new Error('too long')))).rejects.toThrow('too long');
 });
 

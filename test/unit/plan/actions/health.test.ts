@@ -26,8 +26,8 @@ function gate(containers: readonly Partial<Container>[]) {
 it('a container to which a site sends requests fails at once when it has ended, also with 0', async () => {
   await expect(gate([ended('foo-task-1', 0), ended('foo-web-1', 0)])).rejects.toMatchObject({
     code: 'failed',
-    message: 'foo-web-1 exited with 0.\n    last words of foo-web-1',
-    hint: 'A site sends requests there, so it has to go on running. Correct the release and deploy again.',
+    message: 'Container foo-web-1 exited with status 0.\n    last words of foo-web-1',
+    hint: 'A site sends requests to this container, so it must keep running. Fix the release and deploy again.',
   });
 });
 
@@ -43,7 +43,9 @@ it('quotes the last health check of a container that does not become healthy', a
 });
 
 it('by whichever number compose made it', async () => {
-  await expect(gate([{ ...ended('foo-web-2', 0), number: 2 }])).rejects.toThrow('foo-web-2 exited with 0');
+  await expect(gate([{ ...ended('foo-web-2', 0), number: 2 }])).rejects.toThrow(
+    'foo-web-2 exited with status 0',
+  );
 });
 
 it('a task that somebody runs meanwhile (docker compose run) is no part of the release', async () => {
@@ -203,7 +205,7 @@ it('visitors are said to get the maintenance page once they have', async () => {
   await expect(untilUp(deps, awaited, { signal: over.signal, report })).rejects.toThrow();
   expect(said).toEqual([
     'waiting for foo-web-1',
-    'waiting for foo-web-1; its requests have waited for as long as they may, and get the maintenance page',
+    'waiting for foo-web-1; held requests have timed out and now get the maintenance page',
   ]);
 });
 

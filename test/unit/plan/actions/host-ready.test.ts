@@ -100,15 +100,15 @@ it.each<[string, Partial<HostNeeds>, Node, RegExp, RegExp]>([
     'a container has the port',
     port(8081),
     { containers: [squatter] },
-    /port 8081 of the service web is taken by the container squatter/,
+    /port 8081 of service web is already used by container squatter/,
     /another port/,
   ],
   [
     'a program has the port',
     port(53),
     { programs: [['3500007F', '0035', '9']] },
-    /port 53 .* a program of the node \(ss -lnp/,
-    /end what has it/,
+    /port 53 .* a process on the node \(see `ss -lnp/,
+    /stop the program that uses this one/,
   ],
   [
     'HAProxy has it',
@@ -121,36 +121,36 @@ it.each<[string, Partial<HostNeeds>, Node, RegExp, RegExp]>([
     'all ports of a range are taken',
     port(8081, { to: 8082 }),
     { containers: [squatter, { ...squatter, port: 8082 }] },
-    /each port from 8081 to 8082/,
+    /every port from 8081 to 8082/,
     /another/,
   ],
   [
     'Docker has no addresses left',
     own,
     { pools: 1 },
-    /no room for the network shop_default, shop_back \(no available pool\)/,
-    /network prune.*default-address-pools.*"bip"/,
+    /cannot create network shop_default, shop_back: no available pool\.$/,
+    /network prune.*default-address-pools.*`bip`/,
   ],
   [
     'a network of others is not there',
     { external: [external('network', 'office')] },
     {},
-    /^The app could not start here: .*no network office/,
+    /^The app cannot start on this node: .*external network office does not exist/,
     /docker network create office/,
   ],
   [
     'a volume of others is not there',
     { external: [external('volume', 'photos')] },
     { swarm: true },
-    /no volume photos/,
+    /external volume photos does not exist/,
     /docker volume create photos/,
   ],
   [
     'there is not the secret that it asks for',
     { external: [external('secret', 'db-password'), external('secret', 'key')] },
     { secrets: ['shop/key'] },
-    /: there is no secret db-password, which the compose file calls external\.$/,
-    /^Set it: covey secret set shop db-password$/,
+    /: external secret db-password is not set\.$/,
+    /^Run `covey secret set shop db-password`\.$/,
   ],
 ])('a release is refused before anything is stopped where %s', async (_, needs, node, message, hint) => {
   await expect(look(needs, node)).rejects.toMatchObject({
@@ -168,7 +168,7 @@ it.each([
   const [repo, branch, words] = given;
   const needs = { external: [external('secret', 'key')] };
   await expect(look(needs, {}, { first: { repo, branch } })).rejects.toMatchObject({
-    hint: `Set it: covey secret set ${words}`,
+    hint: `Run \`covey secret set ${words}\`.`,
   });
 });
 
@@ -188,13 +188,13 @@ it.each([
 it('each command that helps has a line of its own, to be pasted', async () => {
   const needs = { external: [external('secret', 'key'), external('secret', 'salt')] };
   await expect(look(needs)).rejects.toMatchObject({
-    hint: 'Set it: covey secret set shop key\nSet it: covey secret set shop salt',
+    hint: 'Run `covey secret set shop key`.\nRun `covey secret set shop salt`.',
   });
 });
 
 it('all that is in its way is told at once', async () => {
   const all = look({ ...port(8081), ...own }, { free: 0, pools: 0, containers: [squatter] });
-  await expect(all).rejects.toThrow(/disk is full.*; port 8081.*; Docker has no room/);
+  await expect(all).rejects.toThrow(/disk is full.*; port 8081.*; Docker cannot create network/);
 });
 
 it.each<[string, Partial<HostNeeds>, Node]>([

@@ -18,7 +18,7 @@ it('rebuilds an image of another architecture that is already on the node', asyn
   await build({ ids: { web: FOREIGN }, missing: true, sourceArchitecture });
   expect(did).toEqual(['build web']);
   expect(seals[0]?.images).toEqual({ web: kept(WEB) });
-  expect(said.join()).toContain('The image of web is for s390x');
+  expect(said.join()).toContain('The image of service web is for s390x');
 });
 
 it('rebuilds an image of another architecture that another node sent', async () => {

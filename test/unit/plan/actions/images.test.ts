@@ -79,13 +79,13 @@ describe('a release is sealed with the images', () => {
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
     expect(did).toEqual([`take ${kept(OLD)} from n1`, 'build web']);
-    expect(said).toEqual([`n1 has no ${kept(OLD)}. They are made anew, and may differ.`]);
+    expect(said).toEqual([`n1 has no ${kept(OLD)}. The images are built or pulled again, and may differ.`]);
     expect(seals[0]?.images).toEqual(both);
   });
 
   it.each<[string, Node, Record<string, string>, string, string[]]>([
     ['the other node lacks one', {}, { web: WEB, db: DB }, `n1 has no ${kept(WEB)}`, [`take ${kept(WEB)}`]],
-    ['it is not known which one it had', {}, { db: DB }, 'Which image web has', []],
+    ['it is not known which one it had', {}, { db: DB }, 'does not record the image of web', []],
     [
       'it is a matter of a digest',
       { declared: { web: 'a@sha256:1', db: 'db:7' } },
@@ -138,7 +138,7 @@ it('an image that is nowhere fails the release before it is sealed', async () =>
   const { build, seals } = await node({ ...made, registry: {} });
   await expect(build()).rejects.toMatchObject({
     code: 'not-found',
-    message: 'The image db:7 of the service db is not here, and is not pulled either.',
+    message: 'Image db:7 of service db is not on this node, and its `pull_policy` prevents a pull.',
     hint: expect.stringContaining('pull_policy'),
   });
   expect(seals).toEqual([]);

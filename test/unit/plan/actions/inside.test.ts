@@ -36,7 +36,7 @@ it('a script runs nowhere but in its service', async () => {
   ];
   await expect(update(script, others)).rejects.toMatchObject({
     code: 'failed',
-    message: 'update.sh runs in the service web, which does not run.',
+    message: 'Cannot run update.sh, because service web is not running.',
   });
 });
 

@@ -141,7 +141,7 @@ it('nothing is ended where Caddy does not take it', async () => {
   const action: Action = { kind: 'retire', ...about, ct: { web: 'foo-web-1' }, index: 7 };
   await expect(actions.run(action, options)).rejects.toMatchObject({
     code: 'unavailable',
-    message: `Caddy here did not take ${about.name}'s sites within 0.02 s.`,
+    message: `Caddy on this node did not load the sites of ${about.name} within 0.02 s.`,
   });
   expect(did).toEqual([]);
 });
