@@ -123,4 +123,9 @@ describe('what is said before', () => {
     expect(majorityWarnings({ takeover }, members)).toHaveLength(count);
     expect(majorityWarnings({ takeover: null }, members)).toEqual([]);
   });
+
+  it('counts only Consul servers in the warning about the majority', () => {
+    const members = [true, false].map((server) => ({ server, state: 'alive' }));
+    expect(majorityWarnings({ takeover }, members)[0]?.message).toContain('with 1 Consul server:');
+  });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { majorityCaveats, situationOf } from '../../../../src/handlers/status/takeover-readiness.ts';
+import { situationOf } from '../../../../src/handlers/status/takeover-readiness.ts';
 import type { SeenLease } from '../../../../src/lease/signs.ts';
 import { memoryOf, type Remembered } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
@@ -106,15 +106,6 @@ describe('the status', () => {
   ])('says %s', async (_what, more, notice) => {
     expect(await notices(more)).toEqual([expect.stringContaining(notice)]);
   });
-});
-
-it('one server is not enough either', () => {
-  const members = [
-    { server: true, state: 'alive' as const },
-    { server: false, state: 'alive' as const },
-  ];
-  expect(majorityCaveats({ takeover }, members)[0]).toContain('with 1 Consul server:');
-  expect(majorityCaveats({ takeover: null }, members)).toEqual([]);
 });
 
 describe('a replica', () => {
