@@ -16,13 +16,9 @@ export async function keysByToken(
 ): Promise<Keys> {
   const { pin } = readToken(text);
   if (ca !== undefined && pinOf(ca) !== pin) {
-    throw new CoveyError(
-      'invalid',
-      'The token is for another cluster than the certificate of the authority',
-      {
-        hint: 'Name the cluster that it is for, or log in to it: covey login.',
-      },
-    );
+    throw new CoveyError('invalid', 'The token and the CA certificate belong to different clusters.', {
+      hint: "Select the token's cluster with `--cluster`, or log in to it with `covey login`.",
+    });
   }
   return { ca: ca ?? (await askedOf(await peers(), pin)), cert: '', key: '', token: text.trim() };
 }
@@ -36,7 +32,11 @@ async function askedOf(peers: readonly Target[], pin: string): Promise<string> {
       failures.push(asCoveyError(thrown).message);
     }
   }
-  throw new CoveyError('unavailable', `No peer of the token's cluster answers:\n  ${failures.join('\n  ')}`, {
-    hint: 'Is the address that of a node? Who gave you the token knows.',
-  });
+  throw new CoveyError(
+    'unavailable',
+    `Cannot reach any peer of the token's cluster:\n  ${failures.join('\n  ')}`,
+    {
+      hint: 'Check that the address belongs to a node of the cluster. The person who issued the token can confirm it.',
+    },
+  );
 }

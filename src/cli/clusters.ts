@@ -35,8 +35,8 @@ export async function saveCluster({ name, peers, keys }: ClusterAccess): Promise
   const folder = folderOf('clusters', name);
   const [first, ...others] = peers.map((peer) => formatTarget(parseTarget(peer)));
   if (first === undefined) {
-    throw new CoveyError('invalid', `No node of the cluster ${name} is named`, {
-      hint: 'Name one at least.',
+    throw new CoveyError('invalid', `No node is specified for the cluster ${name}.`, {
+      hint: 'Specify at least one node.',
     });
   }
   // Nobody finds it before it is whole.
@@ -71,8 +71,8 @@ export async function assertFree(name: string): Promise<void> {
   folderOf('clusters', name);
   const present = (await listClusters()).find((each) => each.name === name);
   if (present?.by !== 'certificate') return;
-  throw new CoveyError('conflict', `You have a certificate for a cluster ${name} already`, {
-    hint: 'Call this one by another name: --name.',
+  throw new CoveyError('conflict', `A cluster named ${name} is already saved with a certificate.`, {
+    hint: 'Save this login under another name with `--name`.',
   });
 }
 
@@ -83,9 +83,13 @@ export async function assertFree(name: string): Promise<void> {
 export async function forgetCluster(name: string): Promise<void> {
   const { by, tlsDir } = await findCluster(name);
   if (by === 'token') return await rm(tlsDir, { recursive: true });
-  throw new CoveyError('refused', `You are in the cluster ${name} by a certificate, not by a token`, {
-    hint: `If nobody needs its key any more, remove ${tlsDir}.`,
-  });
+  throw new CoveyError(
+    'refused',
+    `Cannot log out of the cluster ${name}: it is saved with a certificate, not a token.`,
+    {
+      hint: `To forget the cluster, delete ${tlsDir}. This also deletes the private key, which may be the only copy.`,
+    },
+  );
 }
 
 /**
@@ -125,8 +129,11 @@ export async function findCluster(name: string): Promise<KnownCluster> {
   const found = all.find((each) => each.name === name);
   if (found) return found;
   const names = all.map((each) => each.name).join(', ');
-  throw new CoveyError('not-found', `No cluster ${name} is known here`, {
-    hint: names === '' ? 'None is: see covey cluster --help.' : `Those that are: ${names}.`,
+  throw new CoveyError('not-found', `There is no saved cluster named ${name}.`, {
+    hint:
+      names === ''
+        ? 'Create a cluster with `covey cluster init`, or log in to one with `covey login`.'
+        : `Use one of the saved clusters: ${names}.`,
   });
 }
 
@@ -135,7 +142,7 @@ export async function listClusters(): Promise<KnownCluster[]> {
   if (dir === '') return [];
   const names = await readdir(join(dir, 'clusters')).catch((thrown: unknown) => {
     if (hasCode(thrown, 'ENOENT')) return [];
-    throw new CoveyError('failed', `Can't read ${dir}/clusters: ${String(thrown)}`, { cause: thrown });
+    throw new CoveyError('failed', `Cannot read ${dir}/clusters: ${String(thrown)}`, { cause: thrown });
   });
   const all = await Promise.all(
     names.toSorted().map(async (name) => {
@@ -152,8 +159,8 @@ export async function listClusters(): Promise<KnownCluster[]> {
 /** Where something of a cluster is kept. Errors: `invalid` without a home, or for a bad name. */
 export function folderOf(kind: 'clusters' | 'authorities', name: string): string {
   if (NAME.test(name)) return join(ownDir(), kind, name);
-  throw new CoveyError('invalid', `${JSON.stringify(name)} can't be the name of a cluster`, {
-    hint: 'Use letters, digits, ".", "_" and "-", at most 63.',
+  throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid cluster name.`, {
+    hint: 'Use at most 63 letters, digits, ".", "_" and "-", and start with a letter or digit.',
   });
 }
 
@@ -162,7 +169,7 @@ const currentFile = (dir: string): string => join(dir, 'cluster');
 function ownDir(): string {
   const dir = loadCaller().ownDir;
   if (dir !== '') return dir;
-  throw new CoveyError('invalid', 'There is no place to keep a cluster: HOME is not set', {
-    hint: 'Set HOME, or name peers and certificates with each command: --peer, --tls-dir.',
+  throw new CoveyError('invalid', 'Cannot locate the directory for saved clusters: `HOME` is not set.', {
+    hint: 'Set `HOME`, or pass `--peer` and `--tls-dir` with each command.',
   });
 }

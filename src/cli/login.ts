@@ -34,17 +34,17 @@ export function login(): Command {
           loadCaller().token ||
           (await (process.stdin.isTTY ? readUnseen('Token: ', signal) : text(process.stdin)));
         if (given.trim() === '') {
-          throw new CoveyError('invalid', 'No token was given', {
-            hint: 'Paste it at the prompt, write it to standard input, or set COVEY_TOKEN.',
+          throw new CoveyError('invalid', 'No token was provided.', {
+            hint: 'Paste it at the prompt, write it to standard input, or set `COVEY_TOKEN`.',
           });
         }
         const keys = await keysByToken(given, { ca: undefined, peers: async () => peers });
         const access = { peers, others: async () => [], tls: keys, prefer: async () => undefined };
         const connection = await firstServing(access, true, signal).catch((thrown: unknown) => {
           if (asCoveyError(thrown).code !== 'denied') throw thrown;
-          throw new CoveyError('denied', `The cluster at ${nodes} does not take this token`, {
+          throw new CoveyError('denied', `The cluster at ${nodes} rejected the token.`, {
             cause: thrown,
-            hint: 'It may have ended, or was taken back. Ask who gave it to you for another one.',
+            hint: 'Request a new token from the person who issued this one. It may have expired or been revoked.',
           });
         });
         try {
@@ -57,8 +57,10 @@ export function login(): Command {
       });
       const isAsked = (await chosenCluster()) === cluster;
       if (isJson(command)) return printJson({ cluster, current: isAsked, user, role });
-      const next = isAsked ? 'covey asks it from now on.' : `To ask it: covey cluster use ${cluster}`;
-      print(`You are ${plain(`${user} (${role})`)} in the cluster ${cluster}. ${next}`);
+      const next = isAsked
+        ? 'It is now the default cluster.'
+        : `Run \`covey cluster use ${cluster}\` to make it the default cluster.`;
+      print(`Logged in to the cluster ${cluster} as ${plain(`${user} (${role})`)}. ${next}`);
     });
 }
 
@@ -76,13 +78,13 @@ export function logout(): Command {
     .action(async (given: string | undefined, _: object, command: Command) => {
       const cluster = given ?? (await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster));
       if (cluster === undefined) {
-        throw new CoveyError('not-found', 'No cluster is in use here', {
-          hint: 'covey cluster list has all.',
+        throw new CoveyError('not-found', 'No cluster is selected.', {
+          hint: 'Run `covey cluster list` to list the saved clusters, then `covey logout NAME`.',
         });
       }
       await forgetCluster(cluster);
       if (isJson(command)) printJson({ cluster });
-      else print(`${cluster} is forgotten here. Who else has the token still gets in by it.`);
+      else print(`Logged out of the cluster ${cluster}. The token stays valid for anyone else who has it.`);
     });
 }
 

@@ -64,8 +64,8 @@ async function printSites({ app }: Outcome, { connection, signal }: Session): Pr
 /** @throws CoveyError `invalid` where an answer is needed and nobody can give one */
 export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean }): void {
   if (plan || yes || process.stdin.isTTY) return;
-  throw new CoveyError('invalid', 'Nobody is there to confirm: this is no terminal', {
-    hint: 'Use --yes, or --plan to look first.',
+  throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
+    hint: 'Pass `--yes` to skip the confirmation, or `--plan` to see the plan first.',
   });
 }
 
@@ -179,7 +179,10 @@ async function endOf(
       // A new app has no history before its first operation has ended.
       if (asCoveyError(thrown).code !== 'not-found') return undefined;
     }
-    if (!told) process.stderr.write('covey: Interrupted; it is being undone. Ctrl-C again does not wait.\n');
+    if (!told)
+      process.stderr.write(
+        'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.\n',
+      );
     told = true;
     await pause(AGAIN, undefined, { signal }).catch(() => undefined); // the loop looks at the signal
   }
@@ -187,11 +190,15 @@ async function endOf(
 }
 
 function interrupted({ app, operation, outcome, pending, toMaster }: PastOperation): CoveyError {
-  const hint = `covey app ${app} shows how it is now.`;
+  const hint = `Run \`covey app ${app}\` to see the current state.`;
   if (outcome === 'done') {
-    const where = toMaster === '' ? '' : `: ${app} is on ${toMaster}`;
-    return new CoveyError('cancelled', `Interrupted too late, the ${operation} was done${where}`, { hint });
+    const where = toMaster === '' ? '' : ` The app is on ${toMaster}.`;
+    return new CoveyError(
+      'cancelled',
+      `Interrupted too late: the ${operation} of ${app} was completed.${where}`,
+      { hint },
+    );
   }
-  const left = pending ? 'is not wholly undone yet, which is tried again' : 'was undone';
-  return new CoveyError('cancelled', `Interrupted, the ${operation} of ${app} ${left}`, { hint });
+  const left = pending ? 'is not fully undone yet, and covey will retry the undo' : 'was undone';
+  return new CoveyError('cancelled', `Interrupted: the ${operation} of ${app} ${left}.`, { hint });
 }

@@ -113,7 +113,9 @@ async function tokenKeys(
   const file = given.ca ?? (kept && join(kept, 'ca.pem'));
   const ca = file === undefined ? undefined : await readIfThere(file);
   if (file !== undefined && ca === undefined)
-    throw new CoveyError('not-found', `There is no file ${file}`, { hint: 'Correct --ca, or log in anew.' });
+    throw new CoveyError('not-found', `The CA certificate ${file} does not exist.`, {
+      hint: 'Correct `--ca`, or run `covey login` again.',
+    });
   return await keysByToken(token, { ca, peers: from.peers });
 }
 
@@ -121,8 +123,8 @@ async function ownTls(given: Given, tlsDir: string | undefined, stateDir: string
   const dir = tlsDir ?? callerEnvironment.COVEY_TLS_DIR.fallback;
   const isThere = async (file: string) => (await readIfThere(join(dir, file))) !== undefined;
   if (tlsDir === undefined && given.ca === undefined && !(await isThere('ca.pem'))) {
-    throw new CoveyError('not-found', `No cluster is in use here, and ${dir} has no certificates`, {
-      hint: 'Choose one by covey cluster use, or say whom to ask, and as whom: --peer, --tls-dir.',
+    throw new CoveyError('not-found', `No cluster is selected, and ${dir} contains no certificates.`, {
+      hint: 'Select a cluster with `covey cluster use`, log in with `covey login`, or pass `--peer` and `--tls-dir`.',
     });
   }
   const load = (base: string, more: { renewed?: string } = {}) =>

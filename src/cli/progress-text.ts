@@ -22,10 +22,12 @@ export function progressText(progress: Progress, elapsed: number, warnings: Warn
 }
 
 export function planText(plan: Plan, width: number, warnings: WarningPrinter): string {
-  const lines = [`Plan: ${plan.operation} ${plan.app}`];
+  // The API still uses the former name of `covey verify`.
+  const operation = plan.operation === 'prove' ? 'verify' : plan.operation;
+  const lines = [`Plan: ${operation} ${plan.app}`];
   for (const [index, step] of plan.steps.entries()) {
     if (step.afterCommit && !plan.steps[index - 1]?.afterCommit) {
-      lines.push('      -- from here on it is finished, not undone --');
+      lines.push('      -- from here on, a failure no longer undoes the operation --');
     }
     lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${plain(step.title)}`);
   }
@@ -35,9 +37,11 @@ export function planText(plan: Plan, width: number, warnings: WarningPrinter): s
 
 /** What is known of what a move will take. */
 function expectedText({ bytes, holdMs }: Expected): string[] {
-  const sent = bytes < 0 ? [] : [`about ${(bytes / 1_000_000).toFixed(1)} MB are to be sent`];
+  const sent = bytes < 0 ? [] : [`about ${(bytes / 1_000_000).toFixed(1)} MB to transfer`];
   const held =
-    holdMs < 0 ? [] : [`requests wait about ${formatTook(Math.max(holdMs, 1_000))}, as the last time`];
+    holdMs < 0
+      ? []
+      : [`requests held for about ${formatTook(Math.max(holdMs, 1_000))}, as measured last time`];
   const all = [...sent, ...held];
   return all.length === 0 ? [] : [`Expected: ${all.join('; ')}`];
 }
@@ -64,12 +68,16 @@ function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter
   const lines = [`${clock(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
   if (outcome.silentNodes.length > 0) {
-    lines.push(`warning: not yet confirmed by ${outcome.silentNodes.join(', ')}; they follow when they can`);
+    lines.push(
+      `warning: ${outcome.silentNodes.join(', ')} did not confirm the change yet and will apply it as soon as possible.`,
+    );
   }
   if (outcome.formerSlave !== '' && !warnings.hasShown('slave-removed', outcome.app)) {
-    lines.push(`warning: it has no slave any more (it was ${outcome.formerSlave}), so no replica is kept`);
+    lines.push(
+      `warning: ${outcome.formerSlave} is no longer the slave. The app has no slave, so its volumes are not replicated.`,
+    );
   }
-  lines.push(...outcome.snapshots.map((name) => `kept ${plain(name)}`));
+  lines.push(...outcome.snapshots.map((name) => `saved snapshot ${plain(name)}`));
   return lines.join('\n');
 }
 

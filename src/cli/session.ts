@@ -60,7 +60,7 @@ async function shortenError(error: CoveyError, { shorten }: NameDisplay): Promis
 /** Runs `work` with a signal that SIGINT and SIGTERM abort; the second one ends the process. */
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
-  const interrupt = () => controller.abort(new CoveyError('cancelled', 'Interrupted'));
+  const interrupt = () => controller.abort(new CoveyError('cancelled', 'Interrupted.'));
   process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
   try {
     return await work(controller.signal);
@@ -103,12 +103,12 @@ export async function firstServing(
         // What is shown of "this node" is of that one.
         if (tried.length > peers.length && !json)
           process.stderr.write(
-            `covey: the peer of this node does not answer; asked ${target.name ?? formatTarget(target)}\n`,
+            `covey: The peer on this node is unreachable. Using ${target.name ?? formatTarget(target)} instead.\n`,
           );
         if (tried.length > 1) await prefer(target);
         return connection;
       }
-      throw new CoveyError('unavailable', `${formatTarget(target)} is not serving (${state})`);
+      throw new CoveyError('unavailable', `The peer at ${formatTarget(target)} is not serving (${state}).`);
     } catch (thrown) {
       connection.close();
       const error = asCoveyError(thrown);
@@ -117,7 +117,7 @@ export async function firstServing(
     }
   }
   const [only] = failures;
-  const hint = 'See that a peer runs there, or name another one with --peer or COVEY_PEERS.';
+  const hint = 'Check that the peer is running, or select another one with `--peer` or `COVEY_PEERS`.';
   if (only !== undefined && failures.length === 1) {
     // What the one peer said, or the connection to it.
     throw new CoveyError(only.code, only.message, { cause: only, hint: only.hint ?? hint });
@@ -125,7 +125,7 @@ export async function firstServing(
   const reasons = failures.map((failure) => failure.message).join('\n  ');
   throw new CoveyError(
     'unavailable',
-    `No peer answers (tried ${tried.map(formatTarget).join(', ')}):\n  ${reasons}`,
+    `Cannot reach any peer (tried ${tried.map(formatTarget).join(', ')}):\n  ${reasons}`,
     {
       hint,
     },

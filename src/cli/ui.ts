@@ -59,8 +59,8 @@ async function serve(
   const desk = createDesk(peers, () => {
     // Else a page could keep this from ending, one after the other.
     if (!signal.aborted) return;
-    throw new CoveyError('cancelled', 'covey ui is about to end, and begins nothing more', {
-      hint: 'Start it again: covey ui',
+    throw new CoveyError('cancelled', 'Cannot start the operation: `covey ui` is shutting down.', {
+      hint: 'Run `covey ui` again.',
     });
   });
   const { operations } = desk;
@@ -76,7 +76,9 @@ async function serve(
     if (!signal.aborted) await once(signal, 'abort');
     // On a terminal that is closed nobody reads it.
     if (!hangup.signal.aborted && operations.all.get().some(({ ended }) => ended === undefined))
-      process.stderr.write('covey: waits for what is under way; once more Ctrl-C gives it up\n');
+      process.stderr.write(
+        'covey: Waiting for running operations to finish. Press Ctrl-C again to cancel them.\n',
+      );
     await interruptible(async (again) => {
       again.addEventListener('abort', () => {
         for (const { id } of operations.all.get()) operations.cancel(id);

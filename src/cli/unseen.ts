@@ -11,7 +11,7 @@ export async function readUnseen(question: string, signal: AbortSignal): Promise
   process.stderr.write(question);
   try {
     return await new Promise((resolve, reject) => {
-      const cancel = () => reject(new CoveyError('cancelled', 'Interrupted'));
+      const cancel = () => reject(new CoveyError('cancelled', 'Interrupted.'));
       lines.once('line', resolve);
       lines.once('SIGINT', cancel).once('close', cancel);
       signal.addEventListener('abort', cancel, { once: true });

@@ -53,8 +53,8 @@ function versionsText({ nodes, problem, ...cli }: Versions): string {
   const width = Math.max(...nodes.map(({ name }) => name.length));
   return [
     `covey ${withCommit(cli)}`,
-    ...nodes.map((node) => `${node.name.padEnd(width)}  ${withCommit(node) || 'no answer'}`),
-    ...(problem === undefined ? [] : [`peers: not known: ${problem}`]),
+    ...nodes.map((node) => `${node.name.padEnd(width)}  ${withCommit(node) || 'unreachable'}`),
+    ...(problem === undefined ? [] : [`Cannot get the versions of the peers: ${problem}`]),
   ]
     .map(plain)
     .join('\n');

@@ -22,20 +22,28 @@ export function expectedOf(url: string, looks: readonly [Answer, ...Answer[]], t
   const [{ status, body }] = looks;
   const other = looks.find((look) => look.status !== status);
   if (other) {
-    throw new CoveyError('refused', `${url} answers ${status} and ${other.status} by turns.`, {
-      hint: 'See covey status, or name another page with --path.',
-    });
+    throw new CoveyError(
+      'refused',
+      `Cannot start the drill: ${url} returns both status ${status} and status ${other.status}.`,
+      {
+        hint: 'Run `covey status` to check for problems, or choose another page with `--path`.',
+      },
+    );
   }
   if (status >= 500) {
-    throw new CoveyError('refused', `${url} answers ${status} before anything is done.`, {
-      hint: 'A drill needs an app that serves: see covey app, or name another page with --path.',
+    throw new CoveyError('refused', `Cannot start the drill: ${url} already returns status ${status}.`, {
+      hint: 'Run `covey app APP` to check that the app is healthy, or choose another page with `--path`.',
     });
   }
   if (text !== undefined) {
     if (looks.every((look) => has(look.body, text))) return { status, body: { text } };
-    throw new CoveyError('refused', `${url} does not always answer with ${JSON.stringify(text)} in it.`, {
-      hint: 'Name a text with --expect that is always on the page.',
-    });
+    throw new CoveyError(
+      'refused',
+      `Cannot start the drill: the response from ${url} does not always contain ${JSON.stringify(text)}.`,
+      {
+        hint: 'Set `--expect` to a text that is always on the page.',
+      },
+    );
   }
   if (looks.every((look) => isSame(look.body, body))) return { status, body };
   return { status, body: { empty: looks.some((look) => look.body.length === 0) } };
@@ -48,10 +56,10 @@ export function problemOf({ status, body }: Answer, expected: Expected): string 
   if (wanted instanceof Uint8Array) {
     if (isSame(body, wanted)) return undefined;
     return body.length === wanted.length
-      ? 'other content'
+      ? 'different content'
       : `a body of ${body.length} bytes instead of ${wanted.length}`;
   }
-  if ('text' in wanted) return has(body, wanted.text) ? undefined : 'the text is not in it';
+  if ('text' in wanted) return has(body, wanted.text) ? undefined : 'the expected text is missing';
   return body.length > 0 || wanted.empty ? undefined : 'an empty body';
 }
 
@@ -64,9 +72,9 @@ export function whatCame(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown);
   const { code } = thrown as Error & { code?: string };
   if (code === 'ECONNREFUSED') return 'the connection was refused';
-  if (code === 'ECONNRESET') return 'the connection was cut';
+  if (code === 'ECONNRESET') return 'the connection was reset';
   return thrown.message || (code ?? thrown.name);
 }
 
 /** The same where nothing came; `patience` in milliseconds. */
-export const nothingCame = (patience: number): string => `no answer within ${patience / 1000} s`;
+export const nothingCame = (patience: number): string => `no response within ${patience / 1000} s`;

@@ -76,7 +76,12 @@ export function startLoad(options: LoadOptions, phase: string): Load {
     if (lane === undefined) return;
     const its = { phase: current, at, node: lane.asker.target.node, way: lane.asker.way };
     if (waiting.size >= mostWaiting)
-      return onSample({ ...its, wait: 0, problem: `not sent: ${mostWaiting} others wait`, retried: false });
+      return onSample({
+        ...its,
+        wait: 0,
+        problem: `not sent: ${mostWaiting} other requests are pending`,
+        retried: false,
+      });
     const ended = new AbortController();
     waiting.set(ended, request(lane, its, ended));
   };

@@ -81,9 +81,13 @@ async function looking<T>(
   } catch (thrown) {
     signal.throwIfAborted();
     const came = late.aborted ? nothingCame(PATIENCE) : whatCame(thrown);
-    throw new CoveyError('unavailable', `${urlOf(site)} through ${node}: ${came}`, {
-      cause: thrown,
-      hint: 'A drill goes through every living node, so all of them have to serve the app before it: see covey status.',
-    });
+    throw new CoveyError(
+      'unavailable',
+      `Cannot reach ${urlOf(site)} through ${node}: ${came.replace(/\.?\s*$/, '')}.`,
+      {
+        cause: thrown,
+        hint: 'Run `covey status` to find the cause. Every live node must serve the app before a drill can start.',
+      },
+    );
   }
 }

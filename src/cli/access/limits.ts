@@ -101,6 +101,6 @@ export function limitRows(
     ['disk', onEach(limits.diskBytes, 'diskBytes')],
     ['images', onEach(limits.imageBytes, 'imageBytes')],
     ['ports', firstPort === 0 ? 'none' : `${firstPort}-${lastPort}`],
-    ['runtime', limits.runtime || "the node's"],
+    ['runtime', limits.runtime || 'node default'],
   ];
 }

@@ -44,21 +44,21 @@ export function token(): Command {
     .addHelpText('after', '\nExample:\n  covey token remove 3f2a90c1d477')
     .argument('<id>', 'ID of the token, as listed by `covey token list`')
     .action(async (id: string, _: object, own: Command) => {
-      const text = `The token ${id} counts no more.`;
+      const text = `Revoked token ${id}.`;
       await ask(own, clusterMethods.RemoveToken, { id }, () => text);
     });
   return command;
 }
 
 function madeText({ id, user, until }: Token): string {
-  const end = until === 0 ? 'until it is taken back' : `until ${time(until)}`;
-  return `covey: token ${id} of ${user}, ${end}. It is not shown again.`;
+  const end = until === 0 ? 'valid until it is revoked' : `valid until ${time(until)}`;
+  return `covey: Created token ${id} for ${user}, ${end}. It will not be shown again.`;
 }
 
 function tokensText({ tokens }: TokensReply): string {
   const rows = tokens.map((each) => [
     each.id,
-    each.error === '' ? each.user : 'can not be read',
+    each.error === '' ? each.user : 'unreadable',
     each.note || '-',
     each.by || '-',
     time(each.since),
@@ -68,4 +68,4 @@ function tokensText({ tokens }: TokensReply): string {
 }
 
 const untilText = (until: number): string =>
-  until > 0 && until <= Date.now() ? `ended ${time(until)}` : time(until, 'taken back');
+  until > 0 && until <= Date.now() ? `expired ${time(until)}` : time(until, 'no expiry');

@@ -50,8 +50,8 @@ export function user(): Command {
   ).action(async (name: string, options: Options, own: Command) => {
     await change(own, name, (before) => {
       if (before === undefined) return wanted(options, undefined);
-      throw new CoveyError('conflict', `There is a user ${name} already.`, {
-        hint: `covey user set ${name} changes him.`,
+      throw new CoveyError('conflict', `User ${name} already exists.`, {
+        hint: `Run \`covey user set ${name}\` to change the user.`,
       });
     });
   });
@@ -122,7 +122,9 @@ export function user(): Command {
 }
 
 function missing(name: string): never {
-  throw new CoveyError('not-found', `There is no user ${name}.`, { hint: 'covey user list names them.' });
+  throw new CoveyError('not-found', `There is no user ${name}.`, {
+    hint: 'Run `covey user list` to list the users.',
+  });
 }
 
 async function find(name: string, { connection, signal }: Session): Promise<User | undefined> {
@@ -171,12 +173,12 @@ function show(found: User, { json }: Session): void {
 
 function userText(found: User): string {
   const { name, role: its, blocked, limits, apps, use, tokens, error } = found;
-  if (error !== '') return plain(`${name} is refused: ${error}`);
+  if (error !== '') return plain(`User ${name} is denied access: ${error}`);
   const title = `${plain(name)}: ${plain(its)}${blocked ? ', blocked' : ''}`;
   const rows = limits ? limitRows(limits, apps, use) : [];
   const after: [string, string][] = [['tokens', String(tokens)]];
   if (found.login) after.push(['login', loginText(found.login)]);
-  if (apps.length > 0) after.push(['has', apps.join(', ')]);
+  if (apps.length > 0) after.push(['owns', apps.join(', ')]);
   return listed(title, aligned([...rows, ...after]));
 }
 
@@ -192,21 +194,23 @@ function boundText({ name, login, sessions }: BindUserReply): string {
 function usersText({ users }: UsersReply): string {
   const rows = users.map((each) => [
     each.name,
-    each.error === '' ? each.role : 'can not be read',
+    each.error === '' ? each.role : 'unreadable',
     each.blocked ? 'blocked' : '-',
     String(each.apps.length),
     String(each.tokens),
     each.by || '-',
     time(each.since),
   ]);
-  const nobody = "No users: whoever has an operator's certificate is an admin.";
+  const nobody = 'No users. Anyone with an operator certificate is an admin.';
   return table(['USER', 'ROLE', 'STATE', 'APPS', 'TOKENS', 'BY', 'SINCE'], rows, nobody);
 }
 
 function removedText({ name, apps, tokens }: RemoveUserReply): string {
   const lines = [
-    `${name} is no user any more: his certificate is refused, and so are his tokens (${tokens.length}).`,
-    ...(apps.length > 0 ? [`His apps go on, and are the operators' to look after: ${apps.join(', ')}`] : []),
+    `Removed user ${name}. Their certificate is no longer accepted. Tokens revoked: ${tokens.length}.`,
+    ...(apps.length > 0
+      ? [`Their apps keep running, and operators must now manage them: ${apps.join(', ')}`]
+      : []),
   ];
   return lines.map(plain).join('\n');
 }

@@ -15,8 +15,8 @@ export function whoami(): Command {
 }
 
 function whoText({ name, role, token, limits, apps, use }: WhoAmIReply): string {
-  const by = token === '' ? '' : `, by the token ${token}`;
-  const title = plain(role === 'peer' ? `${name}: a node, which may do everything` : `${name}: ${role}${by}`);
+  const by = token === '' ? '' : `, authenticated with token ${token}`;
+  const title = plain(role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${by}`);
   const rows = limits ? limitRows(limits, apps, use) : [];
   return listed(title, aligned(rows));
 }

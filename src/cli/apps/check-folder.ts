@@ -52,8 +52,9 @@ export async function checkFolder(
   signal: AbortSignal,
 ): Promise<Checked> {
   if (!(await isFolder(dir))) {
-    const hint = 'The command of a node sees the folder where it is called, and what is in it.';
-    throw new CoveyError('not-found', `There is no folder ${dir}.`, { hint });
+    const hint =
+      'Check the path. On a node, run the command inside the repository: it cannot read other directories.';
+    throw new CoveyError('not-found', `The directory ${dir} does not exist.`, { hint });
   }
   const problems: string[] = [];
   let identity: Identity | undefined;
@@ -141,7 +142,7 @@ async function judgedAs(
       const text = local.ignored.includes(file) ? undefined : await checkout.read(file);
       const [, key] = DROPPED_BY_OLD_COMPOSE.exec(text ?? '') ?? [];
       if (key && /\.ya?ml$/.test(file))
-        await assertCurrentCompose(`may ignore ${key} in ${file}`, local.signal);
+        await assertCurrentCompose(`may ignore \`${key}\` in ${file}`, local.signal);
       return text;
     },
   };
@@ -178,8 +179,8 @@ async function assertCurrentCompose(symptom: string, signal: AbortSignal): Promi
   if (version.localeCompare(NODE_COMPOSE, 'en', { numeric: true }) >= 0) return;
   throw new CoveyError(
     'unavailable',
-    `The local docker compose ${version} is older than the ${NODE_COMPOSE} of the nodes, and ${symptom}.`,
-    { hint: `Install docker compose ${NODE_COMPOSE} or later, or use "covey deploy --plan".` },
+    `The local Docker Compose ${version} is older than version ${NODE_COMPOSE} on the nodes, and ${symptom}.`,
+    { hint: `Install Docker Compose ${NODE_COMPOSE} or later, or run \`covey deploy --plan\`.` },
   );
 }
 
@@ -211,11 +212,11 @@ async function composeConfig(
     const [, violation] = /validating \S+: (.*?)\.?$/m.exec(error.message) ?? [];
     const [, key] = /Additional property (\S+) is not allowed/.exec(error.message) ?? [];
     if (violation && (key === undefined || isHonouredKey(key)))
-      await assertCurrentCompose(`rejects what the nodes may accept: ${violation}`, signal);
+      await assertCurrentCompose(`rejects a setting that the nodes may accept: ${violation}`, signal);
     if (error.code !== 'unavailable') throw error;
-    throw new CoveyError('unavailable', 'There is no `docker compose` here to read the compose file with.', {
+    throw new CoveyError('unavailable', 'Cannot read the compose file: `docker compose` is not available.', {
       cause: error,
-      hint: 'Install the docker command and its compose plugin, 2.20 or later. No Docker Engine has to run.',
+      hint: 'Install the Docker CLI and its Compose plugin, version 2.20 or later. Docker Engine is not required.',
     });
   }
 }
@@ -262,11 +263,11 @@ function releaseLines(
 ): string[] {
   const schedules = schedulesOf(release.volumes);
   const volumes = release.volumes.map(({ full, driver, replicated, ofEach }) => {
-    if (!replicated && !ofEach) return `${full}  stays on its node (driver ${driver})`;
+    if (!replicated && !ofEach) return `${full}  not replicated (driver ${driver})`;
     const every = replicateEvery({ slave: 'any', schedules }, full);
     const snapshots = snapshotEvery({ slave: ofEach ? null : 'any', schedules }, full);
     const retention = schedules.find(({ volume }) => volume === full)?.retention;
-    const sent = `replicated ${every === 0 ? 'only when it moves' : `every ${formatDuration(every)}`}`;
+    const sent = `replicated ${every === 0 ? 'only when the app moves' : `every ${formatDuration(every)}`}`;
     return [
       `${full}  ${ofEach ? 'one on each node' : sent}`,
       ...(snapshots === 0 ? [] : [`snapshots every ${formatDuration(snapshots)}`]),
@@ -274,20 +275,20 @@ function releaseLines(
     ].join(', ');
   });
   return [
-    `${name ?? project}: fine`,
+    `${name ?? project}: no problems found`,
     ...listed(
       'containers',
       Object.entries(release.containers).map(([service, ct]) => `${service}  ${ct}`),
     ),
     ...listed('sites', release.urls),
-    ...listed('on several nodes', balancedLines(release)),
+    ...listed('services on several nodes', balancedLines(release)),
     ...listed(
       'app ports',
       appPorts(release).map(({ frontend, bind }) => `${frontend}  ${bind}`),
     ),
     ...listed('volumes', volumes),
-    ...listed('needs from "covey secret set"', secretLines(release)),
-    ...listed(serviceJson ? 'checks, by service.json' : 'checks', checks),
+    ...listed('secrets to set with `covey secret set`', secretLines(release)),
+    ...listed(serviceJson ? 'checks from service.json' : 'checks', checks),
   ];
 }
 
@@ -296,7 +297,7 @@ function secretLines({ host, variables = [] }: NonNullable<Checked['release']>):
   return [
     ...files.map(({ name, services }) => `${name}  file for ${services.join(', ')}`),
     ...variables.map(
-      ({ name, services }) => `${name}  variable for ${services.join(', ')}; not set without it`,
+      ({ name, services }) => `${name}  variable for ${services.join(', ')}; unset if the secret is missing`,
     ),
   ];
 }

@@ -50,26 +50,26 @@ export async function checkoutAt(
   const found = await git(['rev-parse', '--show-toplevel'], [0, 128]);
   const top = found.stdout.trim();
   if (found.exitCode !== 0 && !found.stderr.includes('not a git repository'))
-    throw new CoveyError('failed', withOutput(`git does not read ${folder}.`, found.stderr));
+    throw new CoveyError('failed', withOutput(`Cannot read the git repository at ${folder}.`, found.stderr));
   if (top === '')
-    throw new CoveyError('invalid', `${folder} is in no git repository, and what is deployed are commits.`, {
-      hint: 'Make one of it: git init && git add . && git commit -m "First version"',
+    throw new CoveyError('invalid', `${folder} is not in a git repository. covey deploys only commits.`, {
+      hint: 'Create a repository with `git init && git add . && git commit -m "First version"`.',
     });
   const there = (await git(['symbolic-ref', '--quiet', '--short', 'HEAD'], [0, 1])).stdout.trim();
   const branch = asked.branch ?? there;
   if (branch === '')
     throw new CoveyError('invalid', `No branch is checked out in ${top}.`, {
-      hint: 'Name one: --branch NAME',
+      hint: 'Check out a branch, or specify one with `--branch NAME`.',
     });
   const tip = ['rev-parse', '--quiet', '--verify', `refs/heads/${branch}^{commit}`];
   const commit = (await git(tip, [0, 1, 128])).stdout.trim();
   if (commit === '')
-    throw new CoveyError('not-found', `The branch ${branch} has no commit in ${top}.`, {
-      hint: 'Make one: git add . && git commit -m "First version"',
+    throw new CoveyError('not-found', `The branch ${branch} has no commits in ${top}.`, {
+      hint: 'Check the branch name, or create a commit with `git add . && git commit -m "First version"`.',
     });
   if ((await git(['rev-parse', '--is-shallow-repository'])).stdout.trim() === 'true')
-    throw new CoveyError('invalid', `${top} has only a part of its history.`, {
-      hint: 'Get the rest first: git fetch --unshallow',
+    throw new CoveyError('invalid', `Cannot push from ${top}: it is a shallow clone.`, {
+      hint: 'Run `git fetch --unshallow` to fetch the full history.',
     });
   const kept = (await git(['config', '--local', '--get', NAME], [0, 1])).stdout.trim();
   const name = asked.name ?? (kept || nameOf(top));
@@ -86,7 +86,7 @@ export async function checkoutAt(
     subdirectory: (await git(['rev-parse', '--show-prefix'])).stdout.trim(),
     composeFiles:
       setting.exitCode === 0
-        ? ['the files that COMPOSE_FILE in .env names']
+        ? ['the files listed in `COMPOSE_FILE` in .env']
         : topFiles.split('\0').filter((file) => COMPOSE_FILE.test(file)),
     contains: async (earlier) =>
       (await git(['merge-base', '--is-ancestor', earlier, commit], [0, 1, 128])).exitCode === 0,
@@ -108,7 +108,7 @@ function nameOf(top: string): string {
     .replace(/[^a-z0-9._-]+/g, '-')
     .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '');
   if (name !== '') return name;
-  throw new CoveyError('invalid', `The folder ${top} gives no name for the app.`, {
-    hint: 'Give it one: --name NAME',
+  throw new CoveyError('invalid', `Cannot derive an app name from the directory ${top}.`, {
+    hint: 'Specify a name with `--name NAME`.',
   });
 }

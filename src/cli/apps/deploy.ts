@@ -43,7 +43,7 @@ export function deploy(): Command {
     .action(async (repo: string, branch: string, options: DeployRequest & Asked, command: Command) => {
       const { master, fromReplica, requestId } = options;
       const request = { ...options, repo, branch, requestId: requestId || randomUUID() };
-      const question = fromReplica ? `Let ${master} take over from its replica?` : undefined;
+      const question = fromReplica ? `Fail over to the replicas on ${master}?` : undefined;
       await operateBy(command, clusterMethods.Deploy, request, { ...options, question });
     });
 }

@@ -33,7 +33,10 @@ export function destroy(): Command {
             ref === undefined ? await findDeployedApp(app, session, 'none') : { repo: app, branch: ref };
           return { ...options, repo, branch, requestId: options.requestId || randomUUID() };
         };
-        await operateBy(command, clusterMethods.Destroy, request, { ...options, question: 'Destroy it?' });
+        await operateBy(command, clusterMethods.Destroy, request, {
+          ...options,
+          question: 'Destroy the app?',
+        });
       },
     );
 }

@@ -67,19 +67,20 @@ export function follow(): Command {
   return addFormerOption(follow, '--try', '--preview');
 }
 
-const endText = ({ app, branch }: FollowReply): string => `${app} follows ${branch} no more.`;
+const endText = ({ app, branch }: FollowReply): string =>
+  `${app} no longer deploys new commits of branch ${branch} automatically.`;
 
 function beginText(reply: FollowReply): string {
   const { app, branch, notBetween, url, secret, report, trials } = reply;
-  const hours = notBetween === '' ? '' : `, but not in ${notBetween}`;
-  const lines = [`${app} follows ${branch}: what is pushed is deployed by itself${hours}.`];
-  if (report !== '') lines.push(`${report} is told how each deploy goes.`);
+  const hours = notBetween === '' ? '' : `, except during ${notBetween}`;
+  const lines = [`${app} deploys new commits of branch ${branch} automatically${hours}.`];
+  if (report !== '') lines.push(`Each deploy is reported to ${report} as a commit status.`);
   if (trials !== '')
     lines.push(
-      `Each merge request that a webhook tells of is tried out for ${trials}, with a copy of its data.`,
+      `Each merge request that the webhook reports gets a preview for ${trials}, with a copy of the app's data.`,
     );
   lines.push(...createWarningPrinter().list(readWarnings(reply)));
   if (url !== '')
-    lines.push('', `Webhook  ${url}`, `Secret   ${secret}`, '', 'The secret is not shown again.');
+    lines.push('', `Webhook  ${url}`, `Secret   ${secret}`, '', 'The secret will not be shown again.');
   return lines.join('\n');
 }

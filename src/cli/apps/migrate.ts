@@ -43,7 +43,10 @@ export function migrate(): Command {
           target: await appRef(target, session),
           noUpdate: !options.update,
         });
-        await operateBy(command, clusterMethods.Migrate, request, { ...options, question: 'Migrate it?' });
+        await operateBy(command, clusterMethods.Migrate, request, {
+          ...options,
+          question: "Replace the target app's data?",
+        });
       },
     );
 }

@@ -58,8 +58,8 @@ export function move(): Command {
 function assertMovable(app: App, to: string, requestId: string): void {
   // The same request once more is answered by the peer, which has done it.
   if (app.master !== to || (requestId !== '' && app.deployId === requestId)) return;
-  throw new CoveyError('invalid', `${app.name} is on ${to} already.`, {
-    hint: 'covey deploy deploys it again, also with another slave.',
+  throw new CoveyError('invalid', `${app.name} is already on ${to}.`, {
+    hint: 'Choose another node with `--to`. To redeploy the app or change its slave, run `covey deploy`.',
   });
 }
 

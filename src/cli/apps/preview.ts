@@ -78,7 +78,7 @@ export function preview(): Command {
 }
 
 async function warnOfSharedNode({ name, master }: App, { json, shorten }: Session): Promise<void> {
-  const warning = `The preview runs on ${master}, the node of ${name}, and shares its processors, memory and disk. Use --master to choose another node.`;
+  const warning = `The preview runs on ${master}, the master of ${name}, and shares its CPUs, memory and disk. Use \`--master\` to choose another node.`;
   if (json) printJson({ warning });
   else print(plain(`warning: ${await shorten(warning)}`));
 }
@@ -92,5 +92,9 @@ async function tell(name: string, session: Session): Promise<void> {
   if (session.json || !app) return;
   for (const url of app.urls) print(plain(url));
   const until = app.trial?.until;
-  print(until ? `It goes by itself, with its data, at ${time(until)}.` : `covey destroy ${name} ends it.`);
+  print(
+    until
+      ? `The preview and its data will be removed at ${time(until)}.`
+      : `The preview does not expire. Run \`covey destroy ${name}\` to remove it and its data.`,
+  );
 }

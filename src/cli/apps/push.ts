@@ -100,38 +100,35 @@ async function send(
     if (answer.end) end = answer.end;
   }
   if (end) return { ...end, bytes };
-  throw new CoveyError('unavailable', 'The peer did not say whether it has the commits.', {
-    hint: 'Push again: only what is missing is sent.',
+  throw new CoveyError('unavailable', 'The peer did not confirm that it received the commits.', {
+    hint: 'Run `covey push` again. It sends only the missing commits.',
   });
 }
 
 const notHere = (commit: string, { name, branch }: Checkout) =>
   new CoveyError(
     'refused',
-    `The cluster has the commit ${commit} of ${name}, which ${branch} has not here.`,
+    `Cannot push ${name}: the cluster has commit ${commit}, which the local branch ${branch} does not contain.`,
     {
-      hint: 'Merge it first, or replace it: --force. If this is another app, give it a name: --name NAME',
+      hint: 'Merge that commit first, or overwrite it with `--force`. If this is a different app, choose another name with `--name NAME`.',
     },
   );
 
 function subdirectoryWarning({ top, subdirectory, composeFiles }: Checkout): string {
   const source = composeFiles.length > 0 ? `with ${composeFiles.join(' and ')}` : 'which has no compose file';
-  return `this deploys the top of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from there, name it under "include" in a compose.yaml at the top.`;
+  return `covey deploys the root of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
 }
 
 function tellUncommitted({ uncommitted }: Checkout, session: Session): void {
   if (uncommitted.length === 0) return;
   const more = uncommitted.length > NAMED ? ` and ${uncommitted.length - NAMED} more` : '';
-  warn(`not committed, so not deployed: ${uncommitted.slice(0, NAMED).join(', ')}${more}`, session);
+  warn(`Uncommitted changes are not deployed: ${uncommitted.slice(0, NAMED).join(', ')}${more}`, session);
 }
 
 function tellPushed({ app, nodes, lacking, bytes }: PushEnd & { bytes: number }, session: Session): void {
   if (session.json) printJson({ pushed: { app, nodes, lacking, bytes } });
-  else
-    print(
-      `Pushed ${(bytes / 1_000).toFixed(0)} kB: ${nodes.join(', ')} ${nodes.length === 1 ? 'has' : 'have'} it.`,
-    );
-  if (lacking.length > 0) warn(`${lacking.join(', ')} will take it later`, session);
+  else print(`Pushed ${(bytes / 1_000).toFixed(0)} kB. The commits are stored on ${nodes.join(', ')}.`);
+  if (lacking.length > 0) warn(`${lacking.join(', ')} will fetch the commits later.`, session);
 }
 
 function warn(warning: string, { json }: Session): void {

@@ -26,7 +26,7 @@ export function releases(): Command {
 /** The table, then why it is not known what is there. */
 export function releasesText(rows: readonly PastRelease[], problem: string): string {
   const text = releasesTable(rows, problem === '');
-  return problem === '' ? text : `${text}\nnot known: ${plain(problem)}`;
+  return problem === '' ? text : `${text}\nCannot check the images and data: ${plain(problem)}`;
 }
 
 /** Times are UTC, to the second; `isKnown` is whether the master has said what is there. */
@@ -39,11 +39,7 @@ export function releasesTable(rows: readonly PastRelease[], isKnown: boolean): s
     isKnown ? imagesOf(row) : '?',
     isKnown ? dataOf(row) : '?',
   ]);
-  return table(
-    ['DEPLOY', 'DEPLOYED', 'COMMIT', 'ENDED', 'IMAGES', 'DATA'],
-    cells,
-    'No releases are kept yet.',
-  );
+  return table(['DEPLOY', 'DEPLOYED', 'COMMIT', 'ENDED', 'IMAGES', 'DATA'], cells, 'No releases yet.');
 }
 
 /** One that was moved has not ended: `covey rollback` passes over it. */
@@ -54,11 +50,11 @@ function endOf({ endedAt, movedTo }: PastRelease): string {
 
 function imagesOf({ hasImages, imagesFrom }: PastRelease): string {
   if (hasImages) return 'there';
-  return imagesFrom ? `on ${plain(imagesFrom)}` : 'to be built';
+  return imagesFrom ? `on ${plain(imagesFrom)}` : 'needs build';
 }
 
 function dataOf({ snapshots, missing, endedAt }: PastRelease): string {
   if (endedAt === 0) return 'live';
   if (snapshots.length === 0) return 'none';
-  return missing.length === 0 ? 'there' : `lacks ${missing.join(', ')}`;
+  return missing.length === 0 ? 'there' : `missing ${missing.join(', ')}`;
 }

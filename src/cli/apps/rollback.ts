@@ -36,8 +36,8 @@ export function rollback(): Command {
     .addHelpText('after', help)
     .action(async (app: string, options: RollbackRequest & Asked, command: Command) => {
       if (options.codeOnly && options.dataOnly)
-        throw new CoveyError('invalid', '--code-only and --data-only leave nothing to roll back', {
-          hint: 'Give one of them, or none for both.',
+        throw new CoveyError('invalid', '`--code-only` and `--data-only` cannot be used together.', {
+          hint: 'Pass only one of them, or omit both to roll back the code and the data.',
         });
       await operateBy(
         command,
@@ -45,7 +45,7 @@ export function rollback(): Command {
         (session) => withApp({ ...options, app }, session, { prefix: 'none' }),
         {
           ...options,
-          question: 'Roll it back?',
+          question: 'Roll back the app?',
           asShown: ({ target, from }) => ({ to: target, from }),
         },
       );

@@ -13,7 +13,9 @@ export async function backupCluster(command: Command): Promise<void> {
     clusterMethods.BackupCluster,
     {},
     ({ id, at, warnings }) =>
-      [`Consul's data of ${time(at)} is in the backup ${id.slice(0, 8)}.`, ...warnings].join('\n'),
+      [`Saved the cluster data in Consul as of ${time(at)} to backup ${id.slice(0, 8)}.`, ...warnings].join(
+        '\n',
+      ),
     { deadline: BACKUP_STORE_TIMEOUT_MS },
   );
 }
@@ -41,10 +43,11 @@ export async function restoreCluster(command: Command, options: Options): Promis
     if (json && plan) return printJson(shown);
     if (!json) print(planText(shown, overwrite));
     const isNothing = !shown.parts.some((part) => comes(part, overwrite));
-    if (plan || (!json && isNothing) || (!yes && !(await confirmed('Bring it back?', session)))) return;
+    if (plan || (!json && isNothing) || (!yes && !(await confirmed('Restore the cluster data?', session))))
+      return;
     const done = await call({ at: '', id: shown.id, planOnly: false });
     if (json) printJson(done);
-    else print(['It is back.', ...done.warnings].join('\n'));
+    else print(['Restored the cluster data.', ...done.warnings].join('\n'));
   });
 }
 
@@ -59,13 +62,22 @@ function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean):
     .filter(({ kind }) => kind !== 'app')
     .map((part) => {
       const { kind, name, differs, about } = part;
-      return [kind, name, stays(part) ? 'stays' : differs ? 'is written over' : 'comes back', about];
+      return [
+        kind,
+        name,
+        stays(part) ? 'stays' : differs ? 'will be overwritten' : 'will be restored',
+        about,
+      ];
     });
   const apps = parts.filter(({ kind }) => kind === 'app').map(({ name }) => name);
   return [
-    `Backup of ${time(at)}, by ${node}`,
-    table(['WHAT', 'NAME', '', ''], rows, 'The cluster has all that is in it.'),
-    ...(parts.some(stays) ? ['What differs stays, unless you say --overwrite.'] : []),
-    ...(apps.length > 0 ? [listed('Apps that are gone: covey restore --all --from-backup', apps)] : []),
+    `Backup from ${time(at)}, uploaded by ${node}`,
+    table(['WHAT', 'NAME', '', ''], rows, 'Nothing to restore: the cluster already has this data.'),
+    ...(parts.some(stays)
+      ? ['Entries that differ from the backup are not changed. Pass `--overwrite` to replace them.']
+      : []),
+    ...(apps.length > 0
+      ? [listed('These apps are missing. Restore them with `covey restore --all --from-backup`:', apps)]
+      : []),
   ].join('\n');
 }

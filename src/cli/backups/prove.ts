@@ -12,6 +12,7 @@ function proofText({ at, when, tookMs, found, error, failed }: BackupProof, now:
   const good =
     at === 0
       ? 'none yet'
-      : `restored and answering, ${formatDuration(now - when)} ago, took ${formatTook(tookMs)}: ${plain(found)}`;
-  return error === '' ? good : `${good}; failed ${formatDuration(now - failed)} ago: ${plain(error)}`;
+      : `verified ${formatDuration(now - when)} ago in ${formatTook(tookMs)}: ${plain(found)}`;
+  if (error === '') return good;
+  return `${good.replace(/\.$/, '')}; verification failed ${formatDuration(now - failed)} ago: ${plain(error)}`;
 }

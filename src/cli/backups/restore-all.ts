@@ -44,7 +44,10 @@ function comingOf(
   return missing.map(({ app, at, bytes, node: sender }) => {
     const [least] = [...load].toSorted(([, a], [, b]) => a - b)[0] ?? [];
     const node = master || (load.has(sender) ? sender : least);
-    if (node === undefined) throw new CoveyError('refused', 'No node is there to run an app.');
+    if (node === undefined)
+      throw new CoveyError('refused', 'Cannot restore the apps: no node is alive.', {
+        hint: 'Run `covey nodes` to see the state of the nodes.',
+      });
     load.set(node, (load.get(node) ?? 0) + 1);
     return { app, at, bytes, node };
   });
@@ -65,9 +68,9 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
     if (json) printJson({ coming });
     else
       print(
-        `${textOf(coming)}\nUsers, tokens and secrets come back by covey restore --consul --from-backup.`,
+        `${textOf(coming)}\nTo restore users, tokens and secrets, run \`covey restore --consul --from-backup\`.`,
       );
-    if (plan || coming.length === 0 || (!yes && !(await confirmed('Bring them back?', session)))) return;
+    if (plan || coming.length === 0 || (!yes && !(await confirmed('Restore these apps?', session)))) return;
     const failed: { app: string; code: string; message: string }[] = [];
     for (const { app, node } of coming) {
       const request = { app, at, master: node, wait, fromBackup: true, requestId: randomUUID() };
@@ -76,7 +79,7 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
     }
     if (failed.length > 0) process.exitCode = problems;
     if (json) printJson({ failed });
-    else print(`\n${coming.length - failed.length} of ${coming.length} apps are back.`);
+    else print(`\nRestored ${coming.length - failed.length} of ${coming.length} apps.`);
   });
 }
 
@@ -103,5 +106,9 @@ function textOf(coming: readonly Coming[]): string {
   const rows = coming.map(({ app, at, bytes, node }) => [
     ...[app, time(at), bytes === 0 ? '-' : formatSize(bytes), node],
   ]);
-  return table(['APP', 'BACKUP OF', 'SIZE', 'TO'], rows, 'The cluster has every app that has a backup.');
+  return table(
+    ['APP', 'BACKUP OF', 'SIZE', 'TO'],
+    rows,
+    'Nothing to restore: no backed-up app is missing from the cluster.',
+  );
 }

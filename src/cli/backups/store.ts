@@ -94,14 +94,14 @@ const QUESTIONS: Record<string, readonly [name: string, question: string][]> = {
     ['AWS_SECRET_ACCESS_KEY', 'Secret key: '],
   ],
   'rest:': [
-    ['RESTIC_REST_USERNAME', 'User of the server, if any: '],
-    ['RESTIC_REST_PASSWORD', 'Password of the server, if any: '],
+    ['RESTIC_REST_USERNAME', 'REST server user name (optional): '],
+    ['RESTIC_REST_PASSWORD', 'REST server password (optional): '],
   ],
 };
 
 async function secretsFor(url: string, signal: AbortSignal): Promise<Secrets> {
   if (!process.stdin.isTTY) return secretsIn((await readValue('', false, signal)).toString());
-  const password = await readUnseen('Password of the backups: ', signal);
+  const password = await readUnseen('Backup encryption password: ', signal);
   const credentials: Record<string, string> = {};
   const [, questions = []] = Object.entries(QUESTIONS).find(([kind]) => url.startsWith(kind)) ?? [];
   for (const [name, question] of questions) {
@@ -121,7 +121,7 @@ export function secretsIn(text: string): Secrets {
     const [, name, value] = /^(?:export )?([A-Z_]+)=(.*)$/.exec(line) ?? [];
     if (name !== undefined && value !== undefined) return [name, value.replace(/^(['"])(.*)\1$/, '$2')];
     throw new CoveyError('invalid', 'Standard input has a line that is not NAME=VALUE.', {
-      hint: 'For example: RESTIC_PASSWORD=…',
+      hint: 'Write one setting per line, such as `RESTIC_PASSWORD=…`.',
     });
   });
   const { RESTIC_PASSWORD: password = '', ...credentials } = Object.fromEntries(pairs);
@@ -129,14 +129,17 @@ export function secretsIn(text: string): Secrets {
 }
 
 function storeText(reply: BackupStoreReply): string {
-  return [settingsText(reply), ...reply.warnings.map((warning) => `Warning: ${warning}`)].join('\n');
+  return [settingsText(reply), ...reply.warnings.map((warning) => `warning: ${warning}`)].join('\n');
 }
 
 function settingsText({ url, every, prove, keep, limit, between, changed, by }: BackupStoreReply): string {
-  if (url === '') return 'Nobody has said where backups go: covey backup-store URL';
+  if (url === '') return 'No backup store is configured. Run `covey backup-store URL` to set one.';
   const often =
-    every === 'off' ? 'by hand: covey backup APP' : `every ${every}${between && ` in ${between}`}`;
-  const speed = limit === 0 ? '' : `, at most ${limit} KiB/s from a node`;
-  const proof = prove === 'off' || prove === '' ? '' : ` Each is proven every ${prove}.`;
-  return `Backups go to ${url}, ${often}${speed}.${proof} What stays: ${keep}.\nSet by ${by} at ${time(changed)}.`;
+    every === 'off'
+      ? 'only when you run `covey backup APP`'
+      : `every ${every}${between && ` during ${between}`}`;
+  const speed = limit === 0 ? '' : `, at up to ${limit} KiB/s per node`;
+  const proof =
+    prove === 'off' || prove === '' ? '' : ` Each app's newest backup is verified every ${prove}.`;
+  return `Apps are backed up to ${url} ${often}${speed}.${proof} Retention: ${keep}.\nSet by ${by} at ${time(changed)}.`;
 }

@@ -29,7 +29,9 @@ const nodeEnv = z.object({
   EXPECT: z.coerce.number().int().default(1),
   ENCRYPT: z.base64().default(''),
   /** Of a node of an earlier version, which lets in whoever comes. */
-  CONSUL: z.enum(['open', 'closed'], 'let covey cluster secure end first').default('open'),
+  CONSUL: z
+    .enum(['open', 'closed'], 'must be "open" or "closed", so let `covey cluster secure` finish first')
+    .default('open'),
   CERTIFICATES: z.enum(['', 'acme', 'internal']).default(''),
 });
 
@@ -44,8 +46,8 @@ const FILES = ['ca.pem', 'node.pem', 'node.key'];
 export async function makeBundle(options: BundleOptions): Promise<string> {
   const { name, dir, out = `${name}.join`, san = [], force = false } = options;
   if (!address.safeParse(options.address).success)
-    throw new CoveyError('invalid', `"${options.address}" is no IPv4 address`, {
-      hint: 'Give the one by which the other nodes reach the new one.',
+    throw new CoveyError('invalid', `"${options.address}" is not a valid IPv4 address.`, {
+      hint: 'Set `--address` to the IPv4 address at which the other nodes reach the new node.',
     });
   const settings = settingsOf(options, await readSettings(options.like));
   const { issue } = await import('../../rpc/ca.ts');
@@ -53,7 +55,10 @@ export async function makeBundle(options: BundleOptions): Promise<string> {
   try {
     await issue({ name, dir, out: folder, san: [options.address, ...san], role: 'peer' });
     const texts = FILES.map(async (file) => `== ${file}\n${await readIfThere(join(folder, file))}`);
-    const text = [`# What ${name} joins the cluster with. It holds its key: keep it secret.`, ...settings];
+    const text = [
+      `# Join bundle for ${name}. It contains the node's private key, so keep it secret.`,
+      ...settings,
+    ];
     await writeNew(out, [...text, ...(await Promise.all(texts))].join('\n'), {
       mode: 0o600,
       overwrite: force,
@@ -83,8 +88,8 @@ function settingsOf({ name, address: own }: BundleOptions, like: NodeEnv): strin
 async function readSettings(file: string): Promise<NodeEnv> {
   const text = await readIfThere(file);
   if (text === undefined)
-    throw new CoveyError('not-found', `${file} is missing`, {
-      hint: 'Copy /etc/covey/node.env of any node of the cluster.',
+    throw new CoveyError('not-found', `The file ${file} does not exist.`, {
+      hint: 'Copy /etc/covey/node.env from any node of the cluster, and pass the copy with `--like`.',
     });
   const pairs = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^([A-Z_]+)=(.*)$/.exec(line) ?? [];
@@ -95,7 +100,7 @@ async function readSettings(file: string): Promise<NodeEnv> {
   if (parsed.success) return parsed.data;
   const wrong = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
   // The value itself may be the key.
-  throw new CoveyError('invalid', `${file} is no node.env of a node: ${wrong}`, {
-    hint: 'Copy /etc/covey/node.env of any node of the cluster.',
+  throw new CoveyError('invalid', `${file} is not a valid node.env file: ${wrong}.`, {
+    hint: 'Copy /etc/covey/node.env from any node of the cluster, and pass the copy with `--like`.',
   });
 }

@@ -44,10 +44,10 @@ export function caRenew(): Command {
       printJson(renewed);
       const names = renewed.map(({ key }) => key.slice(key.lastIndexOf('/') + 1));
       // Standard output is for Consul.
-      say(names.length === 0 ? 'Nothing is renewed.' : `Renewed: ${names.join(', ')}.`);
+      say(names.length === 0 ? 'No certificates were renewed.' : `Renewed: ${names.join(', ')}.`);
       if (left.length > 0)
         say(
-          `Left as they are, since they can't end later, or another authority issued them: ${left.join(', ')}.`,
+          `Not renewed, because their validity cannot be extended or another CA issued them: ${left.join(', ')}.`,
         );
     });
 }
@@ -63,7 +63,7 @@ function parse(input: string): z.output<typeof exported> {
   }
   const entries = exported.safeParse(found);
   if (entries.success && entries.data.length > 0) return entries.data;
-  throw new CoveyError('invalid', 'The input holds no certificates of nodes', {
-    hint: `Give it what Consul has of them:\n  ${example}`,
+  throw new CoveyError('invalid', 'Standard input contains no node certificates.', {
+    hint: `Pipe the output of \`consul kv export\` into this command:\n  ${example}`,
   });
 }

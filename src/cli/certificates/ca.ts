@@ -29,7 +29,9 @@ export function ca(): Command {
       const { cert, key } = await initCa({ dir, force: force ?? false });
       if (json) printJson({ cert, key });
       else
-        print(`Wrote ${cert} and ${key}. Whoever has the key can join the cluster: keep it off the nodes.`);
+        print(
+          `Wrote ${cert} and ${key}. Anyone who has the key can join the cluster, so do not store it on a node.`,
+        );
     });
   command
     .command('issue')
@@ -79,7 +81,7 @@ export function ca(): Command {
       if (json) printJson({ bundle });
       else
         print(
-          `Wrote ${bundle}. Whoever has it can join the cluster. On ${name}: node/install.sh --bundle FILE --start`,
+          `Wrote ${bundle}. Anyone who has this file can join the cluster. Copy it to ${name} and run \`node/install.sh --bundle FILE --start\` there.`,
         );
     });
   return command.addCommand(caRenew()).addCommand(caRoot());

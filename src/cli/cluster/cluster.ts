@@ -100,8 +100,9 @@ function use(): Command {
       if (isJson(command)) printJson({ cluster: name });
       else {
         const asked = await chosenCluster();
-        const but = asked === name ? '' : ` But COVEY_CLUSTER says ${asked}, which goes before.`;
-        print(`covey asks ${name} from now on.${but}`);
+        const but =
+          asked === name ? '' : ` However, \`COVEY_CLUSTER\` is set to ${asked} and takes precedence.`;
+        print(`The default cluster is now ${name}.${but}`);
       }
     });
 }
@@ -125,6 +126,6 @@ function list(): Command {
       const rows = clusters.map((each) => [
         ...[each.name, each.current ? 'yes' : '', each.by, each.peers.join(' ')],
       ]);
-      print(table(['CLUSTER', 'IN USE', 'BY', 'PEERS'], rows, 'No clusters are known here.'));
+      print(table(['CLUSTER', 'IN USE', 'BY', 'PEERS'], rows, 'No saved clusters.'));
     });
 }

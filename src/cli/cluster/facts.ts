@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../../errors.ts';
+import { withOutput } from '../../output-block.ts';
 
 /** Whom the Consul of a node lets in, from whoever comes to nodes alone: see `node/consul.sh`. */
 export const CONSUL_STATES = ['open', 'ready', 'eager', 'closed'] as const;
@@ -79,8 +80,9 @@ export function parseFacts(target: string, text: string): Facts {
   >;
   const numbers = z.object({ clock: number.min(1), free: number }).safeParse(one);
   if (!numbers.success) {
-    throw new CoveyError('failed', `${target} does not tell what it is: ${text.trim().slice(0, 200)}`, {
-      hint: `See what it says to: ssh ${target} uname -a`,
+    const message = `Cannot inspect ${target}: it did not return the expected system information.`;
+    throw new CoveyError('failed', withOutput(message, text.trim().slice(0, 200)), {
+      hint: `Run \`ssh ${target} uname -a\` to check that the account can run commands.`,
     });
   }
   return {

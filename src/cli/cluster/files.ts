@@ -24,8 +24,8 @@ export async function nodeFiles(root = own): Promise<NodeFiles> {
     () => false, // whatever keeps it from being looked at, it can't be sent
   );
   if (!hasPackage) {
-    throw new CoveyError('refused', `There is no package in ${root} that could be brought to a node`, {
-      hint: 'Install the command from one: npm pack && npm install -g ./covey-*.tgz',
+    throw new CoveyError('refused', `Cannot install covey on a node: ${root} contains no built package.`, {
+      hint: 'Build the package and install the CLI from it with `npm pack && npm install -g ./covey-*.tgz`.',
     });
   }
   const paths = (await Promise.all((await partsOf(root)).map((part) => filesBelow(join(root, part))))).flat();

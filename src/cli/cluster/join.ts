@@ -1,5 +1,6 @@
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Finding__Output as Finding } from '../../generated/covey/v1/Finding.ts';
+import { joinSentences, singleLine } from '../../output-block.ts';
 import { answers } from '../../rpc/answers.ts';
 import { connect } from '../../rpc/connection.ts';
 import { defaultPort, parseTarget } from '../../rpc/dial.ts';
@@ -40,8 +41,8 @@ export async function membersOf(
       connection.close();
     }
   }
-  throw new CoveyError('unavailable', `No node of the cluster answers:\n  ${failures.join('\n  ')}`, {
-    hint: 'A node joins by those that are there: see that one runs, and lets this machine reach its port 7700.',
+  throw new CoveyError('unavailable', `Cannot reach any node of the cluster:\n  ${failures.join('\n  ')}`, {
+    hint: 'Check that an existing node is running and that this machine can reach its port 7700. A new node needs it to join.',
   });
 }
 
@@ -102,14 +103,14 @@ export async function untilWell(
 
 function notWell({ name, address }: Member, port: number, found: readonly Finding[] | string): CoveyError {
   if (typeof found === 'string') {
-    return new CoveyError('timeout', `${name} does not answer at ${address}:${port}: ${found}`, {
-      hint: `Let this machine reach that port. If it does, run \`covey doctor\` and \`docker logs covey-peer\` on ${name}.`,
+    return new CoveyError('timeout', `Cannot reach ${name} at ${address}:${port}: ${found}`, {
+      hint: `Check that the firewall lets this machine reach that port. If it does, run \`covey doctor\` and \`docker logs covey-peer\` on ${name}.`,
     });
   }
   const errors = found.map(
-    (each) => `${each.check}: ${each.found.replace(/\.$/, '')}. To mend: ${each.hint}`,
+    (each) => `${each.check}: ${joinSentences([singleLine(each.found)])} Fix: ${each.hint}`,
   );
-  return new CoveyError('timeout', `${name} runs, but is not well:\n  ${errors.join('\n  ')}`, {
-    hint: `covey doctor on ${name} says how it is now.`,
+  return new CoveyError('timeout', `${name} is running but unhealthy:\n  ${errors.join('\n  ')}`, {
+    hint: `Run \`covey doctor\` on ${name} to see its current state.`,
   });
 }

@@ -52,13 +52,16 @@ export function judge(facts: Facts, wanted: Wanted): Judgement {
     addressProblem(name, address, facts, wanted),
     clockProblem(facts, wanted),
     isFree ? diskProblem(facts, wanted) : undefined,
-    facts.hasBtrfs ? undefined : 'its kernel has no BTRFS: install one that has, such as linux-image-amd64',
+    facts.hasBtrfs
+      ? undefined
+      : 'The kernel does not support BTRFS. Install one that does, such as linux-image-amd64.',
     ...(isFree ? portProblems(facts) : []),
     // What is to be a node again may be the one that does not answer.
     ...facts.unreached
       .filter((at) => !at.startsWith(`${address}:`))
       .map(
-        (at) => `it does not reach the node at ${at}: let it through the firewalls (docs/guides/network.md)`,
+        (at) =>
+          `The machine cannot reach the node at ${at}. Open that port in the firewalls (docs/guides/network.md).`,
       ),
   ];
   return { name, address, isNode, problems: problems.filter((each) => each !== undefined) };
@@ -68,17 +71,17 @@ type Problem = string | undefined;
 
 function systemProblem({ isRoot, systems, title }: Facts): Problem {
   if (!systems.some((system) => system === 'debian' || system === 'ubuntu'))
-    return `its system is ${title}, and only Debian and Ubuntu are set up from here: docs/getting-started/manual-install.md says how to do it by hand`;
+    return `The machine runs ${title}, but this command supports only Debian and Ubuntu. Install the node manually (docs/getting-started/manual-install.md).`;
   return isRoot
     ? undefined
-    : 'SSH comes in as another user than root: write root@ before its name, and let your key in there (/root/.ssh/authorized_keys)';
+    : 'The SSH user is not root. Connect as root@HOST, and add your key to /root/.ssh/authorized_keys on the machine.';
 }
 
 function dockerProblem({ dockerVariant }: Facts): Problem {
   if (dockerVariant === 'snap')
-    return "its Docker is the snap, which cannot read covey's files: move its containers to Docker from apt first";
+    return "Docker is installed as a snap, which cannot read covey's files. Install Docker with apt and move the containers to it first.";
   if (dockerVariant === 'userns-remap')
-    return "its Docker uses userns-remap, which forbids the host network that covey's services need: use another machine";
+    return "Docker uses `userns-remap`, which forbids the host network that covey's services need. Use another machine.";
   return undefined;
 }
 
@@ -88,33 +91,38 @@ function belongingProblem(
 ): Problem {
   if (isNode) {
     const isSame = node.name === name && node.address === address;
-    return isSame ? undefined : `it is ${node.name} (${node.address}) of this cluster, and a node keeps both`;
+    return isSame
+      ? undefined
+      : `The machine is already node ${node.name} (${node.address}) of this cluster, and a node's name and address cannot change. Omit \`--name\` and \`--address\`.`;
   }
   const mend =
-    'take it out there first (docs/guides/nodes.md, "Remove a node"), then move /etc/covey on it to another path';
-  if (authority !== '') return `it belongs to another cluster, as ${node.name || 'a node'}: ${mend}`;
+    'Remove it from its cluster first (docs/guides/nodes.md, "Remove a node"), then move its /etc/covey to another path.';
+  if (authority !== '') return `The machine belongs to another cluster as ${node.name || 'a node'}. ${mend}`;
   // What was begun here and broke off has these settings, and no certificate yet.
   if (node.name !== '' && (node.name !== name || node.address !== address))
-    return `it was set up by hand as ${node.name} (${node.address}): ${mend}`;
+    return `The machine was set up manually as ${node.name} (${node.address}). ${mend}`;
   if (files === 'other')
-    return 'there is something else in /opt/covey: go on by hand with node/install.sh there, or move it away';
+    return '/opt/covey contains files that this command did not install. Continue manually with `node/install.sh` there, or move the directory to another path.';
   return undefined;
 }
 
 function nameProblem(name: string, address: string, { nodes }: Wanted): Problem {
   if (!NAME.test(name))
-    return `"${name}" can't be the name of a node: give one of letters, digits, ".", "_" and "-" by --name`;
+    return `"${name}" is not a valid node name. Set \`--name\` to a name of letters, digits, ".", "_" and "-".`;
   const other = nodes.find((node) => node.name === name && node.address !== address);
-  return other && `the name ${name} is taken by the node at ${other.address}: give another by --name`;
+  return (
+    other && `The node at ${other.address} already has the name ${name}. Choose another with \`--name\`.`
+  );
 }
 
 function addressProblem(name: string, address: string, { addresses }: Facts, { nodes }: Wanted): Problem {
-  const has = `it has ${addresses.join(', ') || 'none'}`;
+  const has = `The machine's addresses: ${addresses.join(', ') || 'none'}.`;
   if (address === '' || address.includes(':') || address.startsWith('127.'))
-    return `say by --address which IPv4 address the other nodes reach it by: ${has}`;
-  if (!addresses.includes(address)) return `${address} is no address of it: ${has}. Choose by --address`;
+    return `Cannot determine the IPv4 address at which the other nodes reach the machine. Set it with \`--address\`. ${has}`;
+  if (!addresses.includes(address))
+    return `${address} is not an address of the machine. Choose one with \`--address\`. ${has}`;
   const other = nodes.find((node) => node.address === address && node.name !== name);
-  return other && `the address ${address} is that of the node ${other.name}: choose another by --address`;
+  return other && `Node ${other.name} already has the address ${address}. Choose another with \`--address\`.`;
 }
 
 function clockProblem({ clock }: Facts, { asked, answered }: Wanted): Problem {
@@ -122,14 +130,14 @@ function clockProblem({ clock }: Facts, { asked, answered }: Wanted): Problem {
   const ahead = Math.max(0, clock - answered) - Math.max(0, asked - clock - 1);
   if (Math.abs(ahead) <= APART) return undefined;
   const where = ahead > 0 ? 'ahead of' : 'behind';
-  return `its clock is ${Math.round(Math.abs(ahead))} s ${where} the one here: set the wrong one (timedatectl set-ntp true)`;
+  return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${where} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
 }
 
 function diskProblem({ free, hasStore }: Facts, { storeSize }: Wanted): Problem {
   const needed = hasStore ? ROOM : storeSize === undefined ? LEAST : storeSize + ROOM;
   if (free >= needed) return undefined;
   const [has, needs] = [free, needed].map((bytes) => (bytes / GIB).toFixed(1));
-  return `its disk has ${has} GiB free below /var/lib and needs ${needs}: make room, or give a smaller --store-size`;
+  return `/var/lib has ${has} GiB free, but the node needs ${needs} GiB. Free up disk space, or set a smaller \`--store-size\`.`;
 }
 
 function portProblems({ listening }: Facts): string[] {
@@ -138,5 +146,8 @@ function portProblems({ listening }: Facts): string[] {
   );
   return [...taken]
     .toSorted(([a], [b]) => a - b)
-    .map(([port, program]) => `port ${port} is taken by ${program || 'a program'}: stop that, or move it`);
+    .map(
+      ([port, program]) =>
+        `Port ${port} is in use by ${program || 'another program'}. Stop the program, or move it to another port.`,
+    );
 }

@@ -13,6 +13,6 @@ export function publicAddressWarning(address: string): string | undefined {
   if (!isIPv4(address) || notPublic.check(address)) return undefined;
   return (
     `${address} is a public address, and plain HTTP and the ports of apps are not encrypted between nodes. ` +
-    'Pass an address on a private network or VPN with --address: docs/guides/network.md, "Traffic between nodes".'
+    'Pass an address on a private network or VPN with `--address` (docs/guides/network.md, "Traffic between nodes").'
   );
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { singleLine } from '../../output-block.ts';
 import { listClusters } from '../clusters.ts';
 import { authorityDir, openAuthority } from './authority.ts';
 import { CONSUL_STATES, type ConsulState, type Facts, parseFacts } from './facts.ts';
@@ -40,14 +41,14 @@ export async function secure(
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
       const machine = machineAt(target);
-      const said = await machine.run(['sh', '-s'], { what: 'the first look', signal, input });
+      const said = await machine.run(['sh', '-s'], { what: 'The inspection script', signal, input });
       return { machine, facts: parseFacts(target, said) };
     }),
   );
   const problems = await inTheWay(nodes, signal);
   if (problems.length > 0) {
-    throw new CoveyError('refused', `The cluster can't be closed yet:\n  ${problems.join('\n  ')}`, {
-      hint: 'Nothing was changed. Call again when this is mended.',
+    throw new CoveyError('refused', `Cannot secure the cluster:\n  ${problems.join('\n  ')}`, {
+      hint: 'Nothing was changed. Fix these problems, then run the command again.',
     });
   }
   const key = await keyOf(nodes, signal);
@@ -68,7 +69,7 @@ export async function secure(
       }
       leader = await report.step(step, async () => {
         const argv = ['sh', '-c', WITH_KEY, 'sh', `${FOLDER}/node/join.sh`, state];
-        await machine.run(argv, { what: 'node/install.sh', signal, input: key });
+        await machine.run(argv, { what: '`node/install.sh`', signal, input: key });
         return await untilWell(machine, state, { signal, patience });
       });
     }
@@ -78,10 +79,10 @@ export async function secure(
 }
 
 const ABOUT: Record<ConsulState, string> = {
-  open: 'let in whoever comes',
-  ready: 'take encrypted connections too',
-  eager: 'encrypt its own connections',
-  closed: 'let in nobody else',
+  open: 'accept connections from anyone',
+  ready: 'also accept encrypted connections',
+  eager: 'encrypt outgoing connections',
+  closed: "accept connections only from the cluster's nodes",
 };
 
 /** Not as an argument, which all accounts of the machine could read. */
@@ -91,28 +92,34 @@ async function inTheWay(nodes: readonly Node[], signal: AbortSignal): Promise<st
   const strangers = nodes.filter(({ facts }) => !facts.containers.includes('covey-consul'));
   if (strangers.length > 0)
     return strangers.map(
-      ({ machine }) => `${machine.target} is no node that runs: docker compose up -d in ${FOLDER} there`,
+      ({ machine }) =>
+        `${machine.target} is not a running node. Run \`docker compose up -d\` in ${FOLDER} on it.`,
     );
   const old = nodes.filter(({ facts }) => !facts.closes);
   if (old.length > 0)
-    return old.map(({ machine }) => `${machine.target} has an older covey: docs/guides/nodes.md, "Upgrade"`);
+    return old.map(
+      ({ machine }) =>
+        `${machine.target} has an older version of covey. Upgrade it first (docs/guides/nodes.md, "Upgrade").`,
+    );
   // Where an earlier call broke off, one that is ready may know nobody yet.
   const asked = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
-  if (!asked) return ['no machine is named'];
+  if (!asked) return ['No machine was specified.'];
   const argv = [COVEY, 'nodes', '--json'];
-  const said = await asked.machine.run(argv, { what: 'covey nodes', signal });
+  const said = await asked.machine.run(argv, { what: '`covey nodes`', signal });
   const members = membersSchema.parse(JSON.parse(said)).nodes.filter(({ state }) => state !== 'left');
   const named = nodes.map(({ facts }) => facts.node.name);
   const problems = [
     ...named
       .filter((name, at) => !members.some((each) => each.name === name) || named.indexOf(name) !== at)
-      .map((name) => `${name} is named twice, or is of another cluster`),
+      .map((name) => `${name} is listed twice, or belongs to another cluster.`),
     ...members
       .filter(({ name }) => !named.includes(name))
-      .map(({ name, address }) => `${name} (${address}) is a node of the cluster too: name it as well`),
+      .map(
+        ({ name, address }) => `${name} (${address}) is also a node of the cluster. Add it to the command.`,
+      ),
     ...members
       .filter(({ state }) => state !== 'alive')
-      .map(({ name }) => `${name} is not alive: start it, or take it out by covey remove ${name}`),
+      .map(({ name }) => `${name} is not alive. Start it, or remove it with \`covey remove ${name}\`.`),
   ];
   if (problems.length > 0) return problems;
   // Their peers have to know the token when it is asked for.
@@ -122,7 +129,7 @@ async function inTheWay(nodes: readonly Node[], signal: AbortSignal): Promise<st
     const findings = seen[at] ?? [];
     if (!findings.some(({ check }) => check === 'consul doors'))
       return [
-        `the peer of ${name} is older than its files: docker compose build && docker compose up -d there`,
+        `The peer on ${name} is older than the installed files. Run \`docker compose build && docker compose up -d\` in ${FOLDER} on that node.`,
       ];
     return troubles(findings, facts.consul).map((each) => `${name}: ${each}`);
   });
@@ -131,7 +138,7 @@ async function inTheWay(nodes: readonly Node[], signal: AbortSignal): Promise<st
 async function examine(machine: Machine, signal: AbortSignal) {
   // It ends with 1 where it finds an error.
   const argv = ['sh', '-c', `${COVEY} doctor --json || [ $? = 1 ]`];
-  const said = await machine.run(argv, { what: 'covey doctor', signal });
+  const said = await machine.run(argv, { what: '`covey doctor`', signal });
   return doctorSchema.parse(JSON.parse(said)).findings;
 }
 
@@ -140,7 +147,7 @@ const troubles = (findings: Awaited<ReturnType<typeof examine>>, of: ConsulState
   findings
     .filter(({ check }) => (of === 'ready' ? check === 'consul' : check.startsWith('consul')))
     .filter(({ state }) => state === 'error')
-    .map(({ check, found }) => `${check}: ${found}`);
+    .map(({ check, found }) => `${check}: ${singleLine(found)}`);
 
 /**
  * The next one's Consul may restart once this one's is back: a majority has to run. Gives the
@@ -162,9 +169,13 @@ async function untilWell(
     const wrong = troubles(findings, state);
     if (wrong.length === 0) return /leader is ([\d.]+):/.exec(leader?.found ?? '')?.[1];
     if (performance.now() > end) {
-      throw new CoveyError('timeout', `Consul is not well again: ${wrong.join('; ')}`, {
-        hint: 'See docker logs covey-consul there.',
-      });
+      throw new CoveyError(
+        'timeout',
+        `Consul is still unhealthy after its restart:\n  ${wrong.join('\n  ')}`,
+        {
+          hint: `Run \`docker logs covey-consul\` on ${machine.target} to find the cause.`,
+        },
+      );
     }
     // It is asked again: nothing tells when Consul is back.
     await new Promise((resolve) => setTimeout(resolve, PAUSE));
@@ -176,12 +187,12 @@ async function untilWell(
 async function keyOf(nodes: readonly Node[], signal: AbortSignal): Promise<string> {
   const argv = ['sed', '-n', 's/^ENCRYPT=//p', '/etc/covey/node.env'];
   const keys = await Promise.all(
-    nodes.map(({ machine }) => machine.run(argv, { what: 'reading its settings', signal })),
+    nodes.map(({ machine }) => machine.run(argv, { what: 'Reading /etc/covey/node.env', signal })),
   );
   const [key, ...others] = new Set(keys.map((each) => each.trim()).filter(Boolean));
   if (others.length > 0) {
-    throw new CoveyError('refused', "The cluster can't be closed yet: the nodes have different keys", {
-      hint: 'Nothing was changed. Have ENCRYPT in /etc/covey/node.env say on all of them what Consul uses: consul keyring -list',
+    throw new CoveyError('refused', 'Cannot secure the cluster: the nodes have different gossip keys.', {
+      hint: 'Nothing was changed. On every node, set `ENCRYPT` in /etc/covey/node.env to the key that `consul keyring -list` shows.',
     });
   }
   return key ?? randomBytes(32).toString('base64');

@@ -54,7 +54,7 @@ export async function setUp(
   const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
   const alive = nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : []));
   const argv = ['sh', '-s', '--', ...alive];
-  const facts = parseFacts(target, await machine.run(argv, { what: 'the first look', signal, input }));
+  const facts = parseFacts(target, await machine.run(argv, { what: 'The inspection script', signal, input }));
   const judgement = judge(facts, {
     ...{ name: options.name, address: options.address, storeSize, nodes },
     ...{ authority: known?.digest, asked, answered: seconds() },
@@ -77,7 +77,7 @@ export async function setUp(
 
   const begin = {
     name: 'authority',
-    about: `make what the nodes know each other by, in ${dir}`,
+    about: `create the cluster's CA and gossip key in ${dir}`,
     isDone: known !== undefined,
   };
   // Where the command reaches the new node by another address than the nodes do, so it does them.
@@ -94,8 +94,9 @@ export async function setUp(
     return report.plan(planned, problems);
   }
   if (problems.length > 0) {
-    throw new CoveyError('refused', `${target} can't become a node yet:\n  ${problems.join('\n  ')}`, {
-      hint: 'Nothing was changed. Call again when this is mended.',
+    const action = verb === 'upgrade' ? `upgrade ${target}` : `set up ${target} as a node`;
+    throw new CoveyError('refused', `Cannot ${action}:\n  ${problems.join('\n  ')}`, {
+      hint: 'Nothing was changed. Fix these problems, then run the command again.',
     });
   }
   if (known) report.there(begin);
@@ -118,8 +119,8 @@ export async function waysTo(address: string, destination: string): Promise<stri
 }
 
 export const unreachedProblem = (ways: readonly string[]): string =>
-  `this machine does not reach port ${defaultPort} of it, by which the command asks a node, at ${ways.join(' or ')}: ` +
-  'let it through the firewalls, connect by a VPN, or call from a machine in the same network that is to be no node';
+  `The CLI cannot reach the API port ${defaultPort} at ${ways.join(' or ')}. ` +
+  'Open the port in the firewalls, connect through a VPN, or run the command from a machine in the same network that will not be a node.';
 
 /** With less the doctor is never content. */
 const SMALLEST = 2 * 1024 ** 3;
@@ -128,8 +129,8 @@ const SMALLEST = 2 * 1024 ** 3;
 export function parseStoreSize(text: string): number {
   const bytes = /^[1-9]\d{0,5}[MGT]$/.test(text) ? parseSize(text) : 0;
   if (bytes >= SMALLEST) return bytes;
-  throw new CoveyError('invalid', `--store-size: "${text}" is no size of a store`, {
-    hint: 'Write 200G, for example. It needs 2G at least.',
+  throw new CoveyError('invalid', `"${text}" is not a valid size for the volume store.`, {
+    hint: 'Set `--store-size` to a whole number with M, G or T, such as 200G. The minimum is 2G.',
   });
 }
 
@@ -144,17 +145,21 @@ export function clashes(
   const problems: string[] = [];
   const hasOthers = peers.some((peer) => ![address, reached].includes(hostOf(peer)));
   if (verb === 'init' && known === undefined && peers.length > 0)
-    problems.push(`the cluster ${cluster} was begun elsewhere: begin another one by --cluster NAME`);
+    problems.push(
+      `The cluster ${cluster} already exists and was created elsewhere. To create another cluster, pass \`--cluster NAME\`.`,
+    );
   // A first node that lost its disk would begin again, beside the others. One that has to join them
   // anew needs the addresses that they use among themselves, for which `add` asks them.
   const isAlone = !isNode || (reached !== address && !isUp(facts));
   if (verb === 'init' && known && (known.first !== address || (hasOthers && isAlone)))
     problems.push(begunAlready(cluster, known));
   if (verb === 'upgrade' && !isNode)
-    problems.push(`it is no node of the cluster ${cluster}: covey cluster add makes it one`);
+    problems.push(`The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add\`.`);
   // The package would take its place.
   if (isNode && facts.files === 'other' && (verb === 'upgrade' || !isUp(facts)))
-    problems.push('it has a clone of covey: upgrade it manually (docs/guides/nodes.md, "Upgrade")');
+    problems.push(
+      'The node was installed from a clone of covey. Upgrade it manually (docs/guides/nodes.md, "Upgrade").',
+    );
   return problems;
 }
 
@@ -170,13 +175,13 @@ async function nodesOf(
     return verb === 'upgrade' ? [] : membersOf(peers, await known.operator(), signal);
   throw new CoveyError(
     'not-found',
-    `The cluster ${cluster} was not begun on this machine, or not to its end`,
+    `The cluster ${cluster} was not created from this machine, or its setup did not finish.`,
     {
-      hint: 'Begin one with covey cluster init. To add a node to a manually installed cluster, use covey ca bundle (docs/guides/nodes.md).',
+      hint: 'Run `covey cluster init` to create the cluster or finish its setup. To add a node to a manually installed cluster, use `covey ca bundle` (docs/guides/nodes.md).',
     },
   );
 }
 
 const begunAlready = (cluster: string, { first, dir }: Pick<Authority, 'first' | 'dir'>) =>
-  `the cluster ${cluster} has begun with ${first}: join it by covey cluster add, or begin another one by --cluster NAME. ` +
-  `If the node at ${first} was never used, move ${dir} to another path: it contains the only copy of the CA key`;
+  `The cluster ${cluster} already exists, with ${first} as its first node. Add the machine with \`covey cluster add\`, or create another cluster with \`--cluster NAME\`. ` +
+  `If the node at ${first} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

@@ -17,7 +17,7 @@ export interface Machine {
 }
 
 interface CallOptions {
-  /** What the command is for, in errors. */
+  /** Names the command at the start of an error message. */
   what: string;
   signal: AbortSignal;
   input?: string | Uint8Array;
@@ -38,8 +38,8 @@ export function machineAt(target: string): Machine {
   // ssh takes an address of IPv6 only as it is, without brackets and port.
   const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
   if (!isMachine && !isIPv6(target.replace(USER, ''))) {
-    throw new CoveyError('invalid', `${JSON.stringify(target)} is no machine that ssh can reach`, {
-      hint: 'Write root@server1, or ssh://root@server1:2222 for another port.',
+    throw new CoveyError('invalid', `${JSON.stringify(target)} is not a valid SSH destination.`, {
+      hint: 'Use the form `root@server1`, or `ssh://root@server1:2222` for another port.',
     });
   }
   // Nobody is asked: who calls may be a script, and each of several calls would ask again.
@@ -63,7 +63,10 @@ export function machineAt(target: string): Machine {
       // What the command has said before the connection broke is not the reason.
       if (exitCode === SSH_FAILED) throw noWayIn(target, onLine ? (said.at(-1) ?? '') : stderr.trim());
       const words = lastLines(onLine ? said.join('\n') : stderr || stdout);
-      throw new CoveyError('failed', withOutput(`${what} on ${target} ended with ${exitCode}.`, words));
+      throw new CoveyError(
+        'failed',
+        withOutput(`${what} failed on ${target} with exit status ${exitCode}.`, words),
+      );
     },
   };
 }
@@ -79,24 +82,22 @@ const REASONS: readonly [RegExp, (target: string) => string][] = [
   [
     /IDENTIFICATION HAS CHANGED/,
     (target) =>
-      `The machine has another key than before. If it was set up anew, forget the old one: ssh-keygen -R ${knownAs(target)}`,
+      `The host key has changed. If the machine was reinstalled, remove the old key with \`ssh-keygen -R ${knownAs(target)}\`.`,
   ],
   [
     /Host key verification failed/,
-    (target) => `Say once that it is the right machine: ssh ${target}, and compare the fingerprint.`,
+    (target) => `Run \`ssh ${target}\` once, compare the fingerprint, and accept the host key.`,
   ],
   [
     /Permission denied|Too many authentication failures/,
     (target) =>
-      `Give it your key: ssh-copy-id ${target}. If the key has a passphrase, unlock it first: ssh-add. Nobody is asked for passwords here.`,
+      `Install your key with \`ssh-copy-id ${target}\`. If the key has a passphrase, run \`ssh-add\` first. covey does not prompt for passwords.`,
   ],
-  [
-    /Could not resolve/,
-    () => 'Nobody knows that name: see that it is right, or write the address: root@10.0.0.1.',
-  ],
+  [/Could not resolve/, () => 'Check the host name, or use the IP address, such as `root@10.0.0.1`.'],
   [
     /Connection refused|timed out|No route to host|unreachable/i,
-    (target) => `See that the machine is on, and lets SSH through its firewall: ssh ${target}`,
+    (target) =>
+      `Check that the machine is running and that its firewall allows SSH. Test with \`ssh ${target}\`.`,
   ],
 ];
 
@@ -104,10 +105,10 @@ const REASONS: readonly [RegExp, (target: string) => string][] = [
 export function noWayIn(target: string, said: string): CoveyError {
   const hint = REASONS.find(([words]) => words.test(said))?.[1](target);
   const message = said
-    ? withOutput(`SSH does not reach ${target}.`, said)
-    : `SSH does not reach ${target}: the connection broke`;
+    ? withOutput(`The SSH connection to ${target} failed.`, said)
+    : `The SSH connection to ${target} was interrupted.`;
   return new CoveyError('unavailable', message, {
-    hint: hint ?? `See that this works: ssh ${target}. Then call again: it goes on where it was.`,
+    hint: hint ?? `Check that \`ssh ${target}\` works, then run the command again to resume.`,
   });
 }
 

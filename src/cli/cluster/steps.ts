@@ -67,16 +67,16 @@ export function stepsOf({
   return [
     {
       name: 'files',
-      about: `bring covey to ${FOLDER}`,
+      about: `copy covey to ${FOLDER}`,
       isDone: runs || hasFiles,
       run: async () => {
         const argv = ['sh', '-c', UNPACK, 'sh', FOLDER, files.digest];
-        await machine.run(argv, { what: 'unpacking covey', signal, input: files.archive });
+        await machine.run(argv, { what: 'Unpacking covey', signal, input: files.archive });
       },
     },
     {
       name: 'node',
-      about: `install what is missing${facts.docker === '' ? ', Docker too' : ''}, build the peer's image, start the node`,
+      about: `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`,
       isDone: runs,
       run: async (authority, tell) => {
         const options = [
@@ -87,7 +87,7 @@ export function stepsOf({
         const how = upgrades ? ['--same'] : options;
         await machine.run(['sh', `${FOLDER}/node/join.sh`, ...how, '--start'], {
           ...{
-            what: 'node/install.sh',
+            what: '`node/install.sh`',
             signal,
             input: upgrades ? '' : await authority.bundle({ ...node, reached }, others),
           },
@@ -100,13 +100,13 @@ export function stepsOf({
     },
     {
       name: 'health',
-      about: 'wait until covey doctor finds no error',
+      about: 'wait until `covey doctor` reports no errors',
       isDone: false,
       run: async (authority) => untilWell({ ...node, address: reached }, await authority.operator(), signal),
     },
     {
       name: 'access',
-      about: 'let the command on this machine ask the node',
+      about: 'configure the local CLI to connect to the node',
       isDone: false,
       run: async (authority) => {
         await saveCluster({ name: cluster, peers, keys: await authority.operator() });

@@ -36,19 +36,20 @@ export function reportTo(json: boolean): Report {
       if (json) return;
       const warning = isNode ? undefined : publicAddressWarning(address);
       const gib = (free / 1024 ** 3).toFixed(1);
-      const already = isNode ? ', a node already' : '';
+      const already = isNode ? ', already a node' : '';
       print(`${name} (${address}): ${plain(title)}, ${arch}, ${gib} GiB free${already}`);
       if (warning !== undefined) print(`  warning: ${warning}`);
       const foreign = containers.filter((each) => !each.startsWith('covey-'));
-      if (foreign.length > 0 && !isNode) print(`  its containers stay as they are: ${foreign.join(', ')}`);
+      if (foreign.length > 0 && !isNode)
+        print(`  existing containers are not changed: ${foreign.join(', ')}`);
     },
     plan: (steps, problems) => {
       if (json) return printJson({ problems, steps });
-      for (const problem of problems) print(`  in the way: ${problem}`);
+      for (const problem of problems) print(`  problem: ${problem}`);
       for (const { name, about, isDone } of steps)
-        print(`${name}: ${isDone ? 'is there' : `would ${about}`}`);
+        print(`${name}: ${isDone ? 'already done' : `would ${about}`}`);
     },
-    there: ({ name }) => say(`${name}: is there`, { step: name, state: 'there' }),
+    there: ({ name }) => say(`${name}: already done`, { step: name, state: 'there' }),
     step: async ({ name, about }, work) => {
       const began = performance.now();
       say(`${name}: ${about}`, { step: name, state: 'begun' });
@@ -59,18 +60,21 @@ export function reportTo(json: boolean): Report {
         return made;
       } catch (thrown) {
         const { code, message, hint } = asCoveyError(thrown);
-        const goesOn = 'Nothing has to be undone: the same call goes on from this step.';
+        const goesOn = 'Nothing has to be undone. Run the same command again to resume from this step.';
         // What failed says why.
-        throw new CoveyError(code, `${name}: ${message}`, {
+        throw new CoveyError(code, `Step "${name}" failed: ${message}`, {
           cause: thrown,
           hint: hint === undefined ? goesOn : `${hint}\n${goesOn}`,
         });
       }
     },
     end: (cluster, { name, address }, isAsked) => {
-      const next = isAsked ? 'Look at it: covey status' : `To ask it: covey cluster use ${cluster}`;
+      const next = isAsked
+        ? 'Run `covey status` to check it.'
+        : `Run \`covey cluster use ${cluster}\` to make this the default cluster.`;
       say(`${name} is a node of the cluster ${cluster}. ${next}`, { cluster, name, address });
     },
-    closed: (nodes) => say(`Consul lets in nobody but ${nodes.join(', ')}.`, { closed: nodes }),
+    closed: (nodes) =>
+      say(`Consul now accepts connections only from ${nodes.join(', ')}.`, { closed: nodes }),
   };
 }

@@ -43,7 +43,9 @@ export function exec(): Command {
         const { tty = false, env = [] } = options;
         const { stdin, stdout } = process;
         if (tty && !stdin.isTTY) {
-          throw new CoveyError('invalid', 'Standard input is no terminal', { hint: 'Leave --tty out.' });
+          throw new CoveyError('invalid', 'Cannot use `--tty`: standard input is not a terminal.', {
+            hint: 'Run the command without `--tty`.',
+          });
         }
         await withPeer(command, async (session) => {
           const { connection, signal, json } = session;

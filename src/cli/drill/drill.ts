@@ -85,7 +85,7 @@ export function drill(): Command {
         };
         if (!json) print(await session.shorten(planText(planned)));
         else if (planOnly || !yes) printJson(planned);
-        if (planOnly || (!yes && !(await confirmed('Drill it?', session)))) return;
+        if (planOnly || (!yes && !(await confirmed('Start the drill?', session)))) return;
         const targets = targetsOf(planned, sites, nodes);
         const lanes = await lanesOf(targets, { text: options.expect, signal });
         await withinTime(timeout, session, async (limited) => {
@@ -110,7 +110,12 @@ const drillerOf = (name: string, shortName: string, session: Session): Driller =
   },
   master: async () => (await findDeployedApp(name, session)).master,
   onPhase: ({ phase, master }) => {
-    const where = { redeploy: 'again on', there: 'to', back: 'to', home: 'back to' }[phase];
+    const where = {
+      redeploy: 'redeploying on',
+      there: 'moving to',
+      back: 'moving back to',
+      home: 'returning to',
+    }[phase];
     if (!session.json) print(`\n${shortName}: ${where} ${master}`);
   },
 });
@@ -121,8 +126,8 @@ async function withinTime(
   work: (session: Session) => Promise<void>,
 ): Promise<void> {
   const late = new AbortController();
-  const error = new CoveyError('timeout', `The drill was not over after ${text}.`, {
-    hint: 'Give it longer with --timeout. A move takes as long as the first copy of the volumes does.',
+  const error = new CoveyError('timeout', `The drill did not finish within ${text}.`, {
+    hint: 'Increase `--timeout`. A move takes as long as the initial copy of the volumes.',
   });
   const timer = setTimeout(() => late.abort(error), ms);
   try {

@@ -7,7 +7,7 @@ const MB = 1_000_000;
 export function planText({ app, sites, rate, nodes, phases }: Drill): string {
   const through = listed(nodes.map(({ node }) => node));
   return [
-    `${plain(app)}: ${rate} requests a second for ${listed(sites.map(plain))}, through ${through}, while it`,
+    `${plain(app)}: send ${rate} requests per second to ${listed(sites.map(plain))} through ${through} during these steps:`,
     ...phases.map((phase, index) => `${String(index + 1).padStart(4)}  ${deedOf(phase)}`),
   ].join('\n');
 }
@@ -41,13 +41,13 @@ export function reportText({ before, phases, all, nodes, failures }: Drill): str
 }
 
 function verdict({ requests, failed }: Drill['all']): string {
-  if (requests === 0) return 'No request was made.';
+  if (requests === 0) return 'No requests were sent.';
   return failed === 0 ? 'No request failed.' : `${failed} of ${requests} requests failed.`;
 }
 
 function deedOf({ phase, master }: Phase): string {
-  if (phase === 'redeploy') return `is deployed again on ${master}`;
-  return `is moved ${phase === 'there' ? 'to' : 'back to'} ${master}`;
+  if (phase === 'redeploy') return `redeploy on ${master}`;
+  return `move ${phase === 'there' ? 'to' : 'back to'} ${master}`;
 }
 
 const nameOf = ({ phase, master }: Phase): string =>

@@ -83,7 +83,7 @@ export async function findDeployedApp(
   if (found === undefined) throw unknownApp(typed, apps);
   if (found.error === '') return found;
   // The reason why the app's record is unreadable.
-  throw new CoveyError('invalid', found.error, { hint: `Correct the key app/${found.name} in Consul.` });
+  throw new CoveyError('invalid', found.error, { hint: `Correct the key \`app/${found.name}\` in Consul.` });
 }
 
 async function listApps({ connection, signal }: Session): Promise<App[]> {
@@ -105,6 +105,8 @@ function unknownApp(typed: string, apps: readonly NamedApp[]): CoveyError {
   const suggestions = similar.length > 0 ? similar : names;
   const isListed = suggestions.length > 0 && suggestions.length <= MAX_SUGGESTIONS;
   return new CoveyError('not-found', `There is no app ${typed}.`, {
-    hint: isListed ? `Is it one of these? ${suggestions.join(', ')}` : 'covey apps lists them.',
+    hint: isListed
+      ? `Check the name against these apps: ${suggestions.join(', ')}.`
+      : 'Run `covey apps` to list the apps.',
   });
 }

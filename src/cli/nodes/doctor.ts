@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
+import { joinSentences, singleLine } from '../../output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { table } from '../output.ts';
@@ -31,12 +32,12 @@ function doctorText({ findings }: DoctorReply): string {
     node,
     check,
     state,
-    hint === '' ? found : `${found.replace(/\.$/, '')}. To mend: ${hint}`,
+    hint === '' ? found : `${joinSentences([singleLine(found)])} Fix: ${hint}`,
   ]);
   const of = (wanted: string) => findings.filter(({ state }) => state === wanted).length;
   const counts = [count(of('error'), 'error'), count(of('warning'), 'warning')].filter((one) => one !== '');
   const verdict = counts.length === 0 ? 'All is well.' : `${counts.join(', ')}.`;
-  return `${table(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'Nothing was checked.')}\n\n${verdict}`;
+  return `${table(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${verdict}`;
 }
 
 function count(number: number, what: string): string {

@@ -84,7 +84,7 @@ export function drain(): Command {
         if (!json) print(planText(drained));
         else if (ends || !yes) printJson(drained);
         if (drained.failed.length > 0) process.exitCode = problems;
-        if (ends || (!yes && !(await confirmed('Move them?', session)))) return;
+        if (ends || (!yes && !(await confirmed('Move these apps?', session)))) return;
         try {
           for (const move of plan.moves) await moveOne(move, drained, options, session);
           // The old master of an app that runs on several nodes may be one of them from now on.
@@ -152,23 +152,23 @@ function planText({ node, moves, replicas, services, failed }: Drained): string 
     arrow(from.slave, to.slave),
   ]);
   return [
-    table(['APP', 'MASTER', 'SLAVE'], rows, `Nothing is to be moved off ${node}.`),
-    ...(replicas.length === 0 ? [] : [`${node} keeps the replicas of: ${replicas.join(', ')}`]),
+    table(['APP', 'MASTER', 'SLAVE'], rows, `No apps to move off ${node}.`),
+    ...(replicas.length === 0 ? [] : [`${node} remains the slave of: ${replicas.join(', ')}`]),
     ...(services.length === 0
       ? []
       : [
-          `${node} runs services, by covey.nodes, of: ${services.join(', ')}`,
-          `They stay as long as that label names ${node}.`,
+          `${node} runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
+          `These services stay on ${node} as long as the label includes it.`,
         ]),
-    ...failed.map(({ app, message }) => `not known: ${app}: ${plain(message)}`),
+    ...failed.map(({ app, message }) => `Cannot plan a move for ${app}: ${plain(message)}`),
   ].join('\n');
 }
 
 function resultText({ node, moves, services, moved, failed }: Drained): string {
-  const counted = `\n${moved.length} of ${moves.length} apps have gone from ${node}.`;
+  const counted = `\nMoved ${moved.length} of ${moves.length} apps off ${node}.`;
   const stay = [
-    `${node} is not empty: it runs services, by covey.nodes, of: ${services.join(', ')}`,
-    'They leave with the machine, or with the next deploy once that label names it no more.',
+    `${node} is not empty. It runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
+    'These services stay until the node is removed, or until you deploy with a label that excludes it.',
   ];
   return [
     counted,

@@ -83,19 +83,19 @@ function eventsText({ events, enabled }: EventsReply): string {
     stateText(each),
     each.id,
   ]);
-  const empty = 'No events are known.';
+  const empty = 'No recent events.';
   const [titles = '', ...rows] = table(['SINCE', 'EVENT', 'APP', 'STATE', 'ID'], cells, empty).split('\n');
   const lines = rows.flatMap((row, index) => {
     const message = events[index]?.errorMessage ?? '';
     return message === '' ? [row] : [row, `  ${plain(message)}`];
   });
-  const off = 'The peer that was asked acts on none: its setting "events" is false.';
+  const off = 'The peer that responded does not act on events, because its `events` setting is false.';
   return [titles, ...lines, ...(enabled ? [] : [off])].join('\n');
 }
 
 /** What the operation failed with, where who ran it has said so. */
 function failureOf({ id, node, errorCode, errorMessage }: FiredEvent): CoveyError {
-  const hint = `The log of the peer of ${node} has more, by the event's id ${id}. It is done with: fire it again.`;
+  const hint = `Search the peer's log on ${node} for the event ID ${id}. The event is not retried, so fire it again after you fix the cause.`;
   if (!isErrorCode(errorCode)) return new CoveyError('failed', `The event failed on ${node}.`, { hint });
   // What the operation of the event failed with.
   return new CoveyError(errorCode, errorMessage, { hint });

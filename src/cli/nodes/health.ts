@@ -39,7 +39,12 @@ async function stateOf(
   try {
     const status = await check(connection, signal);
     if (status === 'SERVING') return { status };
-    return { status, failure: new CoveyError('unavailable', `${formatTarget(target)} is not serving`) };
+    return {
+      status,
+      failure: new CoveyError('unavailable', `The peer at ${formatTarget(target)} is not serving.`, {
+        hint: 'Run `docker logs covey-peer` on that node to find the cause.',
+      }),
+    };
   } catch (thrown) {
     const failure = asCoveyError(thrown);
     if (failure.code === 'cancelled') throw failure;

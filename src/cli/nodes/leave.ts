@@ -23,7 +23,7 @@ export function leave(): Command {
     .argument('<node>', 'node to remove')
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
-      const text = `${node} has left the cluster. On it: docker compose down`;
+      const text = `${node} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
       await ask(command, clusterMethods.Leave, { node }, () => text, { deadline: DEADLINE });
     });
 }

@@ -34,7 +34,7 @@ function nodesText({ nodes: all }: NodesReply): string {
 
 function versionText({ version, silent }: Pick<Node, 'version' | 'silent'>): string {
   // A tenant is not told which one it is.
-  return silent ? 'no answer' : version || '-';
+  return silent ? 'unreachable' : version || '-';
 }
 
 function loadCells(load: NodeLoad | null): string[] {

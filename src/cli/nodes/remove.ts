@@ -24,7 +24,7 @@ export function remove(): Command {
     .argument('<node>', 'node to remove')
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
-      const text = `${node} is no node of the cluster any more.`;
+      const text = `Removed ${node} from the cluster.`;
       await ask(command, clusterMethods.RemoveNode, { node }, () => text, { deadline: DEADLINE });
     });
 }

@@ -10,7 +10,7 @@ import { accessOf } from '../options.ts';
 const startFailure = z.object({ at: z.string(), message: z.string(), hint: z.string() });
 
 const LOGS =
-  'On the node, run "docker logs --tail 20 covey-peer", and "docker start covey-peer" if it is stopped.';
+  'Run `docker logs --tail 20 covey-peer` on the node. If the peer is stopped, run `docker start covey-peer`.';
 
 /**
  * Returns the error to report for a failed call. If the peer on this machine is unreachable, the

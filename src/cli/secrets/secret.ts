@@ -50,7 +50,7 @@ function set(): Command {
     )
     .action(async (app: string, name: string, options: SetOptions, command: Command) => {
       const { trim = false, consul: place } = options;
-      const read = () => interruptible((signal) => readValue(`Value of ${name}: `, trim, signal));
+      const read = () => interruptible((signal) => readValue(`Value of secret ${name}: `, trim, signal));
       const kept = place === undefined ? { value: await read() } : { place };
       const request = { ...meant(app, command), name, ...kept };
       await ask(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
@@ -82,7 +82,7 @@ function remove(): Command {
         command,
         clusterMethods.RemoveSecret,
         request,
-        (reply) => `${reply.app} has no ${name} any more.`,
+        (reply) => `Removed secret ${name} from ${reply.app}.`,
         { isMessage: true, lookup: { prefix: 'none', fallback: appsInHistory } },
       );
     });
@@ -94,7 +94,7 @@ function rotate(): Command {
     .addHelpText('after', '\nExample:\n  covey secret rotate')
     .action(async (_: object, command: Command) => {
       const text = ({ secrets, fingerprint }: { secrets: number; fingerprint: string }) =>
-        `Encrypted by the new key ${fingerprint.slice(0, 8)}: ${secrets} secrets.`;
+        `Re-encrypted ${secrets} ${secrets === 1 ? 'secret' : 'secrets'} with the new key ${fingerprint.slice(0, 8)}.`;
       await ask(command, clusterMethods.RotateSecrets, {}, text, { deadline: ROTATION });
     });
 }
@@ -115,16 +115,16 @@ function meant(app: string, command: Command): { app: string } | { repo: string;
   const isUrl = /[/:]/.test(app);
   if (isUrl && branch !== undefined) return { repo: app, branch };
   if (!isUrl && branch === undefined) return { app };
-  throw new CoveyError('invalid', 'A repository and --branch belong together.', {
-    hint: 'Name the app as covey apps does, or give both: https://git.example.com/shop.git --branch master',
+  throw new CoveyError('invalid', 'A repository URL and `--branch` must be used together.', {
+    hint: 'Specify only the app name from `covey apps`, or both, such as `https://git.example.com/shop.git --branch master`.',
   });
 }
 
 function setText(name: string, { app, services, repo, branch }: SetSecretReply): string {
-  const kept = `${name} of ${app} is kept.`;
-  const how = `A service receives it only if it has "${name}:" without a value under environment, or lists it as an external secret.`;
+  const kept = `Saved secret ${name} for ${app}.`;
+  const how = `A service receives it only if it has \`${name}:\` without a value under \`environment\`, or lists it as an external secret.`;
   if (repo === '') return `${kept} The app is not deployed yet.\n${how}`;
-  if (services.length === 0) return `${kept} No service of the running release asks for it.\n${how}`;
+  if (services.length === 0) return `${kept} No service of the running release uses it.\n${how}`;
   const now = `covey deploy ${quoted(plain(repo))} ${quoted(plain(branch))} --same-commit`;
   return `${kept} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${now}`;
 }

@@ -13,8 +13,8 @@ export async function readValue(question: string, trim: boolean, signal: AbortSi
   const end = trim ? (/\r?\n$/.exec(value.toString('latin1'))?.[0].length ?? 0) : 0;
   const whole = value.subarray(0, value.length - end);
   if (whole.length > 0) return whole;
-  throw new CoveyError('invalid', 'Standard input has no value.', {
-    hint: 'For example: openssl rand -hex 32 | covey secret set shop db-password --trim',
+  throw new CoveyError('invalid', 'No value was provided on standard input.', {
+    hint: 'Type the value at the prompt or pipe it in, as in `openssl rand -hex 32 | covey secret set shop db-password --trim`.',
   });
 }
 
@@ -26,8 +26,8 @@ async function piped(signal: AbortSignal): Promise<Buffer> {
     chunks.push(Buffer.from(chunk));
     length += chunk.length;
     if (length > MOST)
-      throw new CoveyError('invalid', `The value is longer than ${MOST / 1024} KB.`, {
-        hint: 'Keep what is longer in a volume.',
+      throw new CoveyError('invalid', `The value is larger than ${MOST / 1024} KB.`, {
+        hint: 'Store larger data in a volume.',
       });
   }
   return Buffer.concat(chunks);

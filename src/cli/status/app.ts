@@ -4,6 +4,7 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { AppReply__Output as AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { LockHolder__Output as LockHolder } from '../../generated/covey/v1/LockHolder.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
+import { joinSentences } from '../../output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
 import { ask } from '../ask.ts';
@@ -54,15 +55,15 @@ function recordText(about: App, { nodes, lock, lastOperation, outdated }: AppRep
   const fields = [
     ['repository', about.repo],
     ['branch', about.branch],
-    ['follows it', followText(about)],
+    ['auto-deploy', followText(about)],
     ['owner', about.owner],
-    ['may take', takesText(about)],
-    ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (no answer)`]),
-    ['only there', unreplicatedText(about)],
+    ['limits', takesText(about)],
+    ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
+    ['local data', unreplicatedText(about)],
     ['state', about.error !== '' ? 'error' : appStateText(about)],
     ['deployed', deployTime(about.deployDate)],
     ['deploy id', about.deployId],
-    ['newer', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
+    ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
     ['generation', String(about.generation)],
     ['sites', about.urls.join(' ')],
     ['locked', lock === null ? '' : lockText(lock)],
@@ -74,33 +75,40 @@ function recordText(about: App, { nodes, lock, lastOperation, outdated }: AppRep
   return [plain(about.name), ...lines].join('\n');
 }
 
-/** `for alice, not in 08:00-18:00 UTC; d75f3884f7 waits: the app is in maintenance`. */
+/** `as alice, except during 08:00-18:00 UTC. Commit d75f3884f7 is waiting: REASON.` */
 function followText({ following }: App): string {
   if (following === null) return '';
   const { by, notBetween, commit, why, failed, trials, reportError } = following;
-  const what = commit === '' ? 'not now' : `${commit.slice(0, 10)} ${failed ? 'failed' : 'waits'}`;
-  const requests = trials && `, merge requests tried out for ${trials}`;
-  const report = reportError ? `; the git server did not accept a commit status: ${reportError}` : '';
-  return `for ${by}${notBetween && `, not in ${notBetween}`}${requests}${why && `; ${what}: ${why}`}${report}`;
+  const what =
+    commit === '' ? 'Cannot deploy now' : `Commit ${commit.slice(0, 10)} ${failed ? 'failed' : 'is waiting'}`;
+  const previews = trials && `, with merge request previews for ${trials}`;
+  const settings = `as ${by}${notBetween && `, except during ${notBetween}`}${previews}`;
+  const notes = [
+    ...(why ? [`${what}: ${why}`] : []),
+    ...(reportError ? [`The git server did not accept a commit status: ${reportError}`] : []),
+  ];
+  return notes.length === 0 ? settings : joinSentences([settings, ...notes]);
 }
 
 function takesText({ cpus, memoryBytes }: App): string {
-  return memoryBytes === 0 ? '' : `${cpus} processors, ${formatSize(memoryBytes)} of memory`;
+  return memoryBytes === 0
+    ? ''
+    : `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}, ${formatSize(memoryBytes)} of memory`;
 }
 
 function unreplicatedText({ unreplicated }: App): string {
   return unreplicated.length === 0
     ? ''
-    : `${unreplicated.join(' ')}: no replica, and it stays behind in a move`;
+    : `${unreplicated.join(' ')} (not replicated, and not moved with the app)`;
 }
 
-/** `deploy for alice, by node2 since 2026-03-01T09:00:00Z`. */
+/** `deploy by alice, coordinated by node2 since 2026-03-01T09:00:00Z`. */
 function lockText({ operation, node, by, since }: LockHolder): string {
-  if (operation === '') return 'by somebody who is no peer: see its key under lock/ in Consul';
-  return `${operation}${by === '' ? '' : ` for ${by}`}, by ${node} since ${time(since, '?')}`;
+  if (operation === '') return 'by a client that is not a peer; inspect the key under `lock/` in Consul';
+  return `${operation}${by === '' ? '' : ` by ${by}`}, coordinated by ${node} since ${time(since, '?')}`;
 }
 
-/** `move for alice, done at 2026-03-01T09:00:00Z`. */
+/** `move by alice, done at 2026-03-01T09:00:00Z`. */
 function operationText(last: PastOperation): string {
-  return `${whatOf(last)} for ${last.by || '?'}, ${outcomeOf(last)} at ${time(last.ended, '?')}`;
+  return `${whatOf(last)} by ${last.by || '?'}, ${outcomeOf(last)} at ${time(last.ended, '?')}`;
 }

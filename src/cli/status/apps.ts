@@ -52,16 +52,16 @@ function slaveCell({ slave, volumes, unreplicated }: App): string {
   return `${slave} (${volumes.length === 0 ? 'no data' : 'not all data'})`;
 }
 
-/** `yes`, `d75f3884f7 waits`, or `d75f3884f7 failed`; `failed` where git can't be asked. */
+/** `yes`, `d75f3884f7 waiting`, or `d75f3884f7 failed`; `failed` where git can't be asked. */
 function followCell({ following }: App): string {
   if (following === null) return '-';
   const { commit, why, failed } = following;
-  return why === '' ? 'yes' : `${commit.slice(0, 10)} ${failed ? 'failed' : 'waits'}`.trim();
+  return why === '' ? 'yes' : `${commit.slice(0, 10)} ${failed ? 'failed' : 'waiting'}`.trim();
 }
 
-/** `up`, `no answer`, `down: web is exited`, or `up: db leads`. */
+/** `up`, `unreachable`, `down: web is exited`, or `up: db is the leader`. */
 export function stateText({ state, faults, members }: BalancedNode): string {
-  if (state === 'unknown') return 'no answer';
+  if (state === 'unknown') return 'unreachable';
   const said = [...faults, ...members.map((member) => `${member.service} ${doing(member)}`)];
   return said.length === 0 ? state : `${state}: ${said.join(', ')}`;
 }
@@ -82,15 +82,15 @@ export function containerStateText(container: {
 }
 
 function doing({ role, lagBytes }: Member): string {
-  if (role === 'leader') return 'leads';
-  return lagBytes > 0 ? `lacks ${formatSize(lagBytes)}` : 'follows';
+  if (role === 'leader') return 'is the leader';
+  return lagBytes > 0 ? `is ${formatSize(lagBytes)} behind` : 'is a follower';
 }
 
 /** All nodes of an app in one cell: `node1, node3 (down)`. */
 function nodesCell(balanced: readonly BalancedNode[]): string {
   const each = balanced.map(({ node, state, members }) => {
-    if (state === 'up') return members.some(({ role }) => role === 'leader') ? `${node} (leads)` : node;
-    return `${node} (${state === 'unknown' ? 'no answer' : state})`;
+    if (state === 'up') return members.some(({ role }) => role === 'leader') ? `${node} (leader)` : node;
+    return `${node} (${state === 'unknown' ? 'unreachable' : state})`;
   });
   return each.join(', ') || '-';
 }

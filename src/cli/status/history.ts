@@ -42,7 +42,7 @@ export function historyText({ operations, problems: unread }: HistoryReply): str
     formatDuration(each.ended - each.begun),
     outcomeOf(each),
   ]);
-  const [titles = '', ...rows] = table(TITLES, cells, 'Nothing is known to have been done.').split('\n');
+  const [titles = '', ...rows] = table(TITLES, cells, 'No operations are recorded.').split('\n');
   const lines = rows.flatMap((row, index) => {
     const each = operations[index];
     const notes = each
@@ -50,7 +50,7 @@ export function historyText({ operations, problems: unread }: HistoryReply): str
       : [];
     return [row, ...notes.map(indented)];
   });
-  return [titles, ...lines, ...unread.map((line) => `not known: ${plain(line)}`)].join('\n');
+  return [titles, ...lines, ...unread.map((line) => `warning: ${plain(line)}`)].join('\n');
 }
 
 export function whatOf({ operation, takeover, source, fromMaster, toMaster }: PastOperation): string {
@@ -70,14 +70,14 @@ function nodesOf({ fromMaster, fromSlave, toMaster, toSlave }: PastOperation): s
 
 function withoutSlave({ outcome, fromSlave, toMaster, toSlave }: PastOperation): string {
   const isGone = outcome === 'done' && fromSlave !== '' && toMaster !== '' && toSlave === '';
-  return isGone ? `It has had no slave since: ${fromSlave} was, and none was named.` : '';
+  return isGone ? `This operation removed ${fromSlave} as the slave, because no slave was specified.` : '';
 }
 
 const placeOf = (master: string, slave: string): string => (slave === '' ? master : `${master}/${slave}`);
 
 export function outcomeOf({ outcome, pending, endedBy, coordinator }: PastOperation): string {
   const isDone = outcome === 'done';
-  const left = isDone ? 'not all is cleared up yet' : 'not undone yet';
+  const left = isDone ? 'cleanup pending' : 'not undone yet';
   const other =
     endedBy === '' || endedBy === coordinator ? '' : `, ${isDone ? 'finished' : 'undone'} by ${endedBy}`;
   return pending ? `${outcome}, ${left}` : `${outcome}${other}`;

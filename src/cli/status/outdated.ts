@@ -37,12 +37,12 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
   ]);
   const apps = [...new Set(images.filter((each) => each.outdated).map(({ app }) => app))];
   return [
-    table(['APP', 'SERVICE', 'IMAGE', 'RUNS', 'REGISTRY'], rows, 'No images are known.'),
+    table(['APP', 'SERVICE', 'IMAGE', 'RUNS', 'REGISTRY'], rows, 'No images.'),
     ...(apps.length === 0
       ? []
       : [
           listed(
-            'To take what is newer:',
+            'To deploy the newer images, run:',
             apps.map((app) => `covey update ${app}`),
           ),
         ]),
@@ -52,7 +52,7 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
 
 function imageOf({ image, base }: AppImage): string {
   if (image === '') return 'built';
-  return base ? `built upon ${image}` : image;
+  return base ? `built on ${image}` : image;
 }
 
 /** So much of a digest tells two apart. */
@@ -60,9 +60,9 @@ const short = (digest: string): string => digest.replace('sha256:', '').slice(0,
 
 function nowOf({ newest, running, outdated: isOutdated, pinned, error }: AppImage): string {
   if (isOutdated) return `${short(newest)}, newer`;
-  if (pinned) return 'named by its digest';
+  if (pinned) return 'pinned by digest';
   if (error === '' && newest !== '' && running !== '' && newest !== running)
-    return `${short(newest)}, the same for this platform`;
-  const now = newest !== '' && newest === running ? 'the same' : short(newest);
+    return `${short(newest)}, up to date for this platform`;
+  const now = newest !== '' && newest === running ? 'up to date' : short(newest);
   return error === '' ? now : `${now}: ${error}`;
 }

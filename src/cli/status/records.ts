@@ -66,7 +66,15 @@ export function records(): Command {
         else if (isPlan)
           print([shown(asked), ...asked.map((each) => plain(consequence(way, each)))].join('\n'));
         if (plan || names.length === 0) return;
-        if (!yes && !(await confirmed(way === 'restore' ? 'Write them back?' : "Take Consul's?", session)))
+        if (
+          !yes &&
+          !(await confirmed(
+            way === 'restore'
+              ? 'Write the last known records back to Consul?'
+              : 'Accept the records in Consul?',
+            session,
+          ))
+        )
           return;
         const settled = await connection.call(
           clusterMethods.SettleRecords,
@@ -76,14 +84,14 @@ export function records(): Command {
         if (json) printJson(settled);
         else
           for (const { app } of settled.records)
-            print(`${plain(app)}: ${way === 'restore' ? 'written back' : 'accepted'}`);
+            print(`${plain(app)}: ${way === 'restore' ? 'record restored' : 'accepted'}`);
       });
     });
 }
 
 function shown(all: readonly DisputedRecord[]): string {
   const rows = all.map(({ app, known, consul }) => [app, text(known), text(consul)]);
-  return table(['APP', 'COUNTS', 'IN CONSUL'], rows, 'Consul has the records that count.');
+  return table(['APP', 'COUNTS', 'IN CONSUL'], rows, 'No record conflicts.');
 }
 
 function text(summary: RecordSummary | null): string {
@@ -96,23 +104,26 @@ function text(summary: RecordSummary | null): string {
 export function consequence(way: Way, record: DisputedRecord): string {
   const { app, known, consul, volumes, volumesProblem } = record;
   if (way === 'restore')
-    return `${app}: its last known record is written into Consul; it goes on as it runs.`;
+    return `${app}: The last known record will be written to Consul. The app keeps running unchanged.`;
   if (consul === null)
-    return `${app}: is no app any more; its sites end, its containers and data stay where they are.`;
+    return `${app}: covey will stop managing the app and serving its sites. Its containers and data stay in place.`;
   if (known === null || known.master === consul.master)
-    return `${app}: the older record counts, also for its sites; ${consul.master} runs what it has of that release.`;
+    return `${app}: The older record will apply, including its sites. ${consul.master} will run its own copy of that release.`;
   const { master } = consul;
-  if (volumesProblem !== '') return `${app}: what ${master} has of its data is not known: ${volumesProblem}`;
+  if (volumesProblem !== '')
+    return `${app}: Cannot check which of its data is on ${master}: ${volumesProblem}`;
   const absent = volumes.filter(({ live }) => !live);
   const missing = absent.filter(({ newest }) => newest === '');
   if (missing.length > 0)
-    return `${app}: is refused, since ${master} has neither the volume nor a snapshot of ${namesOf(missing)}. covey records restore ${app}, then covey move ${app} --to ${master} brings its data there.`;
-  const cleared = `${known.master} clears its own: what is not replicated is lost.`;
-  if (absent.length === 0) return `${app}: ${master} runs it on the data that it has, and ${cleared}`;
+    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${namesOf(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
+  const cleared = `${known.master} will remove its copy of the app, and data that is not replicated will be lost.`;
+  if (absent.length === 0)
+    return `${app}: The app will run on ${master} with the data on that node. ${cleared}`;
   const which =
     absent.length === volumes.length ? '' : absent.map((each) => ` --volume ${each.volume}`).join('');
   const kept = absent.map(({ newest }) => newest).join(', ');
-  return `${app}: is down until covey restore ${app}${which}, since ${master} has only snapshots of ${namesOf(absent)} (${kept}), and ${cleared}`;
+  return `${app}: The app will be down until you run \`covey restore ${app}${which}\`, because ${master} has only snapshots of ${namesOf(absent)} (${kept}). ${cleared}`;
 }
 
-const namesOf = (volumes: DisputedRecord['volumes']) => volumes.map(({ volume }) => volume).join(', ');
+const namesOf = (volumes: DisputedRecord['volumes']) =>
+  `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.map(({ volume }) => volume).join(', ')}`;

@@ -36,7 +36,7 @@ export function render(): Command {
 /** What was refused, and then the files, each below its name; a diff names its files itself. */
 function renderedText({ node, files, refused }: RenderReply, diff: boolean): string {
   const lines = refused.map(
-    ({ app, part, error }) => `refused on ${node}: ${app} (${part}): ${plain(error)}`,
+    ({ app, part, error }) => `rejected on ${node}: ${app} (${part}): ${plain(error)}`,
   );
   const texts = files.map(({ name, text }) =>
     diff ? harmless(text.trimEnd()) : `== ${name}\n${harmless(text.trimEnd())}`,

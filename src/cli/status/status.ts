@@ -19,7 +19,7 @@ export function status(): Command {
 export function statusText(reply: StatusReply): string {
   const nodes = reply.nodes.map((node) => [
     node.name,
-    node.reachable ? 'up' : 'no answer',
+    node.reachable ? 'up' : 'unreachable',
     node.reachable ? String(node.generation) : '-',
   ]);
   // What the others told last is not what is.

@@ -74,5 +74,5 @@ function entriesText(entries: readonly FileEntry[]): string {
     kind === 'FILE' ? formatSize(size) : kind.toLowerCase(),
     time(modifiedAt),
   ]);
-  return table(['NAME', 'SIZE', 'CHANGED'], rows, 'The folder is empty.');
+  return table(['NAME', 'SIZE', 'CHANGED'], rows, 'The directory is empty.');
 }

@@ -88,7 +88,7 @@ export function restore(): Command {
         });
       await operateBy(command, clusterMethods.Restore, request, {
         ...options,
-        question: 'Restore it?',
+        question: 'Restore the data?',
         // An app that is gone has no snapshots that a plan could name.
         asShown: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
       });

@@ -35,14 +35,14 @@ export function snapshotsText(rows: readonly HeldSnapshot[], silent: readonly st
   const cells = rows.map((row) => [row.node, row.volume, row.name, time(row.at), kindOf(row)]);
   return [
     table(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, 'No snapshots.'),
-    ...silent.map((line) => `not known: ${plain(line)}`),
+    ...silent.map((line) => `warning: ${plain(line)}`),
   ].join('\n');
 }
 
 function kindOf({ kind, mark, newest }: HeldSnapshot): string {
-  if (kind === 'aside') return `put aside: ${mark}`;
+  if (kind === 'aside') return `safety snapshot: ${mark}`;
   if (kind === 'sent') return `sent to ${mark}`;
-  if (kind === 'unfinished') return 'half received';
-  if (kind === 'undated') return 'without a date';
-  return newest ? 'plain, the newest' : 'plain';
+  if (kind === 'unfinished') return 'partially received';
+  if (kind === 'undated') return 'no date';
+  return newest ? 'plain, newest' : 'plain';
 }

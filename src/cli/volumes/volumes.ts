@@ -39,8 +39,10 @@ export function volumesText(rows: readonly Volume[]): string {
   ]);
   const titles = ['VOLUME', 'APP', 'MASTER', 'SLAVE', 'LAST SNAPSHOT', 'LAST REPLICATED', 'LAG', 'EVERY'];
   const remarks = rows.flatMap(({ volume, slave, error, diverged }) => [
-    ...(error === '' ? [] : [slave === '' ? error : `${volume} to ${slave}: ${error}`]),
-    ...diverged.map(({ node, snapshot }) => `${node} keeps data that the master does not have: ${snapshot}`),
+    ...(error === '' ? [] : [slave === '' ? error : `Replication of volume ${volume} to ${slave}: ${error}`]),
+    ...diverged.map(
+      ({ node, snapshot }) => `${node} has data that the master does not have, in snapshot ${snapshot}`,
+    ),
   ]);
   return [table(titles, cells, 'No replicated volumes.'), ...remarks.map(plain)].join('\n');
 }
@@ -56,7 +58,7 @@ export function retentionText(rows: readonly Retention[]): string {
   ]);
   const titles = ['VOLUME', 'NODE', 'RETENTION', 'SNAPSHOTS', 'TO REMOVE'];
   const remarks = rows.flatMap(({ volume, node, remove, held }) => [
-    ...(held === '' ? [] : [`${volume} on ${node}: nothing, ${held}`]),
+    ...(held === '' ? [] : [`${node} would remove no snapshots of volume ${volume}: ${held}`]),
     ...remove.map((snapshot) => `${node} would remove ${snapshot}`),
   ]);
   return [table(titles, cells, 'No replicated volumes.'), ...remarks.map(plain)].join('\n');

@@ -38,10 +38,10 @@ export async function wholeBody(
   let length = 0;
   for await (const chunk of stream) {
     length += chunk.length;
-    if (length > LONGEST) throw new Error(`more than ${LONGEST} bytes`);
+    if (length > LONGEST) throw new Error(`response body is larger than ${LONGEST} bytes`);
     chunks.push(chunk);
   }
   if (contentLength !== undefined && Number(contentLength) !== length)
-    throw new Error(`${length} bytes came of ${contentLength}`);
+    throw new Error(`received ${length} of ${contentLength} bytes`);
   return Buffer.concat(chunks);
 }

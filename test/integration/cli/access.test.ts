@@ -123,7 +123,7 @@ test('an admin makes and changes a tenant', async () => {
   expect(await run(['user', 'add', 'agency', '--role', 'viewer'])).toMatchObject({ exitCode: 73 });
   const changed = await said(['user', 'set', 'agency', '--memory', 'none', '--apps', '7']);
   expect(changed).toMatch(/apps +1 of 7\n(.*\n)+ +memory +no limit\n(.*\n)+ +ports +20000-20099\n/);
-  expect(changed).toMatch(/has +shop_master/);
+  expect(changed).toMatch(/owns +shop_master/);
   // Whose certificate was lost need not be a user.
   expect(await said(['user', 'block', 'lost'])).toContain('lost: admin, blocked');
   await until(() => !isKnown(access, 'lost'));
@@ -146,7 +146,9 @@ test('a token is shown once, and can be piped', async () => {
   const { access, run, said } = await commands();
   const token = await run(['token', 'add', 'agency', '--note', 'CI', '--for', '90d']);
   expect(token.stdout).toMatch(/^covey_\S+$/);
-  expect(token.stderr).toMatch(/^covey: token \w+ of agency, until \S+Z. It is not shown again.$/);
+  expect(token.stderr).toMatch(
+    /^covey: Created token \w+ for agency, valid until \S+Z. It will not be shown again.$/,
+  );
   const kept = await kv.list('covey/tokens/');
   expect(kept).toHaveLength(1);
   expect(kept[0]?.value).not.toContain(token.stdout.split('_')[2]);
@@ -162,7 +164,7 @@ test('a token lets its holder in, and ends what he is doing when it is taken bac
   await until(() => access.takesTokens());
   const [, id = ''] = token.split('_');
   const held = { COVEY_TOKEN: token, COVEY_TLS_DIR: '' };
-  expect((await run(['whoami'], held)).stdout).toMatch(`agency: tenant, by the token ${id}\n`);
+  expect((await run(['whoami'], held)).stdout).toMatch(`agency: tenant, authenticated with token ${id}\n`);
   const watching = run(['watch'], held);
   await until(() => watched > 0, 20_000);
   await said(['token', 'remove', id]);
@@ -191,7 +193,7 @@ test('who is blocked or removed gets nowhere', async () => {
   await said(['user', 'unblock', 'agency']);
   await until(() => isKnown(access, 'agency'));
   expect(await said(['user', 'remove', 'agency'])).toContain(
-    `His apps go on, and are the operators' to look after: ${own}`,
+    `Their apps keep running, and operators must now manage them: ${own}`,
   );
   expect(await kv.list('covey/tokens/')).toEqual([]);
   expect(await said(['user', 'list'])).toContain('No users');

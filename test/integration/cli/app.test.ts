@@ -74,7 +74,7 @@ describe('app', () => {
       '  deploy id   id-1',
       '  generation  42',
       '  sites       https://shop.example.com',
-      '  last        move for alice, done at 2026-03-01T09:00:00Z',
+      '  last        move by alice, done at 2026-03-01T09:00:00Z',
       '',
       'NODE   SERVICE  CONTAINER   STATE',
       'node1  web      shop-web-1  running (healthy)',
@@ -83,7 +83,7 @@ describe('app', () => {
       'shopmasterddb14_data  shop_master.ddb14  node1   node2  -              -                1 s  off',
       '',
       'DEPLOY  DEPLOYED              COMMIT      ENDED  IMAGES       DATA',
-      'id-1    2026-03-01T09:00:00Z  d75f3884f7  runs   to be built  live',
+      'id-1    2026-03-01T09:00:00Z  d75f3884f7  runs   needs build  live',
       '',
       'All is well.',
     ]);
@@ -93,7 +93,7 @@ describe('app', () => {
     const unreplicated = ['shop_cache', 'web:/srv/box'];
     const { stdout } = await covey(['app', name, ...at(await showing({ app: { ...record, unreplicated } }))]);
     expect(stdout).toContain(
-      '\n  only there  shop_cache web:/srv/box: no replica, and it stays behind in a move\n',
+      '\n  local data  shop_cache web:/srv/box (not replicated, and not moved with the app)\n',
     );
   });
 
@@ -115,9 +115,13 @@ describe('app', () => {
     const since = Date.UTC(2026, 2, 1, 10);
     const lock = { operation: 'deploy', node: 'node2', by: 'bob', since };
     const held = await covey(['app', name, ...at(await showing({ lock }))]);
-    expect(held.stdout).toContain('\n  locked      deploy for bob, by node2 since 2026-03-01T10:00:00Z\n');
+    expect(held.stdout).toContain(
+      '\n  locked      deploy by bob, coordinated by node2 since 2026-03-01T10:00:00Z\n',
+    );
     const foreign = await covey(['app', name, ...at(await showing({ lock: {} }))]);
-    expect(foreign.stdout).toContain('\n  locked      by somebody who is no peer: see its key under lock/');
+    expect(foreign.stdout).toContain(
+      '\n  locked      by a client that is not a peer; inspect the key under `lock/`',
+    );
   });
 
   test('exits with 1, and says what is wrong with it, or not known', async () => {
@@ -137,7 +141,7 @@ describe('app', () => {
     });
     const { stdout, exitCode } = await covey(['app', name, ...at(served)]);
     expect(exitCode).toBe(1);
-    expect(stdout).toContain('  slave       node2 (no answer)');
+    expect(stdout).toContain('  slave       node2 (unreachable)');
     expect(stdout).toMatch(/\nid-1 .* runs {3}\? {7}\?\n/);
     expect(stdout).toContain('\nNODE   REFUSED  ERROR\nnode1  caddy    no such directive\n');
     expect(stdout.split('\n\n').at(-1)?.split('\n')).toEqual([
@@ -253,7 +257,7 @@ describe('move', () => {
     const { requests, move } = await moving();
     expect(await move('--to', 'node1')).toMatchObject({
       exitCode: 65,
-      stderr: expect.stringContaining('shop is on node1 already.'),
+      stderr: expect.stringContaining('shop is already on node1.'),
     });
     expect(requests).toEqual([]);
     expect(await move('--to', 'node1', '--request-id', 'id-1')).toMatchObject({ exitCode: 0 });
@@ -264,7 +268,7 @@ describe('move', () => {
     const { requests, move } = await moving({ name, error: 'not JSON' });
     expect(await move('--to', 'node2')).toMatchObject({
       exitCode: 65,
-      stderr: `covey: not JSON\nCorrect the key app/${name} in Consul.`,
+      stderr: `covey: not JSON\nCorrect the key \`app/${name}\` in Consul.`,
     });
     expect(requests).toEqual([]);
   });
@@ -279,13 +283,13 @@ test('version has that of each peer, and does without them', async () => {
   const served = await start({ Nodes: async () => ({ nodes }) });
   expect(await covey(['version', ...at(served)])).toMatchObject({
     exitCode: 0,
-    stdout: expect.stringMatching(/^covey .+\nnode1 {2}1.2.3 \(0123abcd\)\nn2 {5}no answer\nold {4}0.1.0$/),
+    stdout: expect.stringMatching(/^covey .+\nnode1 {2}1.2.3 \(0123abcd\)\nn2 {5}unreachable\nold {4}0.1.0$/),
   });
   const alone = await covey(['version', '--tls-dir', '/nowhere']);
   expect(alone).toMatchObject({ exitCode: 0, stderr: '' });
   const commit = programCommit();
   expect(alone.stdout.split('\n')).toEqual([
     commit === '' ? `covey ${version}` : `covey ${version} (${commit})`,
-    expect.stringMatching(/^peers: not known: .*ca\.pem is missing$/),
+    expect.stringMatching(/^Cannot get the versions of the peers: .*ca\.pem is missing$/),
   ]);
 });

@@ -40,9 +40,9 @@ describe('doctor', () => {
     expect(ill.stdout.split('\n')).toEqual([
       'NODE   CHECK        STATE    FOUND',
       'node1  store        ok       it is on BTRFS',
-      'node1  store space  warning  8 % free. To mend: make room',
-      'node2  git          error    mode 644. To mend: chmod 600 id',
-      'node2  git          error    mode 644. To mend: chmod 600 id',
+      'node1  store space  warning  8 % free. Fix: make room',
+      'node2  git          error    mode 644. Fix: chmod 600 id',
+      'node2  git          error    mode 644. Fix: chmod 600 id',
       '',
       '2 errors, 1 warning.',
     ]);

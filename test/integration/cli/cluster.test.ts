@@ -57,9 +57,9 @@ describe('a machine', () => {
     const onLine = (line: string) => lines.push(line);
     await machine.run(['printf', 'a\\nb\\n'], { what: 'it', signal, onLine });
     expect(lines).toEqual(['a', 'b']);
-    const failing = machine.run(['sh', '-c', 'echo no room >&2; exit 3'], { what: 'the copy', signal });
+    const failing = machine.run(['sh', '-c', 'echo no room >&2; exit 3'], { what: 'The copy', signal });
     await expect(failing).rejects.toMatchObject({
-      message: 'the copy on root@bench ended with 3.\n    no room',
+      message: 'The copy failed on root@bench with exit status 3.\n    no room',
     });
   });
 
@@ -78,8 +78,8 @@ describe('a machine', () => {
     const cut = machineAt('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], { what: 'it', signal });
     await expect(cut).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining('SSH does not reach root@bench'),
-      hint: expect.stringContaining('it goes on where it was'),
+      message: expect.stringContaining('The SSH connection to root@bench'),
+      hint: expect.stringContaining('run the command again to resume'),
     });
   });
 });
@@ -118,15 +118,15 @@ describe('the authority of a cluster', () => {
   });
 
   it('needs a place and a name', () => {
-    expect(() => authorityDir('../x')).toThrow('"../x" can\'t be the name of a cluster');
+    expect(() => authorityDir('../x')).toThrow('"../x" is not a valid cluster name.');
     vi.stubEnv('HOME', '');
-    expect(() => authorityDir('office')).toThrow('There is no place to keep a cluster');
+    expect(() => authorityDir('office')).toThrow('Cannot locate the directory for saved clusters');
   });
 });
 
 it('what is brought to a node is the package, the same for the same files', async () => {
   const root = join(folder, 'package');
-  await expect(nodeFiles(root)).rejects.toThrow(`There is no package in ${root}`);
+  await expect(nodeFiles(root)).rejects.toThrow(`${root} contains no built package.`);
   const manifest = await readFile('package.json', 'utf8');
   const named: string[] = JSON.parse(manifest).files.map((each: string) => each.replaceAll('**', 'a'));
   const files = [...named.filter((each) => /[.*]/.test(each)), 'bin/covey', 'node/look.sh', 'dist/peer.js'];
@@ -186,14 +186,14 @@ describe('a node', () => {
     const alice = await operator('erin');
     const options = { port: served.port, patience: 1 };
     await expect(untilWell(node, alice, signal, options)).rejects.toMatchObject({
-      message: 'node1 runs, but is not well:\n  consul: no leader. To mend: wait',
+      message: 'node1 is running but unhealthy:\n  consul: no leader. Fix: wait',
     });
     await served.stop(0);
     await expect(untilWell(node, alice, signal, options)).rejects.toThrow(
-      `node1 does not answer at 127.0.0.1:${served.port}: `,
+      `Cannot reach node1 at 127.0.0.1:${served.port}: `,
     );
     await expect(membersOf([`127.0.0.1:${served.port}`], alice, signal)).rejects.toThrow(
-      'No node of the cluster answers',
+      'Cannot reach any node of the cluster',
     );
   });
 

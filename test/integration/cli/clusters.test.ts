@@ -38,7 +38,7 @@ describe('several clusters', () => {
     await known('club');
     expect((await guest(['apps'])).stdout).toContain('app-of-office');
     const chosen = await guest(['cluster', 'use', 'club']);
-    expect(chosen).toMatchObject({ exitCode: 0, stdout: 'covey asks club from now on.' });
+    expect(chosen).toMatchObject({ exitCode: 0, stdout: 'The default cluster is now club.' });
     expect((await guest(['apps'])).stdout).toContain('app-of-club');
   });
 
@@ -69,7 +69,7 @@ describe('several clusters', () => {
   });
 
   test('are listed, with the one that is in use', async () => {
-    expect((await guest(['cluster', 'list'])).stdout).toBe('No clusters are known here.');
+    expect((await guest(['cluster', 'list'])).stdout).toBe('No saved clusters.');
     const [office, club] = [addressOf(await known('office')), addressOf(await known('club'))];
     const { stdout } = await guest(['cluster', 'list']);
     expect(stdout.split('\n').map((line) => line.split(/ {2,}/))).toEqual([
@@ -98,7 +98,9 @@ describe('several clusters', () => {
     expect(await inUse([], { COVEY_CLUSTER: 'club' })).toEqual(['club']);
     expect(await inUse(['--cluster', 'club'], {})).toEqual(['club']);
     const { stdout } = await guest(['cluster', 'use', 'office'], { COVEY_CLUSTER: 'club' });
-    expect(stdout).toBe('covey asks office from now on. But COVEY_CLUSTER says club, which goes before.');
+    expect(stdout).toBe(
+      'The default cluster is now office. However, `COVEY_CLUSTER` is set to club and takes precedence.',
+    );
   });
 
   test('a peer that somebody wrote down without its port is the same one', async () => {
@@ -111,7 +113,7 @@ describe('several clusters', () => {
     const none = await guest(['cluster', 'use', 'office']);
     expect(none).toMatchObject({
       exitCode: 66,
-      stderr: expect.stringContaining('None is: see covey cluster --help.'),
+      stderr: expect.stringContaining('Create a cluster with `covey cluster init`'),
     });
     await known('office');
     for (const args of [
@@ -121,7 +123,7 @@ describe('several clusters', () => {
       const { exitCode, stderr } = await guest(args);
       expect({ exitCode, stderr }).toEqual({
         exitCode: 66,
-        stderr: 'covey: No cluster ofice is known here\nThose that are: office.',
+        stderr: 'covey: There is no saved cluster named ofice.\nUse one of the saved clusters: office.',
       });
     }
   });
@@ -129,7 +131,7 @@ describe('several clusters', () => {
   test('without any a machine that is no node is told what to do', async () => {
     const { exitCode, stderr } = await guest(['apps']);
     expect(exitCode).toBe(66);
-    expect(stderr).toMatch(/No cluster is in use here, and .* has no certificates\n.*covey cluster use/);
+    expect(stderr).toMatch(/No cluster is selected, and .* contains no certificates\.\n.*covey cluster use/);
   });
 });
 
@@ -143,8 +145,8 @@ describe('saveCluster', () => {
   });
 
   test.each([
-    ['a name that is none', { name: '../office' }, `"../office" can't be the name of a cluster`],
-    ['no peer', { peers: [] }, 'No node of the cluster office is named'],
+    ['a name that is none', { name: '../office' }, `"../office" is not a valid cluster name.`],
+    ['no peer', { peers: [] }, 'No node is specified for the cluster office.'],
     ['a peer that is none', { peers: ['http://a'] }, 'is not the address of a peer'],
     ['certificates that are none', { keys: { ca: '', cert: '', key: '' } }, 'no readable certificate'],
   ])('refuses %s, and leaves what was there', async (_, wrong, message) => {
@@ -161,10 +163,12 @@ describe('saveCluster', () => {
   test('says where there is no place for it', async () => {
     const access = { name: 'office', peers: ['node1'], keys: await alices() };
     vi.stubEnv('HOME', undefined);
-    await expect(saveCluster(access)).rejects.toThrow('There is no place to keep a cluster: HOME is not set');
+    await expect(saveCluster(access)).rejects.toThrow(
+      'Cannot locate the directory for saved clusters: `HOME` is not set.',
+    );
     vi.stubEnv('HOME', home);
     await mkdir(`${home}/.covey`, { recursive: true });
     await writeFile(`${home}/.covey/clusters`, '');
-    expect((await guest(['cluster', 'list'])).stderr).toContain(`Can't read ${home}/.covey/clusters`);
+    expect((await guest(['cluster', 'list'])).stderr).toContain(`Cannot read ${home}/.covey/clusters`);
   });
 });

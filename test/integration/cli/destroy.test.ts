@@ -38,5 +38,5 @@ it.each([
     Follow: async () => ({}),
   });
   const { stdout, exitCode } = await covey(['preview', shop.name, 'cart', ...at(served)]);
-  expect([exitCode, stdout.includes(`runs on n1, the node of shop,`)]).toEqual([0, warns]);
+  expect([exitCode, stdout.includes(`runs on n1, the master of shop,`)]).toEqual([0, warns]);
 });

@@ -54,7 +54,7 @@ describe('drain', () => {
         'blog  node1 -> node2  -',
         'shop  node1 -> node3  node3 -> node1',
         'wiki  node1 -> node2  -',
-        'node1 keeps the replicas of: other',
+        'node1 remains the slave of: other',
       ].join('\n'),
     });
     expect(requests).toEqual([]);
@@ -67,7 +67,7 @@ describe('drain', () => {
     expect(requests.map(said)).toEqual(['blog: node2/', 'shop: node3/node1']);
     expect(requests[0]).toMatchObject({ wait: true, planOnly: false, fromReplica: false, sameCommit: true });
     expect(stdout).toMatch(/\n\nshop: node1 -> node3\n(.*\n)*.*done, deploy id-1/);
-    expect(stdout.split('\n').at(-1)).toBe('3 of 3 apps have gone from node1.');
+    expect(stdout.split('\n').at(-1)).toBe('Moved 3 of 3 apps off node1.');
   });
 
   test('goes on after a failure, tells it at the end, and goes on with what is left when it is given again', async () => {
@@ -76,18 +76,15 @@ describe('drain', () => {
     const { stdout, exitCode } = await drain('--yes', '--to', 'node3');
     expect(exitCode).toBe(1);
     expect(requests.map(said)).toEqual(['blog: node3/', 'shop: node3/node1', 'wiki: node3/']);
-    expect(stdout.split('\n').slice(-2)).toEqual([
-      '2 of 3 apps have gone from node1.',
-      '  blog: no way to git',
-    ]);
+    expect(stdout.split('\n').slice(-2)).toEqual(['Moved 2 of 3 apps off node1.', '  blog: no way to git']);
     fails.pop();
     expect(await drain('--yes')).toMatchObject({ exitCode: 0 });
     expect(requests.slice(3).map(said)).toEqual(['blog: node2/']);
     expect(await drain()).toMatchObject({ exitCode: 65 });
     const again = await drain('--yes');
     expect(again.stdout.split('\n')).toEqual([
-      'Nothing is to be moved off node1.',
-      'node1 keeps the replicas of: other, shop',
+      'No apps to move off node1.',
+      'node1 remains the slave of: other, shop',
     ]);
   });
 
@@ -132,15 +129,15 @@ describe('drain', () => {
     expect(planned.stdout.split('\n')).toEqual([
       'APP   MASTER          SLAVE',
       'blog  node1 -> node2  -',
-      'node1 runs services, by covey.nodes, of: blog, other',
-      'They stay as long as that label names node1.',
+      'node1 runs services with the `covey.nodes` label for: blog, other',
+      'These services stay on node1 as long as the label includes it.',
     ]);
     const done = await drain('--yes');
     expect(done).toMatchObject({ exitCode: 0 });
     expect(done.stdout.split('\n').slice(-3)).toEqual([
-      '1 of 1 apps have gone from node1.',
-      'node1 is not empty: it runs services, by covey.nodes, of: blog, other',
-      'They leave with the machine, or with the next deploy once that label names it no more.',
+      'Moved 1 of 1 apps off node1.',
+      'node1 is not empty. It runs services with the `covey.nodes` label for: blog, other',
+      'These services stay until the node is removed, or until you deploy with a label that excludes it.',
     ]);
     const json = JSON.parse((await drain('--json', '--yes')).stdout);
     expect(json).toMatchObject({ moves: [], services: ['blog', 'other'] });
@@ -175,7 +172,7 @@ describe('drain', () => {
         env: { COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },
       });
     const { stdout } = await onTerminal('n\n');
-    expect(stdout).toMatch(/node1 keeps the replicas of: other\s+Move them\? \[y\/N\]/);
+    expect(stdout).toMatch(/node1 remains the slave of: other\s+Move these apps\? \[y\/N\]/);
     expect(requests).toEqual([]);
     await onTerminal('y\n');
     expect(requests).toHaveLength(2);
@@ -200,8 +197,8 @@ describe('drain', () => {
     running.kill('SIGINT');
     expect(await ended.promise).toMatchObject({ code: 'cancelled' });
     const { exitCode, stdout, stderr } = await running;
-    expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: 'covey: Interrupted' });
-    expect(stdout.split('\n').at(-1)).toBe('0 of 3 apps have gone from node1.');
+    expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: 'covey: Interrupted.' });
+    expect(stdout.split('\n').at(-1)).toBe('Moved 0 of 3 apps off node1.');
     expect(requests.map(said)).toEqual(['blog: node2/']);
   });
 
@@ -209,7 +206,7 @@ describe('drain', () => {
     const { drain } = await draining([], [{ name: 'bad', error: 'not JSON' }]);
     expect(await drain('--plan')).toMatchObject({
       exitCode: 1,
-      stdout: 'Nothing is to be moved off node1.\nnot known: bad: not JSON',
+      stdout: 'No apps to move off node1.\nCannot plan a move for bad: not JSON',
     });
   });
 });

@@ -26,10 +26,10 @@ describe('drill', () => {
     expect(await drill('--plan', '--rate', '200', '--path', '/up')).toMatchObject({
       exitCode: 0,
       stdout: [
-        'shop: 200 requests a second for http://shop.lab/up and https://shop.lab/up, through node1, node2 and node3, while it',
-        '   1  is deployed again on node1',
-        '   2  is moved to node2',
-        '   3  is moved back to node1',
+        'shop: send 200 requests per second to http://shop.lab/up and https://shop.lab/up through node1, node2 and node3 during these steps:',
+        '   1  redeploy on node1',
+        '   2  move to node2',
+        '   3  move back to node1',
       ].join('\n'),
     });
     expect([requests, nodes.map(({ seen }) => seen)]).toEqual([[], [0, 0, 0]]);
@@ -42,7 +42,7 @@ describe('drill', () => {
     expect(deploys()).toEqual(['node1/node2', 'node2/node1', 'node1/node2']);
     for (const request of requests) expect(request).toMatchObject({ sameCommit: true, fromReplica: false });
     expect(requests.map(({ wait }) => wait)).toEqual([false, true, true]);
-    expect(stdout).toMatch(/\nshop: again on node1\nPlan: (.*\n)+.*done, deploy id-1/);
+    expect(stdout).toMatch(/\nshop: redeploying on node1\nPlan: (.*\n)+.*done, deploy id-1/);
     expect(stdout).toMatch(/\nmove back to node1 +\d+ +0 +\d+ +\d+ ms +.* 1\.5 MB\nall /);
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     for (const { seen } of nodes) expect(seen).toBeGreaterThan(40);
@@ -94,7 +94,7 @@ describe('drill', () => {
       ...{ exitCode: 69, stderr: 'covey: no way to node2\nLook at the cable.' },
     });
     expect(deploys()).toEqual(['node1/node2', 'node2/node1', 'node1/node2', 'node1/node2']);
-    expect(stdout).toMatch(/\n\nshop: back to node1\n/);
+    expect(stdout).toMatch(/\n\nshop: returning to node1\n/);
   });
 
   test('says how the app comes back where it cannot bring it', async () => {
@@ -120,7 +120,7 @@ describe('drill', () => {
     const { exitCode, stderr, stdout } = await running;
     const how = 'covey move shop --to node1 --slave node2 --same-commit';
     const hint = `Unless covey app shop says that it is on node1: ${how}`;
-    expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: `covey: Interrupted\n${hint}` });
+    expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: `covey: Interrupted.\n${hint}` });
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     expect(deploys()).toHaveLength(2);
   });
@@ -129,7 +129,7 @@ describe('drill', () => {
     const { deploys, drill } = await drilling(shop(), () => new Promise(() => {}));
     const { exitCode, stderr } = await drill('--redeploy-only', '--yes', '--timeout', '5s');
     expect(exitCode).toBe(124);
-    expect(stderr).toMatch(/^covey: The drill was not over after 5s\.\nGive it longer with --timeout\./);
+    expect(stderr).toMatch(/^covey: The drill did not finish within 5s\.\nIncrease `--timeout`\./);
     expect(deploys()).toHaveLength(1);
   });
 
@@ -153,7 +153,7 @@ describe('drill', () => {
     expect(await drill('--yes')).toMatchObject({
       exitCode: 69,
       stderr: expect.stringMatching(
-        /^covey: https?:\/\/shop\.lab\/ through node3: the connection was refused\n/,
+        /^covey: Cannot reach https?:\/\/shop\.lab\/ through node3: the connection was refused\.\n/,
       ),
     });
     expect(requests).toEqual([]);
@@ -191,7 +191,7 @@ describe('drill', () => {
       input: 'n\n',
       env: { COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },
     });
-    expect(stdout).toMatch(/is moved back to node1\s+Drill it\? \[y\/N\]/);
+    expect(stdout).toMatch(/move back to node1\s+Start the drill\? \[y\/N\]/);
     expect(requests).toEqual([]);
   });
 });

@@ -62,7 +62,7 @@ test.each([
   const { run } = await firing({ state: 'failed', node: 'node2', ...error });
   const failed = await run('destroy', payload, '--wait');
   expect(failed).toMatchObject({ exitCode, stdout: `Event ID: ${id}\nfailed on node2` });
-  expect(failed.stderr).toMatch(new RegExp(`^covey: ${message}\n.*by the event's id ${id}`));
+  expect(failed.stderr).toMatch(new RegExp(`^covey: ${message}\n.*for the event ID ${id}`));
 });
 
 test('tells what became of the events, and that the peer acts on none', async () => {
@@ -78,11 +78,11 @@ test('tells what became of the events, and that the peer acts on none', async ()
     `2026-03-01T09:00:00Z  destroy  shop_master.ddb14  failed on node1  ${id}`,
     '  node1 is dead.',
     '2026-03-01T09:00:01Z  ?        ?                  queued           e-2',
-    'The peer that was asked acts on none: its setting "events" is false.',
+    'The peer that responded does not act on events, because its `events` setting is false.',
   ]);
   const none = await start({ Events: async ({ limit }) => ({ enabled: limit === 5 }) });
   expect(await covey(['event', '--list', '--limit', '5', ...at(none)])).toMatchObject({
-    stdout: 'No events are known.',
+    stdout: 'No recent events.',
   });
 });
 

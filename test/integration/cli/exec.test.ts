@@ -106,7 +106,7 @@ test('--tty needs a terminal', async () => {
   const { peer } = await echoing();
   expect(await covey(['exec', 'shop', '--tty', ...peer, '--', 'sh'])).toMatchObject({
     exitCode: 65,
-    stderr: 'covey: Standard input is no terminal\nLeave --tty out.',
+    stderr: 'covey: Cannot use `--tty`: standard input is not a terminal.\nRun the command without `--tty`.',
   });
 });
 
@@ -144,6 +144,6 @@ test('Ctrl-C without a terminal for it ends the command on the peer, and covey w
   });
   await once(running.stdout, 'data');
   running.kill('SIGINT');
-  expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted' });
+  expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted.' });
   await cancelled.promise;
 });

@@ -7,11 +7,14 @@ useCertificates();
 const app = plan.app;
 
 test.each([
-  [{ outcome: 'done', toMaster: 'node2' }, 'Interrupted too late, the deploy was done: shop is on node2'],
-  [{ outcome: 'cancelled', toMaster: 'node2' }, 'Interrupted, the deploy of shop was undone'],
+  [
+    { outcome: 'done', toMaster: 'node2' },
+    'Interrupted too late: the deploy of shop was completed. The app is on node2.',
+  ],
+  [{ outcome: 'cancelled', toMaster: 'node2' }, 'Interrupted: the deploy of shop was undone.'],
   [
     { outcome: 'failed', pending: true },
-    'Interrupted, the deploy of shop is not wholly undone yet, which is tried again',
+    'Interrupted: the deploy of shop is not fully undone yet, and covey will retry the undo.',
   ],
 ])('Ctrl-C waits for the end, and says that it was %j', async (end, message) => {
   const operations: PastOperation[] = [{ app, operation: 'deploy', id: 'before', outcome: 'done' }];
@@ -30,9 +33,9 @@ test.each([
   const { exitCode, stderr } = await running.catch((error) => error);
   expect(exitCode).toBe(130);
   expect(stderr.split('\n')).toEqual([
-    'covey: Interrupted; it is being undone. Ctrl-C again does not wait.',
+    'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.',
     `covey: ${message}`,
-    'covey app shop shows how it is now.',
+    `Run \`covey app ${app}\` to see the current state.`,
   ]);
 });
 
@@ -52,6 +55,6 @@ test('a restore is told from others by the lock that it holds', async () => {
   const { exitCode, stderr } = await running.catch((error) => error);
   expect({ exitCode, end: stderr.split('\n')[1] }).toEqual({
     exitCode: 130,
-    end: `covey: Interrupted, the restore of ${app} was undone`,
+    end: `covey: Interrupted: the restore of ${app} was undone.`,
   });
 });

@@ -49,9 +49,9 @@ describe('lists', () => {
     ];
     const served = await start({ Apps: async () => ({ apps }) });
     expect((await covey(['apps', ...at(served)])).stdout.split('\n')).toEqual([
-      'APP   MASTER  SLAVE  NODES                                   STATE  DEPLOYED  URLS',
-      'shop  node1   -      node1, node2 (down), node3 (no answer)  live',
-      'blog  node2   node1  -                                       live',
+      'APP   MASTER  SLAVE  NODES                                     STATE  DEPLOYED  URLS',
+      'shop  node1   -      node1, node2 (down), node3 (unreachable)  live',
+      'blog  node2   node1  -                                         live',
     ]);
     const json = JSON.parse((await covey(['apps', '--json', ...at(served)])).stdout);
     expect(json.apps[0].balanced).toMatchObject(balanced);
@@ -72,9 +72,9 @@ describe('lists', () => {
     ];
     const served = await start({ Nodes: async () => ({ nodes }) });
     expect((await covey(['nodes', ...at(served)])).stdout.split('\n')).toEqual([
-      'NODE   ADDRESS   STATE   VERSION    MASTER OF  SLAVE OF  SERVICES OF  LOAD       MEMORY FREE     DISK FREE',
-      'node1  10.0.0.1  alive   1.2.3      2          1         3            0.50 of 2  3.0 of 4.0 GiB  12.3 of 50.0 GiB',
-      'node2  10.0.0.2  failed  no answer  0          0         0            -          -               -',
+      'NODE   ADDRESS   STATE   VERSION      MASTER OF  SLAVE OF  SERVICES OF  LOAD       MEMORY FREE     DISK FREE',
+      'node1  10.0.0.1  alive   1.2.3        2          1         3            0.50 of 2  3.0 of 4.0 GiB  12.3 of 50.0 GiB',
+      'node2  10.0.0.2  failed  unreachable  0          0         0            -          -               -',
     ]);
   });
 
@@ -92,7 +92,7 @@ describe('lists', () => {
     });
     const all = await covey(['history', ...at(served)]);
     expect(all).toMatchObject({ exitCode: 1, stderr: '' });
-    expect(all.stdout).toContain('not known: The history in x cannot be read.');
+    expect(all.stdout).toContain('warning: The history in x cannot be read.');
     const one = await covey(['history', 'shop', '--limit', '5', ...at(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
     expect(asked).toEqual([
@@ -160,9 +160,9 @@ describe('lists', () => {
     const well = await covey(['status', ...at(served)]);
     expect(well).toMatchObject({ exitCode: 0, stderr: '' });
     expect(well.stdout.split('\n')).toEqual([
-      'NODE   PEER       GENERATION',
-      'node1  up         42',
-      'node2  no answer  -',
+      'NODE   PEER         GENERATION',
+      'node1  up           42',
+      'node2  unreachable  -',
       '',
       'NODE   APP   SERVICE  CONTAINER   STATE',
       'node1  shop  web      shop-web-1  running (healthy, restarted 2 times)',
@@ -195,7 +195,7 @@ test('status has a line for each of several nodes of an app', async () => {
     'APP   NODE   RUNS     STATE',
     'shop  node1  web api  up',
     'shop  node2  web api  down: web is exited, api does not run',
-    'shop  node3  web api  no answer',
+    'shop  node3  web api  unreachable',
   ]);
 });
 
@@ -217,7 +217,7 @@ describe('render', () => {
     const options = ['--app', 'shop', '--node', 'node1'];
     const { stdout, exitCode } = await covey(['render', ...options, ...at(served)]);
     expect(exitCode).toBe(0);
-    expect(stdout).toBe(`refused on node1: shop (caddy): Caddyfile:3: no such directive
+    expect(stdout).toBe(`rejected on node1: shop (caddy): Caddyfile:3: no such directive
 
 == haproxy.cfg
 global

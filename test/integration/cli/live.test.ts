@@ -47,12 +47,12 @@ test('a terminal shows what runs, and keeps what has ended', async () => {
   expect(lasting(written)).toEqual([
     'Plan: deploy shop_master.ddb14',
     '   1  node1  build',
-    '      -- from here on it is finished, not undone --',
+    '      -- from here on, a failure no longer undoes the operation --',
     '   2  node1  write the record',
     '[time] node1  build  done',
     '[time] warning: shop.example.com was routed to node2',
     '[time] shop_master.ddb14: done, deploy id-1',
-    'warning: not yet confirmed by node3; they follow when they can',
+    'warning: node3 did not confirm the change yet and will apply it as soon as possible.',
   ]);
   expect(written.lastIndexOf(SHOW_CURSOR)).toBeGreaterThan(written.lastIndexOf(ERASE_LINE));
 });

@@ -53,7 +53,7 @@ describe('covey login', () => {
     const made = await guest(['login', peer, '--name', 'office'], { input: `${token}\n` });
     expect(made).toMatchObject({
       ...{ stderr: '', exitCode: 0 },
-      stdout: 'You are bob (viewer) in the cluster office. covey asks it from now on.',
+      stdout: 'Logged in to the cluster office as bob (viewer). It is now the default cluster.',
     });
     expect((await guest(['apps'])).stdout).toContain('app-of-bob');
     expect((await guest(['health'])).stdout).toBe(`${peer}  SERVING`);
@@ -75,12 +75,12 @@ describe('covey login', () => {
     });
     expect(await guest(['logout'])).toMatchObject({
       exitCode: 0,
-      stdout: expect.stringMatching(/^office is/),
+      stdout: expect.stringMatching(/^Logged out of the cluster office\./),
     });
     expect(await readdir(`${home}/.covey/clusters`)).toEqual([]);
     expect(await guest(['logout'])).toMatchObject({
       exitCode: 66,
-      stderr: expect.stringContaining('in use'),
+      stderr: expect.stringContaining('No cluster is selected.'),
     });
   });
 
@@ -97,7 +97,7 @@ describe('covey login', () => {
     running.stdin.write(`${token}\r`);
     const { stdout } = await running;
     expect(stdout).toMatch(
-      /^Token: \s+You are bob \(viewer\) in the cluster 127\.0\.0\.1\. covey asks it from now on\.\s*$/,
+      /^Token: \s+Logged in to the cluster 127\.0\.0\.1 as bob \(viewer\)\. It is now the default cluster\.\s*$/,
     );
   });
 
@@ -131,12 +131,12 @@ describe('covey login', () => {
   });
 
   test.each([
-    ['nothing', () => '', 65, 'No token was given'],
+    ['nothing', () => '', 65, 'No token was provided.'],
     ['a mangled token', () => token.slice(3), 65, 'This is no token of covey, or not the whole of one'],
     [
       'a token that is not good any more',
       () => createPeople(node.ca).tokenFor({ name: 'bob', role: 'viewer' }),
-      ...([77, 'does not take this token'] as const),
+      ...([77, 'rejected the token.'] as const),
     ],
   ])('refuses %s, and changes nothing', async (_, given, exitCode, message) => {
     const peer = await startPeer();
@@ -172,11 +172,13 @@ describe('covey login', () => {
     await saveCluster({ name: 'office', peers: [peer], keys: await certificates.of('eve', 'operator') });
     expect(await guest(['login', peer, '--name', 'office'], { input: token })).toMatchObject({
       exitCode: 73,
-      stderr: expect.stringContaining('You have a certificate for a cluster office already'),
+      stderr: expect.stringContaining('A cluster named office is already saved with a certificate.'),
     });
     expect(await guest(['logout', 'office'])).toMatchObject({
       exitCode: 72,
-      stderr: expect.stringContaining('You are in the cluster office by a certificate, not by a token'),
+      stderr: expect.stringContaining(
+        'Cannot log out of the cluster office: it is saved with a certificate, not a token.',
+      ),
     });
     expect(await readFile(`${home}/.covey/clusters/office/operator.key`, 'utf8')).toContain('PRIVATE KEY');
     // Its holder may try out what somebody else would see.
@@ -204,14 +206,12 @@ describe('COVEY_TOKEN alone', () => {
     const wrong = await guest(['apps', '--peer', peer, '--ca', `${others.dir('ca')}/ca.pem`], env);
     expect(wrong).toMatchObject({
       exitCode: 65,
-      stderr: expect.stringContaining(
-        'The token is for another cluster than the certificate of the authority',
-      ),
+      stderr: expect.stringContaining('The token and the CA certificate belong to different clusters.'),
     });
     const none = await guest(['apps', '--peer', peer, '--ca', '/nowhere'], env);
     expect(none).toMatchObject({
       exitCode: 66,
-      stderr: expect.stringContaining('There is no file /nowhere'),
+      stderr: expect.stringContaining('The CA certificate /nowhere does not exist.'),
     });
   });
 });

@@ -25,7 +25,7 @@ describe('a migrate', () => {
     const { served, requests } = await migrating();
     const options = ['--no-update', '--wait', '--yes', '--request-id', 'r1'];
     const { stdout, exitCode } = await covey(['migrate', 'p', 'q', ...options, ...at(served)]);
-    expect([exitCode, stdout.split('\n').at(-1)]).toEqual([0, 'kept q_db@x@+before-migrate']);
+    expect([exitCode, stdout.split('\n').at(-1)]).toEqual([0, 'saved snapshot q_db@x@+before-migrate']);
     expect(requests).toEqual([{ ...wanted, noUpdate: true, wait: true, requestId: 'r1' }]);
   });
 
@@ -44,7 +44,7 @@ describe('a migrate', () => {
     const { served, requests } = await migrating();
     expect(await covey(['migrate', 'p', 'q', ...at(served)])).toMatchObject({
       exitCode: 65,
-      stderr: expect.stringMatching(/Nobody is there to confirm/),
+      stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
     expect(requests).toEqual([]);
   });

@@ -67,7 +67,7 @@ test.each([
   const { asked, run } = await asking();
   expect(await run(...args)).toMatchObject({
     exitCode: 66,
-    stderr: `covey: There is no app ${typed}.\nIs it one of these? ${names}`,
+    stderr: `covey: There is no app ${typed}.\nCheck the name against these apps: ${names}.`,
   });
   expect(asked).toEqual([]);
 });

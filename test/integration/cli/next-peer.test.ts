@@ -35,7 +35,7 @@ test("where the node's own peer is down the next one that it knows is asked, by 
   ]);
   expect(await covey(['apps'], { COVEY_STATE: state })).toMatchObject({
     exitCode: 0,
-    stderr: 'covey: the peer of this node does not answer; asked node2',
+    stderr: 'covey: The peer on this node is unreachable. Using node2 instead.',
   });
   const named = await covey(['apps', '--peer', '127.0.0.2:7700'], { COVEY_STATE: state });
   expect(named).toMatchObject({ exitCode: 69, stderr: expect.not.stringContaining('127.0.0.3') });

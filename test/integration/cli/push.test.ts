@@ -68,8 +68,8 @@ it('sends what the cluster lacks, by the name that it had the first time', async
   const first = await push(join(folder, 'below'), '--name', 'shop', '--master', 'n1');
   expect([first.exitCode, first.stderr]).toEqual([0, '']);
   expect(first.stdout).toContain(
-    'warning: not committed, so not deployed: file, a b, c, d, e and 1 more\n' +
-      'Pushed 0 kB: n1 has it.\nwarning: n2 will take it later\n',
+    'warning: Uncommitted changes are not deployed: file, a b, c, d, e and 1 more\n' +
+      'Pushed 0 kB. The commits are stored on n1.\nwarning: n2 will fetch the commits later.\n',
   );
   const about = { repo: 'covey:shop', branch: 'main', commit: tip, force: false, slave: '' };
   expect(asked).toEqual([{ ...about, master: 'n1' }]);
@@ -77,9 +77,9 @@ it('sends what the cluster lacks, by the name that it had the first time', async
   const second = await push(folder, '--json');
   expect(asked[1]).toEqual({ ...about, master: '' });
   expect(second.stdout.split('\n').map((line) => JSON.parse(line))).toMatchObject([
-    { warning: expect.stringContaining('not committed') },
+    { warning: expect.stringContaining('Uncommitted changes') },
     { pushed: { app: 'shop_main.12345', nodes: ['n1'], lacking: ['n2'], bytes: expect.any(Number) } },
-    { warning: 'n2 will take it later' },
+    { warning: 'n2 will fetch the commits later.' },
     { outcome: { app: 'shop_main.12345' } },
   ]);
   expect(deployed).toEqual(['covey:shop main', 'covey:shop main']);
@@ -116,9 +116,9 @@ it('says why the peer takes no more, and deploys nothing', async () => {
 });
 
 it.each([
-  ['is no repository', async () => {}, [], 65, 'is in no git repository, and what is deployed are commits.'],
-  ['has no commit', () => git('init', '-q', '-b', 'main'), [], 66, 'The branch main has no commit in '],
-  ['has no such branch', () => commit(), ['--branch', 'x'], 66, 'The branch x has no commit in '],
+  ['is no repository', async () => {}, [], 65, 'is not in a git repository.'],
+  ['has no commit', () => git('init', '-q', '-b', 'main'), [], 66, 'The branch main has no commits in '],
+  ['has no such branch', () => commit(), ['--branch', 'x'], 66, 'The branch x has no commits in '],
   [
     'has no branch checked out',
     async () => git('checkout', '-q', await commit()),
@@ -135,7 +135,7 @@ it.each([
     },
     [],
     65,
-    'has only a part of its history.',
+    'it is a shallow clone.',
   ],
 ])('of a folder that %s nothing is sent', async (_what, make, args, status, message) => {
   const { push, asked, deployed } = await peer();
@@ -151,7 +151,9 @@ it('a folder whose name gives none needs one', async () => {
   const odd = join(folder, '___');
   await run('git', ['clone', '-q', folder, odd]);
   const { stderr } = await push(odd);
-  expect(stderr).toBe(`covey: The folder ${odd} gives no name for the app.\nGive it one: --name NAME`);
+  expect(stderr).toBe(
+    `covey: Cannot derive an app name from the directory ${odd}.\nSpecify a name with \`--name NAME\`.`,
+  );
   expect((await push(odd, '--name', 'shop')).exitCode).toBe(0);
   expect(asked).toMatchObject([{ repo: 'covey:shop' }]);
 });
@@ -179,7 +181,9 @@ it('names the compose file that it deploys from a subdirectory, and the inputs t
   const { stdout, exitCode } = await push(join(folder, 'shop'));
   expect([exitCode, deployed.length]).toEqual([0, 1]);
   expect(stdout).toContain(
-    `top of the repository, ${folder}, with compose.yaml, not the subdirectory shop/.`,
+    `root of the repository, ${folder}, with compose.yaml, not the subdirectory shop/.`,
   );
-  expect(stdout).toContain('used by the compose project: .env, compose.override.yaml, shop/my app.env.');
+  expect(stdout).toContain(
+    'git ignores, so they are not deployed: .env, compose.override.yaml, shop/my app.env.',
+  );
 });

@@ -38,19 +38,21 @@ test('shows what is to be settled, and tells by its status whether anything is',
   ]);
   expect(JSON.parse((await run('--json')).stdout).records).toMatchObject(disputed);
   const well = await (await peer([])).run();
-  expect([well.exitCode, well.stdout]).toEqual([0, 'Consul has the records that count.']);
+  expect([well.exitCode, well.stdout]).toEqual([0, 'No record conflicts.']);
 });
 
 test('settles nothing without a yes, and then just what was shown or named', async () => {
   const { asked, run } = await peer();
   expect(await run('restore')).toMatchObject({ exitCode: 65, stderr: expect.stringContaining('--yes') });
   const { stdout } = await run('accept', '--plan');
-  expect(stdout).toContain('shop: node1 runs it on the data that it has, and node2 clears its own');
-  expect(stdout).toContain('blog: is no app any more');
+  expect(stdout).toContain(
+    'shop: The app will run on node1 with the data on that node. node2 will remove its copy',
+  );
+  expect(stdout).toContain('blog: covey will stop managing the app');
   expect(asked).toEqual([]);
   expect(await run('restore', '--yes')).toMatchObject({
     exitCode: 0,
-    stdout: 'blog: written back\nshop: written back',
+    stdout: 'blog: record restored\nshop: record restored',
   });
   expect(await run('accept', 'shop', '--yes')).toMatchObject({ exitCode: 0, stdout: 'shop: accepted' });
   expect(asked).toEqual([

@@ -56,7 +56,7 @@ test('all apps that are gone come back, also where one does not', async () => {
   ]);
   expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nblog +2026-03-01T09:00:00Z +1G +n1\n/);
   expect(stdout).toContain('blog: It does not build.');
-  expect(stdout).toMatch(/2 of 3 apps are back[.]$/);
+  expect(stdout).toMatch(/Restored 2 of 3 apps[.]$/);
 });
 
 test('a plan says what would come, and brings nothing', async () => {
@@ -89,11 +89,11 @@ test("Consul's data comes back as the plan has shown it, and what differs only i
   const restore = (...args: string[]) =>
     covey(['restore', '--consul', '--from-backup', '--yes', ...args, ...at(served)]);
   const { stdout } = await restore();
-  expect(stdout).toMatch(/user +anna +stays +viewer\nuser +bob +comes back +viewer\n/);
-  expect(stdout).toContain('What differs stays, unless you say --overwrite.');
-  expect(stdout).toMatch(/Apps that are gone: covey restore --all --from-backup\n +shop\n/);
-  expect(stdout).toMatch(/It is back[.]\nuser bob stays$/);
-  expect((await restore('--overwrite', '--plan')).stdout).toMatch(/user +anna +is written over/);
+  expect(stdout).toMatch(/user +anna +stays +viewer\nuser +bob +will be restored +viewer\n/);
+  expect(stdout).toContain('are not changed. Pass `--overwrite` to replace them.');
+  expect(stdout).toMatch(/Restore them with `covey restore --all --from-backup`:\n +shop\n/);
+  expect(stdout).toMatch(/Restored the cluster data[.]\nuser bob stays$/);
+  expect((await restore('--overwrite', '--plan')).stdout).toMatch(/user +anna +will be overwritten/);
   expect(asked).toEqual([
     { id: '', planOnly: true, overwrite: false },
     { id: 'abc', planOnly: false, overwrite: false },

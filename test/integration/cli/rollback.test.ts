@@ -89,7 +89,7 @@ test('rollback sends all options', async () => {
   ]);
   expect(await covey('rollback', 'shop', '--data-only', '--code-only', '--yes', ...peer)).toMatchObject({
     exitCode: 65,
-    stderr: expect.stringContaining('--code-only and --data-only leave nothing to roll back'),
+    stderr: expect.stringContaining('`--code-only` and `--data-only` cannot be used together.'),
   });
 });
 
@@ -97,13 +97,13 @@ test('rollback shows what is given up, asks, and then for just what it has shown
   const { peer, requests } = await rolling();
   expect(await covey('rollback', 'shop', ...peer)).toMatchObject({
     exitCode: 65,
-    stderr: expect.stringMatching(/Nobody is there to confirm/),
+    stderr: expect.stringMatching(/Cannot ask for confirmation/),
   });
   const command = [process.execPath, main, 'rollback', 'shop', ...peer].join(' ');
   const onTerminal = (input: string) => execa('script', ['-qec', command, '/dev/null'], settings({ input }));
   const { stdout } = await onTerminal('n\n');
   expect(stdout).toContain('warning: db goes back');
-  expect(stdout).toContain('Roll it back? [y/N]');
+  expect(stdout).toContain('Roll back the app? [y/N]');
   expect(requests.splice(0)).toEqual([{ ...nothing, planOnly: true }]);
   await onTerminal('y\n');
   expect(requests).toEqual([

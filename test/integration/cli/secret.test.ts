@@ -41,16 +41,21 @@ it('takes a piped value as it is, and says how the app has it now', async () => 
   const { stdout, stderr } = await set(VALUE, 'https://git.example.com/shop', 'key', '--branch', 'master');
   expect(asked.at(-1)).toMatchObject({ app: '', repo: 'https://git.example.com/shop', branch: 'master' });
   expect([stdout, stderr]).toEqual([
-    `key of ${app} is kept. The next deploy passes it to web, db. To deploy now:\n` +
+    `Saved secret key for ${app}. The next deploy passes it to web, db. To deploy now:\n` +
       '  covey deploy https://git.example.com/shop master --same-commit',
     '',
   ]);
 });
 
 it.each([
-  ['an empty value', '', [app, 'key'], 'Standard input has no value.'],
-  ['more than it takes', 'x'.repeat(500 * 1024 + 1), [app, 'key'], 'The value is longer than 500 KB.'],
-  ['a branch alone', VALUE, [app, 'key', '--branch', 'b'], 'A repository and --branch belong together.'],
+  ['an empty value', '', [app, 'key'], 'No value was provided on standard input.'],
+  ['more than it takes', 'x'.repeat(500 * 1024 + 1), [app, 'key'], 'The value is larger than 500 KB.'],
+  [
+    'a branch alone',
+    VALUE,
+    [app, 'key', '--branch', 'b'],
+    'A repository URL and `--branch` must be used together.',
+  ],
 ])('refuses %s before it asks a peer', async (_, input, args, message) => {
   const { asked, set } = await peer();
   const { stderr, exitCode } = await set(input, ...args);
@@ -66,6 +71,6 @@ it('a typed value is not shown, and ends with its line', async () => {
     settings('hunter two\n'),
   );
   expect([exitCode, asked.map(({ value }) => value.toString())]).toEqual([0, ['hunter two']]);
-  expect(stdout).toContain('Value of key: ');
-  expect(stdout).toContain(`key of ${app} is kept.`);
+  expect(stdout).toContain('Value of secret key: ');
+  expect(stdout).toContain(`Saved secret key for ${app}.`);
 });

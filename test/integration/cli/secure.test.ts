@@ -79,9 +79,9 @@ it('all nodes get from one state to the next, by one key, also when it broke off
   await writeFile(at('b', 'fails'), '');
   await expect(close('a', 'b')).rejects.toMatchObject({
     message: expect.stringContaining(
-      'b ready: node/install.sh on root@b ended with 3.\n    install: no room',
+      'Step "b ready" failed: `node/install.sh` failed on root@b with exit status 3.\n    install: no room',
     ),
-    hint: expect.stringContaining('the same call goes on from this step'),
+    hint: expect.stringContaining('Run the same command again to resume from this step.'),
   });
   await rm(at('b', 'fails'));
   await close('a', 'b');
@@ -102,7 +102,7 @@ it('no further node starts its Consul anew before the last one is well again', a
   const targets = ['root@a', 'root@b'];
   await expect(secure(targets, { json: false, patience: 1 }, signal)).rejects.toMatchObject({
     code: 'timeout',
-    message: 'a ready: Consul is not well again: consul: no leader',
+    message: 'Step "a ready" failed: Consul is still unhealthy after its restart:\n  consul: no leader',
   });
   expect(await done()).toHaveLength(1);
 });
@@ -125,26 +125,26 @@ it('who adds nodes from here gives them what the cluster has by then', async () 
 });
 
 it.each([
-  [['a'], async () => undefined, 'b (10.0.0.2) is a node of the cluster too: name it as well'],
-  [['a', 'a', 'b'], async () => undefined, 'a is named twice'],
+  [['a'], async () => undefined, 'b (10.0.0.2) is also a node of the cluster. Add it to the command.'],
+  [['a', 'a', 'b'], async () => undefined, 'a is listed twice'],
   [
     ['a', 'b'],
     () => writeFile(at('b', 'facts'), 'clock=1\nfree=1\nnode=b\ncontainer=covey-consul\n'),
-    'root@b has an older covey',
+    'root@b has an older version of covey',
   ],
-  [['a', 'b'], () => writeFile(at('b', 'facts'), 'clock=1\nfree=1\n'), 'root@b is no node that runs'],
+  [['a', 'b'], () => writeFile(at('b', 'facts'), 'clock=1\nfree=1\n'), 'root@b is not a running node'],
   [
     ['a', 'b'],
     async () => {
       await writeFile(at('a', 'key'), 'one\n');
       await writeFile(at('b', 'key'), 'another\n');
     },
-    'the nodes have different keys',
+    'the nodes have different gossip keys',
   ],
   [
     ['a', 'b'],
     () => writeFile(at('b', 'doctor'), JSON.stringify({ findings: [WELL] })),
-    'the peer of b is older than its files',
+    'The peer on b is older than the installed files',
   ],
   [
     ['a', 'b'],
@@ -160,7 +160,7 @@ it.each([
   const failure = await close(...names).catch((thrown: unknown) => thrown);
   expect(failure).toMatchObject({ code: 'refused', hint: expect.stringContaining('Nothing was changed') });
   const { message } = asCoveyError(failure);
-  expect(message).toContain("The cluster can't be closed yet:");
+  expect(message).toContain('Cannot secure the cluster:');
   expect(message).toContain(reason);
   await expect(done()).rejects.toThrow('ENOENT');
 });

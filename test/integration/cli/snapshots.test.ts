@@ -48,7 +48,7 @@ describe('snapshots of an app', () => {
     ];
     const { stdout, exitCode } = await covey(['restore', 'shop', ...options, ...at(served)]);
     expect(exitCode).toBe(0);
-    expect(stdout.split('\n').at(-1)).toBe('kept shop_db@x@+before-restore');
+    expect(stdout.split('\n').at(-1)).toBe('saved snapshot shop_db@x@+before-restore');
     await covey(['restore', 'shop', '--snapshot', 'a@1', '--snapshot', 'b@2', '--yes', ...at(served)]);
     expect(requests).toEqual([
       { ...nothing, volumes: ['db', 'files'], at: '2h', to: 'rescue', wait: true },
@@ -60,7 +60,7 @@ describe('snapshots of an app', () => {
     const { served, requests } = await restoring();
     expect(await covey(['restore', 'shop', ...at(served)])).toMatchObject({
       exitCode: 65,
-      stderr: expect.stringMatching(/Nobody is there to confirm/),
+      stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
     await covey(['restore', 'shop', '--plan', ...at(served)]);
     expect(requests.splice(0)).toEqual([{ ...nothing, planOnly: true }]);
@@ -73,7 +73,7 @@ describe('snapshots of an app', () => {
         input,
         timeout: 20_000,
       });
-    expect((await onTerminal('n\n')).stdout).toContain('Restore it? [y/N]');
+    expect((await onTerminal('n\n')).stdout).toContain('Restore the data? [y/N]');
     expect(requests.splice(0)).toEqual([{ ...nothing, volumes: ['db'], planOnly: true }]);
     await onTerminal('y\n');
     expect(requests).toEqual([
@@ -95,7 +95,10 @@ describe('snapshots of an app', () => {
       },
     });
     const text = await covey(['snapshot', 'shop', ...at(served)]);
-    expect(text.stdout.split('\n').slice(1)).toEqual(['kept shop_db@x', 'kept shop_files@x']);
+    expect(text.stdout.split('\n').slice(1)).toEqual([
+      'saved snapshot shop_db@x',
+      'saved snapshot shop_files@x',
+    ]);
     const json = await covey([
       'snapshot',
       'shop',
@@ -136,7 +139,7 @@ describe('snapshots of an app', () => {
     expect(well).toMatchObject({ exitCode: 0, stderr: '' });
     expect(well.stdout.split('\n')).toEqual([
       'NODE   VOLUME   SNAPSHOT   DATE                  KIND',
-      'node1  shop_db  shop_db@x  2026-03-01T00:00:00Z  plain, the newest',
+      'node1  shop_db  shop_db@x  2026-03-01T00:00:00Z  plain, newest',
     ]);
     problems.push('node2: it is not alive');
     const ill = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...at(served)]);

@@ -134,7 +134,11 @@ test('the browser is started with a page that its user alone may read, not with 
 });
 
 test.each([
-  ['covey is to end', 'SIGINT', 'covey: waits for what is under way; once more Ctrl-C gives it up'],
+  [
+    'covey is to end',
+    'SIGINT',
+    'covey: Waiting for running operations to finish. Press Ctrl-C again to cancel them.',
+  ],
   ['its terminal is closed', 'SIGHUP', ''],
 ] as const)('an operation goes on when the page is closed, and when %s', async (_, signal, stderr) => {
   let asked: string | undefined;
@@ -166,7 +170,7 @@ test.each([
     const [{ reply: next }] = await lines('begin', { method: 'Destroy', request: {} });
     return (await until(({ id, error }) => id === next.id && error !== undefined)).error?.message;
   };
-  await expect.poll(late).toBe('covey ui is about to end, and begins nothing more');
+  await expect.poll(late).toBe('Cannot start the operation: `covey ui` is shutting down.');
   expect(await lines('Apps', {})).toMatchObject([{ reply: { apps: [] } }]);
   goOn.resolve();
   expect(await ended).toMatchObject({ outcome: { deployId: 'id-1' }, output: ['Step 1'] });

@@ -104,7 +104,7 @@ describe('progress', () => {
       [
         'Plan: deploy shop',
         '   1  node1  build',
-        '      -- from here on it is finished, not undone --',
+        '      -- from here on, a failure no longer undoes the operation --',
         '   2  n2     write the record',
         '   3  n2     clean up',
         'warning: volume x goes',
@@ -115,10 +115,10 @@ describe('progress', () => {
   test.each([
     [
       { bytes: 41_900_000, holdMs: 4_100 },
-      'about 41.9 MB are to be sent; requests wait about 4 s, as the last time',
+      'about 41.9 MB to transfer; requests held for about 4 s, as measured last time',
     ],
-    [{ bytes: 0, holdMs: -1 }, 'about 0.0 MB are to be sent'],
-    [{ bytes: -1, holdMs: 200 }, 'requests wait about 1 s, as the last time'],
+    [{ bytes: 0, holdMs: -1 }, 'about 0.0 MB to transfer'],
+    [{ bytes: -1, holdMs: 200 }, 'requests held for about 1 s, as measured last time'],
     [{ bytes: -1, holdMs: -1 }, undefined],
   ])('the plan of a move says what it will take: %j', (expected, line) => {
     const about = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
@@ -128,6 +128,13 @@ describe('progress', () => {
       createWarningPrinter(),
     ).split('\n');
     expect(told).toBe(line && `Expected: ${line}`);
+  });
+
+  test('the plan of a test restore is headed "verify"', () => {
+    const plan = { app: 'shop', operation: 'prove', steps: [], snapshots: [], target: '', from: '' };
+    expect(
+      planText({ ...plan, warnings: [], warningDetails: [], expected: null }, 5, createWarningPrinter()),
+    ).toBe('Plan: verify shop');
   });
 });
 
@@ -169,8 +176,8 @@ test('volumes are a table, and what else there is to say', () => {
       'shop_db  shop  node1   node2  2026-01-02T03:04:05Z  2026-01-02T03:05:05Z  35 s  1 h',
       'b        shop  node1   -      -                     -                     -     -',
       'c        shop  node1   node2  2026-01-02T03:04:05Z  2026-01-02T03:05:05Z  35 s  off',
-      'c to node2: no room',
-      'node3 keeps data that the master does not have: c@x@+diverged',
+      'Replication of volume c to node2: no room',
+      'node3 has data that the master does not have, in snapshot c@x@+diverged',
     ].join('\n'),
   );
   expect(volumesText([])).toBe('No replicated volumes.');
@@ -194,7 +201,7 @@ test('retention is a table, then why nothing goes, and what does', () => {
       'db      node2  1h:1d      0          0',
       'node1 would remove db@1',
       'node1 would remove db@2',
-      'db on node2: nothing, not known: node2 is away',
+      'node2 would remove no snapshots of volume db: not known: node2 is away',
     ].join('\n'),
   );
 });
@@ -213,13 +220,13 @@ test('snapshots are a table with what each is good for, and the nodes of which n
   expect(snapshotsText(rows, ['node3: it is not alive'])).toBe(
     [
       'NODE   VOLUME  SNAPSHOT              DATE                  KIND',
-      'node1  db      db@junk               -                     without a date',
+      'node1  db      db@junk               -                     no date',
       'node1  db      db@x                  2026-03-01T10:00:03Z  plain',
-      'node1  db      db@y                  2026-03-01T10:00:03Z  plain, the newest',
+      'node1  db      db@y                  2026-03-01T10:00:03Z  plain, newest',
       'node1  db      db@y@host             2026-03-01T10:00:03Z  sent to host',
-      'node1  db      db@z@+before-restore  2026-03-01T10:00:03Z  put aside: before-restore',
-      'node2  db      db@w                  2026-03-01T10:00:03Z  half received',
-      'not known: node3: it is not alive',
+      'node1  db      db@z@+before-restore  2026-03-01T10:00:03Z  safety snapshot: before-restore',
+      'node2  db      db@w                  2026-03-01T10:00:03Z  partially received',
+      'warning: node3: it is not alive',
     ].join('\n'),
   );
   expect(snapshotsText([], [])).toBe('No snapshots.');
@@ -251,7 +258,7 @@ test('the releases of an app, and what is there of each', () => {
     [
       'DEPLOY  DEPLOYED              COMMIT      ENDED                 IMAGES       DATA',
       'a       2026-03-01T09:00:00Z  a012345678  2026-03-01T10:00:00Z  there        there',
-      'b       2026-03-01T09:00:00Z  b012345678  2026-03-01T10:00:00Z  to be built  lacks db@1',
+      'b       2026-03-01T09:00:00Z  b012345678  2026-03-01T10:00:00Z  needs build  missing db@1',
       'c       2026-03-01T09:00:00Z  c012345678  2026-03-01T10:00:00Z  on n2        none',
       'd       2026-03-01T09:00:00Z  d012345678  runs                  there        live',
     ].join('\n'),
@@ -259,6 +266,8 @@ test('the releases of an app, and what is there of each', () => {
   expect(releasesText([row('a', { movedTo: 'n2' })], '')).toContain(
     '  2026-03-01T10:00:00Z, moved to n2  there ',
   );
-  expect(releasesText(rows.slice(0, 1), 'n1: away')).toMatch(/ \? +\?\nnot known: n1: away$/);
-  expect(releasesText([], '')).toBe('No releases are kept yet.');
+  expect(releasesText(rows.slice(0, 1), 'n1: away')).toMatch(
+    / \? +\?\nCannot check the images and data: n1: away$/,
+  );
+  expect(releasesText([], '')).toBe('No releases yet.');
 });

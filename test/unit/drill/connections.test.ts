@@ -42,7 +42,7 @@ describe.each([
     const target = site.targets.find((each) => each.site.scheme === scheme);
     if (!target) throw new Error(scheme);
     const asker = makers[maker](target);
-    await expect(asker.ask(signal())).rejects.toThrow('more than 8388608 bytes');
+    await expect(asker.ask(signal())).rejects.toThrow('larger than 8388608 bytes');
     asker.close();
   });
 });

@@ -13,7 +13,7 @@ describe('what is expected', () => {
   test('is the very page where it is always the same', () => {
     const wanted = expected(['a page', 'a page', 'a page']);
     expect(problemOf(page(200, 'a page'), wanted)).toBeUndefined();
-    expect(problemOf(page(200, 'a Page'), wanted)).toBe('other content');
+    expect(problemOf(page(200, 'a Page'), wanted)).toBe('different content');
     expect(problemOf(page(200, ''), wanted)).toBe('a body of 0 bytes instead of 6');
     expect(problemOf(page(302, 'a page'), wanted)).toBe('302 instead of 200');
   });
@@ -21,7 +21,7 @@ describe('what is expected', () => {
   test('is a text where one is given', () => {
     const wanted = expected(['page at 10:00', 'page at 10:01'], 'page at');
     expect(problemOf(page(200, 'page at 10:02'), wanted)).toBeUndefined();
-    expect(problemOf(page(200, 'down for maintenance'), wanted)).toBe('the text is not in it');
+    expect(problemOf(page(200, 'down for maintenance'), wanted)).toBe('the expected text is missing');
   });
 
   test('is something where the page is never the same', () => {
@@ -38,9 +38,17 @@ describe('what is expected', () => {
 });
 
 test.each<[string, readonly [Answer, ...Answer[]], string | undefined]>([
-  [`${URL} answers 200 and 404 by turns.`, [page(200, ''), page(404, '')], undefined],
-  [`${URL} answers 502 before anything is done.`, [page(502, ''), page(502, '')], undefined],
-  [`${URL} does not always answer with "shop" in it.`, [page(200, 'shop'), page(200, 'no')], 'shop'],
+  [
+    `Cannot start the drill: ${URL} returns both status 200 and status 404.`,
+    [page(200, ''), page(404, '')],
+    undefined,
+  ],
+  [`Cannot start the drill: ${URL} already returns status 502.`, [page(502, ''), page(502, '')], undefined],
+  [
+    `Cannot start the drill: the response from ${URL} does not always contain "shop".`,
+    [page(200, 'shop'), page(200, 'no')],
+    'shop',
+  ],
 ])('%s', (message, looks, text) => {
   expect(() => expectedOf(URL, looks, text)).toThrow(expect.objectContaining({ code: 'refused', message }));
 });

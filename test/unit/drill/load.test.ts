@@ -30,7 +30,7 @@ const waysOf = (samples: readonly Sample[]) => [...new Set(samples.map(({ way })
 
 describe.each(Object.entries(faults))('%s', (_, { behave, told }) => {
   test('is counted on every way, and what is right before and after it is not', async () => {
-    const isLate = told.test('no answer within 1 s');
+    const isLate = told.test('no response within 1 s');
     // At a rate at which each answer comes in time, also while other tests take the processors.
     const { site, load, samples } = await loaded(isLate ? { patience: 1_000, rate: 25 } : {});
     load.mark('fault');
@@ -75,7 +75,8 @@ describe('the load', () => {
   test('sends no more than may wait, and says so', async () => {
     const { site, load, samples } = await loaded({ mostWaiting: 20 });
     site.behave(() => undefined);
-    const unsent = () => samples.filter(({ problem }) => problem === 'not sent: 20 others wait');
+    const unsent = () =>
+      samples.filter(({ problem }) => problem === 'not sent: 20 other requests are pending');
     await vi.waitFor(() => expect(unsent().length).toBeGreaterThan(3), 10_000);
     await load.stop({ drop: true });
     expect(samples.filter(({ problem }) => problem)).toEqual(unsent());

@@ -39,7 +39,9 @@ test('a node that does not serve the site is a reason not to begin', async () =>
   const away = site.targets.map((target) => ({ ...target, node: 'node3', port: 1 }));
   await expect(lanesOf([...site.targets, ...away], { signal, apart: 0 })).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringMatching(/^https?:..shop.lab.page through node3: the connection was refused$/),
+    message: expect.stringMatching(
+      /^Cannot reach https?:..shop.lab.page through node3: the connection was refused\.$/,
+    ),
   });
 });
 
@@ -53,7 +55,7 @@ test('who gives up is told nothing else', async () => {
 });
 
 test.each<[unknown, string]>([
-  [Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' }), 'the connection was cut'],
+  [Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' }), 'the connection was reset'],
   [new Error('socket hang up'), 'socket hang up'],
   [Object.assign(new Error(''), { code: 'ETIMEDOUT' }), 'ETIMEDOUT'],
   ['odd', 'odd'],

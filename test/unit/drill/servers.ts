@@ -44,13 +44,13 @@ export const faults: Record<string, { behave: Behaviour; told: RegExp }> = {
   'the wrong status': { behave: answer(503, PAGE), told: /^503 instead of 200$/ },
   'another body of that length': {
     behave: answer(200, PAGE.toUpperCase()),
-    told: /^other content$/,
+    told: /^different content$/,
   },
   'another body': { behave: answer(200, 'hello'), told: /^a body of 5 bytes instead of 20$/ },
   'an empty body': { behave: answer(200, ''), told: /^a body of 0 bytes instead of 20$/ },
-  'a connection that is cut': { behave: cut, told: /cut|hang up|closed/ },
-  'a body that is cut': { behave: half, told: /cut|aborted|closed/ },
-  'no answer in time': { behave: () => undefined, told: /^no answer within 1 s$/ },
+  'a connection that is cut': { behave: cut, told: /reset|hang up|closed/ },
+  'a body that is cut': { behave: half, told: /reset|aborted|closed/ },
+  'no answer in time': { behave: () => undefined, told: /^no response within 1 s$/ },
 };
 
 let folder: string;

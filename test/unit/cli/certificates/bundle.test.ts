@@ -72,7 +72,7 @@ it('is not made over one that is there', async () => {
 it('is not made of what is no settings of a node, and their key is in no error', async () => {
   await expect(bundled('hello')).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringMatching(/node1.env is no node.env of a node: ADDRESS: /),
+    message: expect.stringMatching(/node1.env is not a valid node.env file: ADDRESS: /),
   });
   const secret = 'no base64!';
   const error: unknown = await bundled(ENV.replace(KEY, secret)).catch((thrown: unknown) => thrown);
@@ -80,11 +80,11 @@ it('is not made of what is no settings of a node, and their key is in no error',
   expect(String(error)).not.toContain(secret);
   await expect(bundled(ENV, { address: 'node4' })).rejects.toMatchObject({
     code: 'invalid',
-    message: '"node4" is no IPv4 address',
+    message: '"node4" is not a valid IPv4 address.',
   });
   const options = { name: 'node4', address: '10.0.0.4', dir: folder, out: join(folder, 'x'), force: false };
   await expect(makeBundle({ ...options, like: join(folder, 'none') })).rejects.toMatchObject({
     code: 'not-found',
-    message: `${join(folder, 'none')} is missing`,
+    message: `The file ${join(folder, 'none')} does not exist.`,
   });
 });

@@ -39,7 +39,7 @@ it('reads what a machine tells of itself', () => {
     listening: [{ port: 22, program: 'sshd' }],
   });
   expect(() => parseFacts('root@server1', 'This account is not available.\n')).toThrow(
-    'root@server1 does not tell what it is: This account is not available.',
+    'Cannot inspect root@server1: it did not return the expected system information.\n    This account is not available.',
   );
 });
 
@@ -62,43 +62,47 @@ it('lets a node of the cluster be what it is, with its own ports in use', () => 
 });
 
 const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
-  ['its system is Alpine', { systems: ['alpine'], title: 'Alpine Linux v3.22' }, {}],
-  ['SSH comes in as another user than root', { isRoot: false }, {}],
+  ['The machine runs Alpine', { systems: ['alpine'], title: 'Alpine Linux v3.22' }, {}],
+  ['The SSH user is not root', { isRoot: false }, {}],
   [
-    'it belongs to another cluster, as old',
+    'The machine belongs to another cluster as old',
     {
       ...{ authority: 'theirs', node: { name: 'old', address: '' }, free: GIB },
       listening: [{ port: 80, program: 'haproxy' }],
     },
     {},
   ],
-  ['it was set up by hand as old (10.0.0.1)', { node: { name: 'old', address: '10.0.0.1' } }, {}],
+  ['The machine was set up manually as old (10.0.0.1)', { node: { name: 'old', address: '10.0.0.1' } }, {}],
   [
-    'it is server1 (10.0.0.1) of this cluster, and a node keeps both',
+    'The machine is already node server1 (10.0.0.1) of this cluster',
     { authority: 'ours', node },
     { name: 'b' },
   ],
-  ['there is something else in /opt/covey', { files: 'other' }, {}],
-  ['"-" can\'t be the name of a node', {}, { name: '-' }],
-  ['the name server0 is taken by the node at 10.0.0.9', {}, { name: 'server0' }],
+  ['/opt/covey contains files that this command did not install', { files: 'other' }, {}],
+  ['"-" is not a valid node name', {}, { name: '-' }],
+  ['The node at 10.0.0.9 already has the name server0', {}, { name: 'server0' }],
   [
-    'the address 10.0.0.1 is that of the node server0',
+    'Node server0 already has the address 10.0.0.1',
     {},
     { nodes: [{ name: 'server0', address: '10.0.0.1' }] },
   ],
-  ['10.0.0.7 is no address of it: it has 10.0.0.1, 192.0.2.1', {}, { address: '10.0.0.7' }],
-  ['say by --address which IPv4 address', { asked: '2001:db8::1' }, {}],
-  ['its clock is 60 s ahead of the one here', { clock: 1061 }, {}],
-  ['its clock is 98 s behind the one here', { clock: 900 }, {}],
-  ['has 9.9 GiB free below /var/lib and needs 10.0', { free: 9.9 * GIB }, {}],
-  ['has 40.0 GiB free below /var/lib and needs 54.0', {}, { storeSize: 50 * GIB }],
-  ['its kernel has no BTRFS', { hasBtrfs: false }, {}],
-  ['port 80 is taken by nginx', { listening: [{ port: 80, program: 'nginx' }] }, {}],
-  ['port 7756 is taken by java', { listening: [{ port: 7756, program: 'java' }] }, {}],
-  ['port 8503 is taken by java', { listening: [{ port: 8503, program: 'java' }] }, {}],
-  ['its Docker is the snap', { dockerVariant: 'snap' }, {}],
-  ['its Docker uses userns-remap', { dockerVariant: 'userns-remap' }, {}],
-  ['it does not reach the node at 10.0.0.9:8300', { unreached: ['10.0.0.9:8300'] }, {}],
+  [
+    "10.0.0.7 is not an address of the machine. Choose one with `--address`. The machine's addresses: 10.0.0.1, 192.0.2.1.",
+    {},
+    { address: '10.0.0.7' },
+  ],
+  ['Cannot determine the IPv4 address', { asked: '2001:db8::1' }, {}],
+  ['clock is 60 s ahead of the local clock', { clock: 1061 }, {}],
+  ['clock is 98 s behind the local clock', { clock: 900 }, {}],
+  ['has 9.9 GiB free, but the node needs 10.0', { free: 9.9 * GIB }, {}],
+  ['has 40.0 GiB free, but the node needs 54.0', {}, { storeSize: 50 * GIB }],
+  ['The kernel does not support BTRFS', { hasBtrfs: false }, {}],
+  ['Port 80 is in use by nginx', { listening: [{ port: 80, program: 'nginx' }] }, {}],
+  ['Port 7756 is in use by java', { listening: [{ port: 7756, program: 'java' }] }, {}],
+  ['Port 8503 is in use by java', { listening: [{ port: 8503, program: 'java' }] }, {}],
+  ['Docker is installed as a snap', { dockerVariant: 'snap' }, {}],
+  ['Docker uses `userns-remap`', { dockerVariant: 'userns-remap' }, {}],
+  ['The machine cannot reach the node at 10.0.0.9:8300', { unreached: ['10.0.0.9:8300'] }, {}],
 ];
 test.each(cases)('says of a machine: %s', (problem, facts, want) => {
   const { problems } = judge({ ...fresh, ...facts }, { ...wanted, ...want });

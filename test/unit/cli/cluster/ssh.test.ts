@@ -24,21 +24,21 @@ it.each([
   'root@ab:22',
   '',
 ])('takes %j for none', (target) => {
-  expect(() => machineAt(target)).toThrow('is no machine that ssh can reach');
+  expect(() => machineAt(target)).toThrow('is not a valid SSH destination.');
 });
 
 it.each([
   ['root@a: Permission denied (publickey).', 'ssh-copy-id root@a'],
-  ['Host key verification failed.', 'Say once that it is the right machine: ssh root@a'],
+  ['Host key verification failed.', 'Run `ssh root@a` once, compare the fingerprint'],
   ['@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @\nHost key verification failed.', 'ssh-keygen -R a'],
-  ['ssh: Could not resolve hostname a: Name or service not known', 'write the address'],
-  ['ssh: connect to host a port 22: Connection refused', 'lets SSH through its firewall'],
-  ['', 'it goes on where it was'],
+  ['ssh: Could not resolve hostname a: Name or service not known', 'use the IP address'],
+  ['ssh: connect to host a port 22: Connection refused', 'its firewall allows SSH'],
+  ['', 'run the command again to resume'],
 ])('says what to do where ssh says %j', (said, hint) => {
   const error = noWayIn('root@a', said);
   expect(error).toMatchObject({ code: 'unavailable', hint: expect.stringContaining(hint) });
-  expect(error.message).toContain('SSH does not reach root@a');
-  expect(error.message).toContain(said.split('\n')[0] || 'the connection broke');
+  expect(error.message).toContain('The SSH connection to root@a');
+  expect(error.message).toContain(said.split('\n')[0] || 'was interrupted.');
 });
 
 it('says how the file with the keys of machines calls one with another port', () => {
@@ -53,7 +53,7 @@ it('reads sizes as truncate does', () => {
     2 * 1024 ** 4,
   ]);
   for (const text of ['200', '0G', '1G', '2.5G', 'G', '20 G'])
-    expect(() => parseStoreSize(text)).toThrow('is no size of a store');
+    expect(() => parseStoreSize(text)).toThrow('is not a valid size for the volume store.');
 });
 
 it('is not for a node, which is not to have the key that makes others', () => {

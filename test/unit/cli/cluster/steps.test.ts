@@ -64,9 +64,9 @@ test.each([
   ['init', {}, { known, peers }, []],
   ['init', {}, { known: undefined, peers: [] }, []],
   // Its access would be lost, and the machine join it with an authority that it does not know.
-  ['init', {}, { known: undefined, peers }, ['begun elsewhere: begin another one by --cluster NAME']],
-  ['init', { isNode: false }, { known, peers: others }, ['has begun with 10.0.0.1: join it by']],
-  ['init', { address: '10.0.0.3' }, { known, peers }, ['has begun with 10.0.0.1: join it by']],
+  ['init', {}, { known: undefined, peers }, ['was created elsewhere. To create another cluster']],
+  ['init', { isNode: false }, { known, peers: others }, ['with 10.0.0.1 as its first node']],
+  ['init', { address: '10.0.0.3' }, { known, peers }, ['with 10.0.0.1 as its first node']],
   // Behind a NAT the command has it by another address, and it is no other node.
   ['init', { isNode: false, reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700'] }, []],
   ['init', { reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] }, []],
@@ -74,12 +74,12 @@ test.each([
     'init',
     { reached: '203.0.113.1', containers: [] },
     { known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] },
-    ['has begun with 10.0.0.1: join it by'],
+    ['with 10.0.0.1 as its first node'],
   ],
-  ['upgrade', { isNode: false }, { known, peers }, ['it is no node of the cluster office']],
-  ['upgrade', { files: 'other' }, { known, peers }, ['it has a clone of covey']],
+  ['upgrade', { isNode: false }, { known, peers }, ['is not a node of the cluster office']],
+  ['upgrade', { files: 'other' }, { known, peers }, ['installed from a clone of covey']],
   ['add', { files: 'other' }, { known, peers }, []],
-  ['add', { files: 'other', containers: [] }, { known, peers }, ['it has a clone of covey']],
+  ['add', { files: 'other', containers: [] }, { known, peers }, ['installed from a clone of covey']],
 ] as const)('in the way of %s, on a machine with %j: %#', (verb, more, about, problems) => {
   const facts = { ...running, ...more, containers: [...('containers' in more ? more.containers : services)] };
   const found = clashes(verb, facts, { ...node, isNode: true, ...more }, { cluster: 'office', ...about });
@@ -88,6 +88,6 @@ test.each([
 
 it('says by which addresses a machine is not reached', () => {
   expect(unreachedProblem(['10.0.0.1', '203.0.113.1'])).toContain(
-    'does not reach port 7700 of it, by which the command asks a node, at 10.0.0.1 or 203.0.113.1: let it',
+    'The CLI cannot reach the API port 7700 at 10.0.0.1 or 203.0.113.1. Open the port',
   );
 });

@@ -53,10 +53,10 @@ describe('the text', () => {
   test('tells before what will be done', () => {
     expect(planText(drill)).toBe(
       [
-        'shop: 50 requests a second for http://shop.lab/ and https://shop.lab/, through n1, n2 and n3, while it',
-        '   1  is deployed again on n1',
-        '   2  is moved to n2',
-        '   3  is moved back to n1',
+        'shop: send 50 requests per second to http://shop.lab/ and https://shop.lab/ through n1, n2 and n3 during these steps:',
+        '   1  redeploy on n1',
+        '   2  move to n2',
+        '   3  move back to n1',
       ].join('\n'),
     );
   });
@@ -101,6 +101,6 @@ AT      PHASE  THROUGH  BY             WHAT CAME
 
 2 of 520 requests failed.`);
     expect(reportText({ ...done, all: counts })).toMatch(/\n\nNo request failed\.$/);
-    expect(reportText(drill)).toMatch(/\n\nNo request was made\.$/);
+    expect(reportText(drill)).toMatch(/\n\nNo requests were sent\.$/);
   });
 });

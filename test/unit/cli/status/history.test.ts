@@ -34,12 +34,10 @@ test('a history is a table, with the error below what failed, and what cannot be
       '  web exited with 3.',
       '      no table',
       '  Everything is as it was.',
-      'not known: The history in x cannot be read.',
+      'warning: The history in x cannot be read.',
     ].join('\n'),
   );
-  expect(historyText({ operations: [], problems: [], details: [] })).toBe(
-    'Nothing is known to have been done.',
-  );
+  expect(historyText({ operations: [], problems: [], details: [] })).toBe('No operations are recorded.');
 });
 
 test.each<[string, PastOperation, string, string]>([
@@ -56,7 +54,7 @@ test.each<[string, PastOperation, string, string]>([
 test.each<[string, Partial<PastOperation>]>([
   ['done', {}],
   ['done', { endedBy: 'node1' }],
-  ['done, not all is cleared up yet', { pending: true }],
+  ['done, cleanup pending', { pending: true }],
   ['done, finished by node3', { endedBy: 'node3' }],
   ['failed, not undone yet', { outcome: 'failed', pending: true }],
   ['failed, undone by node3', { outcome: 'failed', endedBy: 'node3' }],
@@ -71,7 +69,9 @@ test('a slave that went without another one is told below what did it', () => {
     historyText({ operations: [operation], problems: [], details: [] })
       .split('\n')
       .slice(2);
-  expect(lines(forgotten)).toEqual(['  It has had no slave since: node2 was, and none was named.']);
+  expect(lines(forgotten)).toEqual([
+    '  This operation removed node2 as the slave, because no slave was specified.',
+  ]);
   expect(lines({ ...forgotten, outcome: 'failed', errorMessage: 'no' })).toEqual(['  no']);
   expect(lines(move)).toEqual([]);
 });

@@ -25,15 +25,15 @@ it('shows what runs beside what registries have, and how to take what is newer',
   ];
   expect(outdatedText({ images, problems: ['n2: away'], details: [] })).toBe(
     `
-APP   SERVICE  IMAGE               RUNS          REGISTRY
-shop  web      node:24             aaaaaaaaaaaa  the same
-shop  web      built upon node:24  aaaaaaaaaaaa  bbbbbbbbbbbb, newer
-shop  db       node:24             aaaaaaaaaaaa  ?: no route
-shop  old      built               ?             ?: not known
-shop  pinned   node:24             aaaaaaaaaaaa  named by its digest
-shop  index    node:24             aaaaaaaaaaaa  cccccccccccc, the same for this platform
+APP   SERVICE  IMAGE             RUNS          REGISTRY
+shop  web      node:24           aaaaaaaaaaaa  up to date
+shop  web      built on node:24  aaaaaaaaaaaa  bbbbbbbbbbbb, newer
+shop  db       node:24           aaaaaaaaaaaa  ?: no route
+shop  old      built             ?             ?: not known
+shop  pinned   node:24           aaaaaaaaaaaa  pinned by digest
+shop  index    node:24           aaaaaaaaaaaa  cccccccccccc, up to date for this platform
 
-To take what is newer:
+To deploy the newer images, run:
   covey update shop
 
 Problems:

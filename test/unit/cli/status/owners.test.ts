@@ -39,9 +39,9 @@ test('of an app: whose it is, and what it may take', () => {
   const text = (about: App) =>
     appText({ app: about, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
   expect(text(shop)).toContain(
-    '  branch      master\n  owner       agency\n  may take    1.5 processors, 768M of memory\n',
+    '  branch      master\n  owner       agency\n  limits      1.5 CPUs, 768M of memory\n',
   );
-  expect(text(wiki)).not.toMatch(/owner|may take/);
+  expect(text(wiki)).not.toMatch(/owner|limits/);
 });
 
 test('in the list of apps, where tenants have any', () => {
@@ -118,7 +118,7 @@ test('of an app that follows its branch: what waits, and why', () => {
   const lost = app({ following: { ...following, why: 'no answer', failed: true } });
   const text = appsText({ apps: [wiki, app({ following }), waits, lost] });
   expect(text.split('\n').map((line) => line.split(/ {2,}/)[5])).toEqual([
-    ...['FOLLOWS', '-', 'yes', 'd75f3884f7 waits', 'failed'],
+    ...['FOLLOWS', '-', 'yes', 'd75f3884f7 waiting', 'failed'],
   ]);
   expect(appsText({ apps: [wiki] })).not.toContain('FOLLOWS');
   const nothing = {
@@ -132,13 +132,15 @@ test('of an app that follows its branch: what waits, and why', () => {
   };
   const about = (one: App) =>
     appText({ app: one, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
-  expect(about(waits)).toContain('for alice; d75f3884f7 waits: the app is in maintenance');
-  expect(about(lost)).toContain('for alice; not now: no answer');
+  expect(about(waits)).toContain(
+    'auto-deploy as alice. Commit d75f3884f7 is waiting: the app is in maintenance.',
+  );
+  expect(about(lost)).toContain('as alice. Cannot deploy now: no answer.');
   expect(about(app({ following: { ...following, trials: '7d' } }))).toContain(
-    'for alice, merge requests tried out for 7d',
+    'as alice, with merge request previews for 7d',
   );
   expect(about(app({ following: { ...following, reportError: 'it answers 403' } }))).toContain(
-    'for alice; the git server did not accept a commit status: it answers 403',
+    'as alice. The git server did not accept a commit status: it answers 403',
   );
-  expect(about(wiki)).not.toContain('follows');
+  expect(about(wiki)).not.toContain('auto-deploy');
 });

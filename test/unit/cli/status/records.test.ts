@@ -10,18 +10,18 @@ const accept = (volumes: ReturnType<typeof volume>[], volumesProblem = '') =>
 
 it('says what the node that Consul names has of the data, and what to do about it', () => {
   expect(accept([volume('db', true)])).toMatch(
-    /^shop: n1 runs it on the data that it has, and n2 clears its own/,
+    /^shop: The app will run on n1 with the data on that node\. n2 will remove its copy/,
   );
   expect(accept([volume('db', false, 'db@1')])).toMatch(
-    /is down until covey restore shop, since n1 has only snapshots of db \(db@1\), and n2 clears/,
+    /down until you run `covey restore shop`, because n1 has only snapshots of volume db \(db@1\)\. n2 will remove/,
   );
   expect(accept([volume('db', false, 'db@1'), volume('files', true)])).toContain(
-    'covey restore shop --volume db,',
+    '`covey restore shop --volume db`,',
   );
   expect(accept([volume('db', false), volume('files', true)])).toMatch(
-    /is refused, since n1 has neither the volume nor a snapshot of db\. covey records restore shop, then covey move shop --to n1 /,
+    /because n1 has neither the live data nor a snapshot of volume db\. .* `covey records restore shop`, then `covey move shop --to n1`/,
   );
   expect(accept([], 'n1 does not answer')).toContain(
-    'what n1 has of its data is not known: n1 does not answer',
+    'Cannot check which of its data is on n1: n1 does not answer',
   );
 });
