@@ -11,75 +11,80 @@ import { length, many, moment, pageOf, quoted, size, titleOf } from './words.ts'
 export const TITLES: Record<Act['kind'], string> = {
   deploy: t('Deploy an app'),
   again: t('Deploy the newest commit'),
-  restart: t('Start it anew'),
+  restart: t('Restart'),
   move: t('Move'),
-  snapshot: t('Make a snapshot'),
+  snapshot: t('Take a snapshot'),
   'back-up': t('Back up now'),
   maintenance: t('Maintenance page'),
-  follow: t('Follow the branch'),
+  follow: t('Automatic deploys'),
   destroy: t('Destroy'),
   drain: t('Drain'),
   drill: t('Drill'),
-  rollback: t('Go back to a release'),
+  rollback: t('Roll back'),
   restore: t('Restore data'),
-  migrate: t('Take data of another app'),
+  migrate: t('Copy data from another app'),
   backup: t('Restore data'),
 };
 
 const DATA = {
   all: t('Code and data'),
-  code: t('Code alone: the data stays'),
-  data: t('Data alone'),
+  code: t('Code only (keep the current data)'),
+  data: t('Data only'),
 } as const;
 
 /** What an act does, where the plan would say it in more words than somebody new understands. */
 function aboutOf(act: Act): string | undefined {
   switch (act.kind) {
     case 'again':
-      return t('What is newest on {} is fetched, built, and started in place of what runs.', act.app.branch);
+      return t(
+        'Fetches and builds the newest commit of {}, then replaces the running release with it.',
+        act.app.branch,
+      );
     case 'move':
       return act.isLost
         ? t(
-            '{} does not answer. Another node goes on with its copy of the data: what was written after that is lost.',
+            '{} is unreachable. The app starts on another node from its replica, and loses the writes since the last replication.',
             act.app.master,
           )
         : undefined;
     case 'restart':
-      return t('What runs is stopped and started again, from the same commit, with its data.');
+      return t('Stops the app and starts it again, with the same commit and data.');
     case 'back-up':
-      return t('Its data goes to the store outside of the cluster. The app goes on running.');
+      return t('Copies the data of the app to the backup store. The app keeps running.');
     case 'snapshot':
-      return t('It keeps what the volumes hold now, to go back to. The app goes on running.');
+      return t(
+        'Saves the current state of the volumes so that you can restore it later. The app keeps running.',
+      );
     case 'restore':
     case 'backup': {
       const at = act.kind === 'backup' ? act.at : (act.snapshots[0]?.at ?? 0);
       return t(
-        'Its volumes become what they were at {}. What was written in the {} since then is no more in use, and kept as a snapshot.',
+        'Restores the volumes to their state as of {}. The writes of the last {} are removed from the app and kept in a safety snapshot.',
         ...[moment(at), length(Date.now() - at)],
       );
     }
     case 'migrate':
       return t(
-        'Its volumes become copies of those that the other one has by the same names. The other one runs on; what this one holds now is kept as a snapshot.',
+        'Replaces the volumes of this app with copies of the volumes that have the same names in the source app. The source app keeps running. The current data is kept in a safety snapshot.',
       );
     case 'drill':
       return t(
-        'It is deployed again, moved to another node and back, while requests go to its site. A chart shows how they fare.',
+        'Redeploys the app, moves it to another node and moves it back, while sending requests to its site. A chart shows failed requests and wait times.',
       );
     case 'drain':
       return t(
-        'Its apps move to other nodes, one after the other, each to the one that has its data. Each app keeps its running commit, as with covey drain --same-commit.',
+        'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.',
       );
     case 'maintenance':
       return act.app.maintenance
-        ? t('Visitors reach the app again.')
-        : t('Visitors see the maintenance page. The app goes on running.');
+        ? t('Clients can reach the app again.')
+        : t('Clients see the maintenance page. The app keeps running.');
     case 'follow':
       return act.app.following
-        ? t('What is pushed to {} waits until somebody deploys it.', act.app.branch)
-        : t('What is pushed to {} is deployed by itself.', act.app.branch);
+        ? t('Commits pushed to {} will no longer be deployed automatically.', act.app.branch)
+        : t('Commits pushed to {} will be deployed automatically.', act.app.branch);
     case 'destroy':
-      return t('It stops, and its volumes go. Snapshots of them stay.');
+      return t('Stops the app and deletes its volumes. Their snapshots are kept.');
     default:
       return undefined;
   }
@@ -151,7 +156,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
         required={name === 'master'}
         onChange={({ currentTarget }) => set({ [name]: currentTarget.value })}
       >
-        <option value="">{name === 'master' ? t('Choose a node') : t('No node')}</option>
+        <option value="">{name === 'master' ? t('Choose a node') : t('None')}</option>
         {cluster?.nodes
           .filter((node) => node.state === 'alive' && !node.silent && node.name !== but)
           .filter((node) => allowed.length === 0 || allowed.includes(node.name))
@@ -179,9 +184,9 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
   const same =
     act.kind === 'deploy' &&
     cluster?.apps.find((each) => each.repo === fields.repo && each.branch === fields.branch);
-  const title = act.kind === 'move' && act.isLost ? t('Take over') : TITLES[act.kind];
+  const title = act.kind === 'move' && act.isLost ? t('Fail over') : TITLES[act.kind];
   const isOn = act.kind === 'maintenance' ? act.app.maintenance : Boolean(app?.following);
-  const name = !isSwitch ? title : isOn ? t('End it') : t('Begin it');
+  const name = !isSwitch ? title : isOn ? t('Disable') : t('Enable');
   const about = aboutOf(act);
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="act">
@@ -197,22 +202,24 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
         {same && (
           <p class="warning">
             {rich(
-              'It runs on {} already, as {}: this deploys it anew.',
+              'This app already runs on {} as {}. It will be redeployed.',
               same.master,
               <a href={pageOf(same.name)}>{same.name}</a>,
             )}{' '}
-            {fields.master && fields.master !== same.master && t('It moves to {}.', fields.master)}
+            {fields.master &&
+              fields.master !== same.master &&
+              t('It will also be moved to {}.', fields.master)}
           </p>
         )}
         {(act.kind === 'deploy' || act.kind === 'move') && (
           <>
-            {nodeField('master', t('Node that runs it'), app?.master ?? '')}
-            {nodeField('slave', t('Node that keeps a copy of its data, and can take over'), fields.master)}
+            {nodeField('master', t('Master: runs the app'), app?.master ?? '')}
+            {nodeField('slave', t('Slave: stores a replica for failover'), fields.master)}
           </>
         )}
         {act.kind === 'migrate' && (
           <label>
-            {t('App whose data it is')}
+            {t('Source app')}
             <select
               required
               value={fields.source}
@@ -231,7 +238,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
         )}
         {act.kind === 'rollback' && (
           <fieldset>
-            <legend>{t('To how it was until {}', moment(act.release.endedAt))}</legend>
+            <legend>{t('Roll back to the state as of {}', moment(act.release.endedAt))}</legend>
             {(['all', 'code', 'data'] as const).map((data) => (
               <label key={data} class="choice">
                 <input
@@ -252,7 +259,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
               checked={fields.replicas}
               onChange={({ currentTarget }) => set({ replicas: currentTarget.checked })}
             />
-            {t('It leaves for good: other nodes take its replicas too')}
+            {t('Also move the replicas, because the node is leaving the cluster')}
           </label>
         )}
         {isPlanned && (
@@ -266,7 +273,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
         )}
         {act.kind === 'destroy' && (
           <label>
-            {t('To confirm type {}', act.app.name)}
+            {t('Type {} to confirm', act.app.name)}
             <input
               value={typed}
               spellcheck={false}
@@ -277,7 +284,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
         )}
         <div class="acts">
           <button type="button" onClick={() => dialog.current?.close()}>
-            {t('Not now')}
+            {t('Cancel')}
           </button>
           <button
             type="submit"
@@ -286,7 +293,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
             // Not `disabled`, which would take the focus from it.
             aria-disabled={isBusy}
           >
-            {isReady || isAsking ? name : t('See what it would do')}
+            {isReady || isAsking ? name : t('Show the plan')}
           </button>
         </div>
       </form>
@@ -349,10 +356,17 @@ function Preview({
   return (
     <>
       <div role="status">
-        {isAsking && <p class="soft">{t('Looks at what it would do. Nothing is changed yet.')}</p>}
-        {bytes >= 0 && <p>{t('About {} are to be sent, most of it while the app runs.', size(bytes))}</p>}
+        {isAsking && <p class="soft">{t('Computing the plan. Nothing has changed yet.')}</p>}
+        {bytes >= 0 && (
+          <p>{t('About {} will be transferred, most of it while the app is still running.', size(bytes))}</p>
+        )}
         {holdMs >= 0 && (
-          <p>{t('Visitors wait about {}, as the last time.', length(Math.max(holdMs, 1_000)))}</p>
+          <p>
+            {t(
+              'Requests will be held for about {}, as they were last time.',
+              length(Math.max(holdMs, 1_000)),
+            )}
+          </p>
         )}
         <Warnings warnings={[...warningsIn(plan), ...warningsIn(plan?.plan)]} />
       </div>

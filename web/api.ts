@@ -101,8 +101,8 @@ export async function* stream<Reply>(
     });
     if (response.status === 403) {
       throw new Refusal({
-        ...{ code: GONE, message: t('This page is of a covey ui that has ended.') },
-        hint: t('Open the whole address that it printed when it was started last.'),
+        ...{ code: GONE, message: t('This page belongs to a `covey ui` process that has exited.') },
+        hint: t('Open the full URL that `covey ui` printed when you last started it.'),
       });
     }
     if (response.status === 401) {
@@ -123,12 +123,14 @@ export async function* stream<Reply>(
     throw new Refusal(
       isOfNode
         ? {
-            ...{ code: GONE, message: t('{} does not answer.', location.hostname) },
-            hint: t('Is the node up? The others have these pages too. Apps go on without them.'),
+            ...{ code: GONE, message: t('{} is unreachable.', location.hostname) },
+            hint: t(
+              'Check that the node is up, or open the web UI on another node. Apps keep running without the web UI.',
+            ),
           }
         : {
-            ...{ code: GONE, message: 'covey ui does not answer: it has ended on your machine.' },
-            hint: 'Start it again: covey ui. Apps go on without it.',
+            ...{ code: GONE, message: t('`covey ui` is no longer running on your machine.') },
+            hint: t('Run `covey ui` again. Apps keep running without the web UI.'),
           },
     );
   } finally {
@@ -140,7 +142,7 @@ export async function* stream<Reply>(
 /** The one answer of a call. */
 export async function ask<Reply>(path: string, request: object = {}, signal?: AbortSignal): Promise<Reply> {
   for await (const reply of stream<Reply>(path, request, signal)) return reply;
-  throw new Refusal({ code: 'internal', message: t('{} has no answer', path), hint: '' });
+  throw new Refusal({ code: 'internal', message: t('The {} call returned no response.', path), hint: '' });
 }
 
 /** What an answer has in base64. */

@@ -29,7 +29,7 @@ function Secured({ url, use: { now } }: { url: string; use: Use }) {
   return (
     <span class={isLate ? 'warning' : 'soft'}>
       {' '}
-      {t('certificate of {} until {}', held.issuer, moment(held.until))}
+      {t('certificate from {}, valid until {}', held.issuer, moment(held.until))}
     </span>
   );
 }
@@ -64,18 +64,14 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
         <h1>{name}</h1>
         <p>
           {rich(
-            'There is no such app, or no more. What was done to it tells the {}.',
+            'This app does not exist or was destroyed. See the {} for its past operations.',
             <a href="#/history">{t('history')}</a>,
           )}
         </p>
       </section>
     );
   if (now?.app == null)
-    return error ? (
-      <Trouble error={error} isBelow />
-    ) : (
-      <p class="soft">{t('Asks the cluster for {}.', name)}</p>
-    );
+    return error ? <Trouble error={error} isBelow /> : <p class="soft">{t('Loading {}…', name)}</p>;
   const { app, problems, details, containers, volumes, releases, lock } = now;
   const present = releases.find(({ endedAt }) => endedAt === 0);
   return (
@@ -86,7 +82,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           <div class="acts">
             {cluster && isLost(app, cluster.nodes) ? (
               <button type="button" class="main" onClick={() => onAct({ kind: 'move', app, isLost: true })}>
-                {t('Take over')}
+                {t('Fail over')}
               </button>
             ) : (
               <>
@@ -119,40 +115,42 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
       </header>
       <p class="soft">
         {[
-          t('{}, on {}', app.name, app.master),
-          app.slave ? t('copy of its data on {}', app.slave) : t('without a copy of its data'),
-          ...(app.owner ? [t('of {}', app.owner)] : []),
-          ...(app.trial ? [t('a try-out of {}', app.trial.of)] : []),
-          ...(app.trial?.until ? [t('which goes by itself {}', ago(app.trial.until))] : []),
+          t('{} on {}', app.name, app.master),
+          app.slave ? t('replica on {}', app.slave) : t('no replica'),
+          ...(app.owner ? [t('owned by {}', app.owner)] : []),
+          ...(app.trial ? [t('preview of {}', app.trial.of)] : []),
+          ...(app.trial?.until ? [t('expires {}', ago(app.trial.until))] : []),
         ].join(', ')}
         . {app.branch} {present?.commit.slice(0, 10)}, {t('deployed {}', ago(deployedAt(app.deployDate)))}.
       </p>
       <p class="soft">
         {app.following &&
           [
-            t('Follows {}', app.branch),
-            ...(app.following.commit ? [t('{} waits', app.following.commit.slice(0, 10))] : []),
+            t('Automatic deploys from {}', app.branch),
+            ...(app.following.commit
+              ? [t('commit {} is not deployed', app.following.commit.slice(0, 10))]
+              : []),
             ...(app.following.why ? [app.following.why] : []),
           ].join(': ')}
         {onAct && (
           <button type="button" class="quiet" onClick={() => onAct({ kind: 'follow', app })}>
-            {app.following ? t('Follow no more') : t('Follow the branch')}
+            {app.following ? t('Disable automatic deploys') : t('Enable automatic deploys')}
           </button>
         )}
       </p>
       {lock && (
         <p class="busy">
           {[
-            t('{} under way', word(lock.operation) || t('Something')),
-            ...(lock.by ? [t('by {}', lock.by)] : []),
-            ...(lock.since > 0 ? [t('for {}', length(Date.now() - lock.since))] : []),
+            t('{} in progress', word(lock.operation) || t('Operation')),
+            ...(lock.by ? [t('started by {}', lock.by)] : []),
+            ...(lock.since > 0 ? [t('running for {}', length(Date.now() - lock.since))] : []),
           ].join(', ')}
-          . {lock.requestId && <a href={stepsOf(app.name, lock.requestId)}>{t('Its steps')}</a>}
+          . {lock.requestId && <a href={stepsOf(app.name, lock.requestId)}>{t('Show the steps')}</a>}
         </p>
       )}
       <Trouble error={error} isBelow />
       {problems.length > 0 && (
-        <section class="needs" aria-label={t('What is wrong')}>
+        <section class="needs" aria-label={t('Problems')}>
           <ul>
             {listProblems(problems, details, 'error').map(({ text, problem }) => (
               <li key={text}>
@@ -195,14 +193,14 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           />
           {onAct && !isTenant && <Definition app={app.name} release={app.deployId} />}
           <section class="sheet">
-            <h2>{t('Log')}</h2>
+            <h2>{t('Logs')}</h2>
             <Logs app={app.name} />
           </section>
         </div>
         <div>
           <section class="sheet">
             <h2>{t('Addresses')}</h2>
-            {app.urls.length === 0 && <p class="soft">{t('It has no site.')}</p>}
+            {app.urls.length === 0 && <p class="soft">{t('This app has no site.')}</p>}
             <ul class="plain">
               {app.urls.map((url) => (
                 <li key={url}>
@@ -252,7 +250,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           </section>
           <section class="sheet">
             <h2>{t('Data')}</h2>
-            {volumes.length === 0 && <p class="soft">{t('No replicated volume.')}</p>}
+            {volumes.length === 0 && <p class="soft">{t('This app has no replicated volumes.')}</p>}
             <table>
               <tbody>
                 {volumes.map(({ volume, lastSnapshotAt, lagMs, slave, error: fault }) => (
@@ -260,10 +258,10 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                     <th scope="row">{shortName(volume)}</th>
                     <td>
                       {slave && lagMs >= 0
-                        ? t('copy on {}, {} old', slave, length(lagMs))
-                        : t('on its node alone')}
+                        ? t('replica on {}, {} old', slave, length(lagMs))
+                        : t('no replica')}
                       <br />
-                      {lastSnapshotAt > 0 ? t('snapshot {}', ago(lastSnapshotAt)) : t('no snapshot yet')}
+                      {lastSnapshotAt > 0 ? t('last snapshot {}', ago(lastSnapshotAt)) : t('no snapshot yet')}
                       {fault && <p>{fault}</p>}
                     </td>
                     <td>
@@ -283,7 +281,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
             </table>
             {onAct && volumes.length > 0 && (cluster?.apps.length ?? 0) > 1 && (
               <button type="button" class="quiet" onClick={() => onAct({ kind: 'migrate', app })}>
-                {t('Take data of another app')}
+                {t('Copy data from another app')}
               </button>
             )}
           </section>

@@ -23,7 +23,7 @@ export function Charts({ curves, timeOf }: { curves: readonly Curve[]; timeOf: (
   const at = Math.min(pointed ?? last, last);
   const told = curves.map(({ title, numbers, say }) => {
     const value = numbers[at] ?? -1;
-    return t('{}: {}', title, value < 0 ? t('not known') : say(value, at));
+    return t('{}: {}', title, value < 0 ? t('unknown') : say(value, at));
   });
   const point = ({ currentTarget, offsetX }: PointerEvent) => {
     const { clientWidth } = currentTarget as HTMLElement;
@@ -53,7 +53,7 @@ export function Charts({ curves, timeOf }: { curves: readonly Curve[]; timeOf: (
         min={0}
         max={last}
         value={at}
-        aria-label={t('Moment')}
+        aria-label={t('Time')}
         aria-valuetext={`${timeOf(at)}. ${told.join('. ')}`}
         onInput={({ currentTarget }) => setPointed(Number(currentTarget.value))}
         onPointerMove={point}
@@ -67,7 +67,7 @@ export function Charts({ curves, timeOf }: { curves: readonly Curve[]; timeOf: (
 /** The highest of them, which says how high the curve is. */
 function mostOf({ numbers, say }: Curve): string {
   const most = Math.max(-1, ...numbers);
-  return most <= 0 ? '' : t('at most {}', say(most, numbers.indexOf(most)));
+  return most <= 0 ? '' : t('peak {}', say(most, numbers.indexOf(most)));
 }
 
 const topOf = ({ numbers, top }: Curve) => top ?? Math.max(Number.MIN_VALUE, ...numbers);

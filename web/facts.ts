@@ -31,32 +31,32 @@ export const isLost = ({ master }: App, nodes: readonly Node[]): boolean =>
 
 /** How an app is, in a word or two. */
 export function stateOf(app: App, facts: Facts): { word: string; isWrong: boolean } {
-  if (app.error !== '') return { word: t('its record is broken'), isWrong: true };
-  if (app.state === 'unknown') return { word: t('not known'), isWrong: true };
+  if (app.error !== '') return { word: t('invalid record'), isWrong: true };
+  if (app.state === 'unknown') return { word: t('unknown'), isWrong: true };
   const containers = facts.containers.get(app.name) ?? [];
   const down = containers.filter((each) => each.down || (each.health === 'unhealthy' && !each.completed));
   if (down.length > 0)
     return { word: t('{} down', [...new Set(down.map(({ service }) => service))].join(', ')), isWrong: true };
-  if (app.state === 'down') return { word: t('does not run'), isWrong: true };
+  if (app.state === 'down') return { word: t('not running'), isWrong: true };
   if (app.state === 'degraded') return { word: t('degraded'), isWrong: true };
   if (app.maintenance) return { word: t('in maintenance'), isWrong: false };
-  if (containers.length === 0) return { word: t('does not run'), isWrong: true };
+  if (containers.length === 0) return { word: t('not running'), isWrong: true };
   const isStarting = containers.some(({ health }) => health === 'starting');
-  return { word: isStarting ? word('starting') : t('runs'), isWrong: false };
+  return { word: isStarting ? word('starting') : t('running'), isWrong: false };
 }
 
 /** What the member of a database on several nodes does. */
 export function doing({ role, lagBytes }: { role: string; lagBytes: number }): string {
-  if (role === 'leader') return t('leads');
-  return lagBytes > 0 ? t('lacks {}', size(lagBytes)) : t('follows');
+  if (role === 'leader') return t('leader');
+  return lagBytes > 0 ? t('follower, {} behind', size(lagBytes)) : t('follower');
 }
 
 /** How old the copy of an app's data is that its slave has: its oldest volume counts. */
 export function replicaOf(app: App, { volumes }: Facts): string {
   const copied = (volumes.get(app.name) ?? []).filter(({ replicatedTo }) => replicatedTo === app.slave);
-  if (copied.length === 0) return t('ready to run it');
+  if (copied.length === 0) return t('ready for failover');
   const oldest = Math.min(...copied.map(({ replicatedAt }) => replicatedAt));
-  return oldest === 0 ? t('no copy yet') : t('copy of {}', ago(oldest));
+  return oldest === 0 ? t('no replica yet') : t('replicated {}', ago(oldest));
 }
 
 /** Names a service on a node. */

@@ -64,7 +64,7 @@ export function Files({
       <header class="title">
         <h2>{shortName(volume)}</h2>
         <label>
-          {t('As it was')}{' '}
+          {t('Point in time')}{' '}
           <select value={snapshot} onChange={({ currentTarget }) => setSnapshot(currentTarget.value)}>
             <option value="">{t('now')}</option>
             {snapshots.toReversed().map(({ name, at, mark }) => (
@@ -78,7 +78,7 @@ export function Files({
           {t('Close')}
         </button>
       </header>
-      <nav class="path" aria-label={t('Folder')}>
+      <nav class="path" aria-label={t('Directory')}>
         {['', ...path].map((name, depth) => (
           <span key={path.slice(0, depth).join('/')}>
             <button type="button" onClick={() => setPath(path.slice(0, depth))}>
@@ -90,7 +90,7 @@ export function Files({
       </nav>
       <Trouble error={error} />
       <p role="status">{taken}</p>
-      {entries?.length === 0 && <p class="soft">{t('Nothing is in it.')}</p>}
+      {entries?.length === 0 && <p class="soft">{t('This directory is empty.')}</p>}
       <table>
         <tbody>
           {entries?.slice(0, MOST).map((entry) => (
@@ -150,8 +150,11 @@ async function fetched(request: object, whole: number, told: (bytes: number) => 
   // A node that stops ends its answers well.
   if (bytes < whole) {
     throw new Refusal({
-      ...{ code: 'unavailable', message: t('Only {} of {} have come.', size(bytes), size(whole)) },
-      hint: t('The node stops, or the file has just become shorter. Try again.'),
+      ...{
+        code: 'unavailable',
+        message: t('The download is incomplete: received {} of {}.', size(bytes), size(whole)),
+      },
+      hint: t('Try again. The node may be shutting down, or the file may have been truncated.'),
     });
   }
   return new Blob([...parts, ...fresh], { type: 'application/octet-stream' });

@@ -1,246 +1,335 @@
 /**
- * French by the English text as it stands in the pages. `{}` is what is filled in, `{1}` the second
- * of those. What peers say (problems, steps, errors) is English, as in the command.
+ * French translations, keyed by the English text. `{}` is a placeholder for the next value, `{1}`
+ * for the second one. Text from peers (problems, steps, errors) stays in English, as in the CLI.
  */
 export const FRENCH: Readonly<Record<string, string>> = {
-  // Pages, and what is on all of them
+  // Navigation and connection errors
   Cluster: 'Cluster',
   History: 'Historique',
   history: 'historique',
   Users: 'Utilisateurs',
   Pages: 'Pages',
   Language: 'Langue',
-  'You are {}': 'Vous êtes {}',
+  Search: 'Rechercher',
+  Close: 'Fermer',
+  'Loading the cluster status…': 'Chargement de l’état du cluster…',
+  'This page belongs to a `covey ui` process that has exited.':
+    'Cette page provient d’un processus `covey ui` qui s’est arrêté.',
+  'Open the full URL that `covey ui` printed when you last started it.':
+    'Ouvrez l’URL complète affichée par `covey ui` à son dernier démarrage.',
+  '`covey ui` is no longer running on your machine.': '`covey ui` ne s’exécute plus sur votre machine.',
+  'Run `covey ui` again. Apps keep running without the web UI.':
+    'Relancez `covey ui`. Les applications continuent de fonctionner sans l’interface web.',
+  '{} is unreachable.': '{} est injoignable.',
+  'Check that the node is up, or open the web UI on another node. Apps keep running without the web UI.':
+    'Vérifiez que le nœud est démarré, ou ouvrez l’interface web sur un autre nœud. Les applications continuent de fonctionner sans elle.',
+  'The {} call returned no response.': 'L’appel {} n’a renvoyé aucune réponse.',
+  'covey was upgraded after this page was loaded.':
+    'covey a été mis à jour depuis le chargement de cette page.',
+  Reload: 'Recharger',
+
+  // Sign-in
+  'Signed in as {}': 'Connecté en tant que {}',
   'Sign out': 'Se déconnecter',
   'Sign in': 'Se connecter',
   'Your token': 'Votre jeton',
-  'Who runs the cluster makes one for you: {}': 'L’administrateur du cluster en crée un pour vous : {}',
-  'Find anything': 'Tout chercher',
-  Releases: 'Versions',
-  'Asks the cluster how it is.': 'Interroge le cluster.',
-  'This page is of a covey ui that has ended.': 'Cette page vient d’un « covey ui » qui est terminé.',
-  'Open the whole address that it printed when it was started last.':
-    'Ouvrez l’adresse complète qu’il a affichée à son dernier démarrage.',
-  '{} does not answer.': '{} ne répond pas.',
-  'Is the node up? The others have these pages too. Apps go on without them.':
-    'Le nœud est-il démarré ? Les autres ont aussi ces pages. Les applications tournent sans elles.',
-  '{} has no answer': '{} n’a pas de réponse',
+  'An admin of the cluster can create a token for you: {}':
+    'Un administrateur du cluster peut vous créer un jeton : {}',
+  'Single sign-on': 'Authentification unique',
+  'Sign in with {}': 'Se connecter avec {}',
+  'To sign in with {}, go to': 'Pour vous connecter avec {}, rendez-vous sur',
+  'No sign-in was started in this tab.': 'Aucune connexion n’a été lancée dans cet onglet.',
+  'Sign in again.': 'Reconnectez-vous.',
+  'Signing in…': 'Connexion en cours…',
 
-  // The cluster
+  // Cluster page
   Nodes: 'Nœuds',
+  Apps: 'Applications',
   'All is well.': 'Tout va bien.',
-  'What is wrong': 'Ce qui ne va pas',
-  'What was wrong': 'Ce qui n’allait pas',
+  Problems: 'Problèmes',
+  'Resolved problems': 'Problèmes résolus',
   'since {}': 'depuis {}',
-  '{} or before': '{} ou avant',
-  'Was so for {}, until {}:': 'Ce fut le cas pendant {}, jusqu’à {} :',
-  'thing to know': 'chose à savoir',
-  'things to know': 'choses à savoir',
+  '{} or earlier': '{} ou avant',
+  'Resolved at {} after {}:': 'Résolu ({}) après {} :',
   '{} more': '{} de plus',
   '{} of {}': '{} sur {}',
-  'No app yet': 'Pas encore d’application',
-  'An app is a git repository with a compose file. Say where it is, and which node runs it: covey fetches, builds and starts it, and every node serves its site.':
-    'Une application est un dépôt git avec un fichier compose. Dites où il est et quel nœud la fait tourner : covey la récupère, la construit et la démarre, et chaque nœud sert son site.',
-  'Deploy the first one': 'Déployer la première',
-  'covey does not answer there; its apps may run':
-    'covey n’y répond pas ; ses applications tournent peut-être',
-  'does not answer': 'ne répond pas',
-  'not known': 'inconnu',
-  'Could take over {}': 'Pourrait reprendre {}',
+  'No apps yet': 'Aucune application',
+  'An app is a git repository with a compose file. Enter its URL and choose a node to run it. covey fetches, builds and starts the app, and every node serves its site.':
+    'Une application est un dépôt git contenant un fichier compose. Indiquez son URL et le nœud qui doit l’exécuter. covey la récupère, la construit et la démarre, puis tous les nœuds servent son site.',
+  'Deploy your first app': 'Déployer une première application',
+  'peer unreachable; apps may still be running':
+    'pair injoignable ; les applications fonctionnent peut-être encore',
+  unreachable: 'injoignable',
+  'Failover target for {}': 'Cible de basculement pour {}',
   '{} free for volumes': '{} libres pour les volumes',
-  CPU: 'Processeur',
-  Memory: 'Mémoire',
-  Disk: 'Disque',
+  'by node': 'par nœud',
+  'by owner': 'par propriétaire',
+  'by state': 'par état',
+  Unhealthy: 'Défaillantes',
+  'In maintenance': 'En maintenance',
+  Healthy: 'Opérationnelles',
+  'No tenant': 'Sans locataire',
 
-  // How an app is
-  runs: 'tourne',
+  // Search results
+  Releases: 'Versions',
+  Operations: 'Opérations',
+  'Search the logs': 'Rechercher dans les journaux',
+  '{} found in the logs of {} of {}': '{} dans les journaux de {} sur {}',
+
+  // App states
   degraded: 'dégradée',
-  'does not run': 'ne tourne pas',
+  'not running': 'arrêtée',
   '{} down': '{} en panne',
   'in maintenance': 'en maintenance',
-  'its record is broken': 'sa fiche est illisible',
-  'ready to run it': 'prêt à la faire tourner',
-  'no copy yet': 'pas encore de copie',
-  'copy of {}': 'copie d’{}',
-  '{} under way': '{} en cours',
+  'invalid record': 'enregistrement invalide',
+  'ready for failover': 'prête pour le basculement',
+  'no replica yet': 'pas encore de réplique',
+  'replicated {}': 'répliquée {}',
+  'deployed {}': 'déployée {}',
+  '{} in progress': '{} en cours',
 
-  // An app
-  'There is no such app, or no more. What was done to it tells the {}.':
-    'Cette application n’existe pas, ou plus. Ce qui lui est arrivé est dans l’{}.',
-  'Asks the cluster for {}.': 'Demande {} au cluster.',
-  'Take over': 'Reprendre',
+  // App page
+  'This app does not exist or was destroyed. See the {} for its past operations.':
+    'Cette application n’existe pas ou a été supprimée. Consultez l’{} pour retrouver ses opérations.',
+  'Loading {}…': 'Chargement de {}…',
   Deploy: 'Déployer',
-  Move: 'Déplacer',
   Snapshot: 'Instantané',
   Maintenance: 'Maintenance',
-  'End maintenance': 'Fin de maintenance',
-  Destroy: 'Supprimer',
-  Drill: 'Exercice',
-  'It is deployed again, moved to another node and back, while requests go to its site. A chart shows how they fare.':
-    'Elle est redéployée, déplacée sur un autre nœud et ramenée, pendant que des requêtes vont à son site. Un graphique montre ce qu’elles deviennent.',
-  '{}, and none failed': '{}, et aucune n’a échoué',
-  '{}, and {} failed': '{}, dont {} ont échoué',
-  Failed: 'Échecs',
-  'Longest wait': 'Plus longue attente',
-  Drain: 'Vider',
-  'Drain {}': 'Vider {}',
-  'Its apps move to other nodes, one after the other, each to the one that has its data. Each app keeps its running commit, as with covey drain --same-commit.':
-    'Ses applications passent sur d’autres nœuds, l’une après l’autre, chacune sur celui qui a ses données. Chaque application garde son commit actuel, comme avec covey drain --same-commit.',
-  'It leaves for good: other nodes take its replicas too':
-    'Il part pour de bon : d’autres nœuds prennent aussi ses répliques',
-  '{}, on {}': '{}, sur {}',
-  'copy of its data on {}': 'copie de ses données sur {}',
-  'without a copy of its data': 'sans copie de ses données',
-  'of {}': 'de {}',
-  'a try-out of {}': 'un essai de {}',
-  'which goes by itself {}': 'qui disparaît de lui-même {}',
-  'deployed {}': 'déployé {}',
-  Something: 'Opération',
-  'by {}': 'par {}',
-  'for {}': 'depuis {}',
-  Requests: 'Requêtes',
-  Log: 'Journal',
-  'Only lines with': 'Seulement les lignes avec',
-  'What was done': 'Ce qui a été fait',
+  'End maintenance': 'Quitter la maintenance',
+  'replica on {}': 'réplique sur {}',
+  'no replica': 'aucune réplique',
+  'owned by {}': 'appartient à {}',
+  'preview of {}': 'prévisualisation de {}',
+  'expires {}': 'expire {}',
+  'Automatic deploys from {}': 'Déploiement automatique de {}',
+  'commit {} is not deployed': 'le commit {} n’est pas déployé',
+  'Enable automatic deploys': 'Activer le déploiement automatique',
+  'Disable automatic deploys': 'Désactiver le déploiement automatique',
+  'started by {}': 'à la demande de {}',
+  'running for {}': 'depuis {}',
+  Logs: 'Journaux',
+  'Filter lines': 'Filtrer les lignes',
   Addresses: 'Adresses',
-  'It has no site.': 'Elle n’a pas de site.',
+  'This app has no site.': 'Cette application n’a pas de site.',
+  'certificate from {}, valid until {}': 'certificat émis par {}, valide jusqu’au {}',
   Services: 'Services',
-  leads: 'dirige',
-  follows: 'suit',
-  'lacks {}': 'il lui manque {}',
+  leader: 'primaire',
+  follower: 'secondaire',
+  'follower, {} behind': 'secondaire, {} de retard',
   'restarted {}': 'redémarré {}',
   'on {}': 'sur {}',
   Data: 'Données',
-  'No replicated volume.': 'Aucun volume répliqué.',
-  'copy on {}, {} old': 'copie sur {}, vieille de {}',
-  'on its node alone': 'sur son seul nœud',
-  'snapshot {}': 'instantané {}',
+  'This app has no replicated volumes.': 'Cette application n’a aucun volume répliqué.',
+  'replica on {}, {} old': 'réplique sur {}, datant de {}',
+  'last snapshot {}': 'dernier instantané {}',
   'no snapshot yet': 'pas encore d’instantané',
-  'Time line': 'Chronologie',
+  'Compose file': 'Fichier compose',
+  'Compare the file in git with the deployed file': 'Comparer le fichier du dépôt git au fichier déployé',
+  'In git: {}': 'Dans git : {}',
+  'Deployed: {}': 'Déployé : {}',
+  'Loading the files…': 'Chargement des fichiers…',
+
+  // Timeline
+  Timeline: 'Chronologie',
   'Release {}': 'Version {}',
-  'went on {}': 'a continué sur {}',
-  'Go back': 'Revenir',
-  'Go back to the release of {}': 'Revenir à la version du {}',
+  'moved to {}': 'déplacée vers {}',
+  'Roll back to the release of {}': 'Revenir à la version du {}',
   '{} since {}': '{} depuis le {}',
   Restore: 'Restaurer',
-  'Restore {}': 'Restaurer {}',
+  'Restore the snapshot of {}': 'Restaurer l’instantané du {}',
+  'Show backups': 'Afficher les sauvegardes',
+  'Querying the backup store…': 'Interrogation du dépôt de sauvegarde…',
+  'No backups yet.': 'Aucune sauvegarde pour l’instant.',
+  Backup: 'Sauvegarde',
+  'The test restore of the newest backup failed: {}':
+    'Le test de restauration de la dernière sauvegarde a échoué : {}',
+  'The backup of {} passed a test restore.': 'La sauvegarde du {} a réussi le test de restauration.',
+  'Restore the backup of {}': 'Restaurer la sauvegarde du {}',
 
   // Charts
-  'Last 24 hours': '24 dernières heures',
-  'Nothing was heard of it yet.': 'On n’en sait encore rien.',
-  Moment: 'Moment',
+  'Last 24 hours': 'Dernières 24 heures',
+  'No data for this node yet.': 'Pas encore de données pour ce nœud.',
+  CPU: 'CPU',
+  Memory: 'Mémoire',
+  Disk: 'Disque',
+  Network: 'Réseau',
+  'Replica age': 'Âge de la réplique',
+  Time: 'Heure',
   now: 'maintenant',
-  'at most {}': 'au plus {}',
+  'peak {}': 'pic à {}',
   Site: 'Site',
+  Requests: 'Requêtes',
   Errors: 'Erreurs',
-  '95 of 100 answered within': '95 sur 100 servies en',
+  '95th percentile response time': 'Temps de réponse au 95e centile',
   '{}: {}': '{} : {}',
-  '{} a second': '{} par seconde',
-  '{} a minute': '{} par minute',
-  'Nobody has asked for it in the last 24 hours, as far as its nodes have counted.':
-    'Personne ne l’a demandée ces dernières 24 heures, pour autant que ses nœuds aient compté.',
+  '{} per second': '{} par seconde',
+  '{} per minute': '{} par minute',
+  'No requests were recorded in the last 24 hours.':
+    'Aucune requête enregistrée au cours des dernières 24 heures.',
+  '{}, none failed': '{}, aucun échec',
+  '{}, {} failed': '{}, dont {} en échec',
+  Failed: 'Échecs',
+  'Longest wait': 'Attente maximale',
 
-  // What somebody is about to do
+  // Actions
   'Deploy an app': 'Déployer une application',
   'Deploy the newest commit': 'Déployer le dernier commit',
-  'Make a snapshot': 'Faire un instantané',
+  Restart: 'Redémarrer',
+  Move: 'Déplacer',
+  'Fail over': 'Basculer',
+  'Fail over {}': 'Basculer {}',
+  'Take a snapshot': 'Créer un instantané',
+  'Back up now': 'Sauvegarder maintenant',
   'Maintenance page': 'Page de maintenance',
-  'Go back to a release': 'Revenir à une version',
-  'Restore data': 'Restaurer des données',
-  'Code and data': 'Code et données',
-  'Code alone: the data stays': 'Code seul : les données restent',
-  'Data alone': 'Données seules',
-  'What is newest on {} is fetched, built, and started in place of what runs.':
-    'Le plus récent de {} est récupéré, construit, et démarré à la place de ce qui tourne.',
-  '{} does not answer. Another node goes on with its copy of the data: what was written after that is lost.':
-    '{} ne répond pas. Un autre nœud continue avec sa copie des données : ce qui a été écrit après est perdu.',
-  'It keeps what the volumes hold now, to go back to. The app goes on running.':
-    'Garde ce que les volumes contiennent maintenant, pour y revenir. L’application continue de tourner.',
-  'Its volumes become what they were at {}. What was written in the {} since then is no more in use, and kept as a snapshot.':
-    'Ses volumes redeviennent ce qu’ils étaient le {}. Ce qui a été écrit depuis, en {}, n’est plus utilisé et reste dans un instantané.',
-  'Visitors reach the app again.': 'Les visiteurs retrouvent l’application.',
-  'Visitors see the maintenance page. The app goes on running.':
-    'Les visiteurs voient la page de maintenance. L’application continue de tourner.',
-  'It stops, and its volumes go. Snapshots of them stay.':
-    'Elle s’arrête et ses volumes disparaissent. Leurs instantanés restent.',
-  'Choose a node': 'Choisir un nœud',
-  'No node': 'Aucun nœud',
-  'End it': 'Terminer',
-  'Begin it': 'Commencer',
+  'Automatic deploys': 'Déploiement automatique',
+  Destroy: 'Supprimer',
+  Drain: 'Drainer',
+  'Drain {}': 'Drainer {}',
+  Drill: 'Exercice',
+  'Roll back': 'Revenir en arrière',
+  'Restore data': 'Restaurer les données',
+  'Copy data from another app': 'Copier les données d’une autre application',
+
+  // Descriptions of actions
+  'Fetches and builds the newest commit of {}, then replaces the running release with it.':
+    'Récupère et construit le dernier commit de {}, qui remplace ensuite la version en service.',
+  '{} is unreachable. The app starts on another node from its replica, and loses the writes since the last replication.':
+    '{} est injoignable. L’application démarre sur un autre nœud à partir de sa réplique et perd les écritures postérieures à la dernière réplication.',
+  'Stops the app and starts it again, with the same commit and data.':
+    'Arrête puis redémarre l’application, avec le même commit et les mêmes données.',
+  'Copies the data of the app to the backup store. The app keeps running.':
+    'Copie les données de l’application vers le dépôt de sauvegarde. L’application reste en service.',
+  'Saves the current state of the volumes so that you can restore it later. The app keeps running.':
+    'Enregistre l’état actuel des volumes pour pouvoir le restaurer plus tard. L’application reste en service.',
+  'Restores the volumes to their state as of {}. The writes of the last {} are removed from the app and kept in a safety snapshot.':
+    'Restaure les volumes dans leur état du {}. Les écritures effectuées depuis ({}) sont retirées de l’application et conservées dans un instantané de sécurité.',
+  'Replaces the volumes of this app with copies of the volumes that have the same names in the source app. The source app keeps running. The current data is kept in a safety snapshot.':
+    'Remplace les volumes de cette application par des copies des volumes de même nom de l’application source, qui reste en service. Les données actuelles sont conservées dans un instantané de sécurité.',
+  'Redeploys the app, moves it to another node and moves it back, while sending requests to its site. A chart shows failed requests and wait times.':
+    'Redéploie l’application, la déplace vers un autre nœud puis la ramène, tout en envoyant des requêtes à son site. Un graphique montre les échecs et les temps d’attente.',
+  'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.':
+    'Déplace une à une les applications de ce nœud, si possible vers le nœud qui héberge leur réplique. Chacune conserve son commit actuel, comme avec covey drain --same-commit.',
+  'Clients can reach the app again.': 'Les clients peuvent de nouveau accéder à l’application.',
+  'Clients see the maintenance page. The app keeps running.':
+    'Les clients voient la page de maintenance. L’application continue de s’exécuter.',
+  'Commits pushed to {} will be deployed automatically.':
+    'Les commits poussés sur {} seront déployés automatiquement.',
+  'Commits pushed to {} will no longer be deployed automatically.':
+    'Les commits poussés sur {} ne seront plus déployés automatiquement.',
+  'Stops the app and deletes its volumes. Their snapshots are kept.':
+    'Arrête l’application et supprime ses volumes. Leurs instantanés sont conservés.',
+
+  // Action dialog
   'Git repository': 'Dépôt git',
-  'Branch or tag': 'Branche ou étiquette',
-  'It runs on {} already, as {}: this deploys it anew.':
-    'Elle tourne déjà sur {}, sous le nom {} : ceci la redéploie.',
-  'It moves to {}.': 'Elle passe sur {}.',
-  'Node that runs it': 'Nœud qui la fait tourner',
-  'Node that keeps a copy of its data, and can take over':
-    'Nœud qui garde une copie de ses données et peut la reprendre',
-  'To how it was until {}': 'À son état jusqu’au {}',
-  'To confirm type {}': 'Pour confirmer, tapez {}',
-  'Not now': 'Pas maintenant',
-  'See what it would do': 'Voir ce que cela ferait',
-  'Looks at what it would do. Nothing is changed yet.':
-    'Regarde ce que cela ferait. Rien n’est encore changé.',
-  'About {} are to be sent, most of it while the app runs.':
-    'Environ {} sont à envoyer, pour la plupart pendant que l’application tourne.',
-  'Visitors wait about {}, as the last time.': 'Les visiteurs attendent environ {}, comme la dernière fois.',
+  'Branch or tag': 'Branche ou tag',
+  'This app already runs on {} as {}. It will be redeployed.':
+    'Cette application s’exécute déjà sur {} sous le nom {}. Elle sera redéployée.',
+  'It will also be moved to {}.': 'Elle sera aussi déplacée vers {}.',
+  'Master: runs the app': 'Maître : exécute l’application',
+  'Slave: stores a replica for failover': 'Esclave : héberge une réplique pour le basculement',
+  'Choose a node': 'Choisir un nœud',
+  None: 'Aucun',
+  'Source app': 'Application source',
+  'Choose an app': 'Choisir une application',
+  'Roll back to the state as of {}': 'Revenir à l’état du {}',
+  'Code and data': 'Code et données',
+  'Code only (keep the current data)': 'Code uniquement (conserver les données actuelles)',
+  'Data only': 'Données uniquement',
+  'Also move the replicas, because the node is leaving the cluster':
+    'Déplacer aussi les répliques, car le nœud quitte le cluster',
+  'Type {} to confirm': 'Saisissez {} pour confirmer',
+  Enable: 'Activer',
+  Disable: 'Désactiver',
+  Cancel: 'Annuler',
+  'Show the plan': 'Afficher le plan',
+  'Computing the plan. Nothing has changed yet.': 'Calcul du plan. Rien n’a encore été modifié.',
+  'About {} will be transferred, most of it while the app is still running.':
+    'Environ {} seront transférés, pour l’essentiel pendant que l’application est encore en service.',
+  'Requests will be held for about {}, as they were last time.':
+    'Les requêtes seront mises en attente pendant environ {}, comme la dernière fois.',
 
-  // What is under way, and what was done
-  'Under way': 'En cours',
-  'given up': 'abandonné',
-  'did not work': 'a échoué',
-  'done in {}': 'fait en {}',
+  // Operations and history
+  Operation: 'Opération',
+  'Running operations': 'Opérations en cours',
+  'done in {}': 'terminé en {}',
   '{} on {}': '{} sur {}',
-  'looks at what is to be done': 'regarde ce qu’il y a à faire',
-  'It may have gone on where nobody could be asked: the {} says how it ended.':
-    'Elle a peut-être continué là où l’on ne pouvait plus demander : l’{} dit comment elle a fini.',
-  'Give up, and undo it': 'Abandonner, et défaire',
-  Close: 'Fermer',
-  'What it wrote last': 'Ce qu’elle a écrit en dernier',
-  'Its own page, to share': 'Sa propre page, à partager',
-  'Its steps': 'Ses étapes',
-  'Its steps are not known any more.': 'Ses étapes ne sont plus connues.',
-  'Nothing yet.': 'Rien encore.',
+  'computing the plan': 'calcul du plan',
+  'The operation may have continued after the connection was lost. See the {} for its outcome.':
+    'L’opération a pu se poursuivre après la perte de la connexion. Consultez l’{} pour connaître son résultat.',
+  'Cancel and undo': 'Interrompre et annuler',
+  'Recent output': 'Dernières lignes de sortie',
+  'Shareable link': 'Lien à partager',
+  'Show the steps': 'Afficher les étapes',
+  'The steps of this operation are no longer available.':
+    'Les étapes de cette opération ne sont plus disponibles.',
+  'No operations yet.': 'Aucune opération pour l’instant.',
   '{} from {} to {}': '{} de {} à {}',
-  '{} {}, after {}': '{} : {}, après {}',
+  '{} {} after {}': '{} : {} après {}',
 
-  // Users
-  'sees all, changes nothing': 'voit tout, ne change rien',
-  'deploys, moves, restores and destroys apps': 'déploie, déplace, restaure et supprime des applications',
-  'also makes users': 'crée aussi des utilisateurs',
-  'sees the status alone': 'ne voit que l’état',
-  "There is none yet: whoever has an operator's certificate may do everything.":
-    'Il n’y en a pas encore : qui a un certificat d’opérateur peut tout faire.',
+  // Users page
+  'can view everything, but change nothing': 'peut tout consulter, sans rien modifier',
+  'can deploy, move, restore and destroy apps':
+    'peut déployer, déplacer, restaurer et supprimer des applications',
+  'can also manage users': 'peut aussi gérer les utilisateurs',
+  'can view only the status': 'peut uniquement consulter l’état',
+  'No users exist yet. Anyone with an operator certificate has full access.':
+    'Aucun utilisateur n’existe encore. Tout détenteur d’un certificat d’opérateur dispose d’un accès complet.',
+  'Access through single sign-on groups': 'Accès via les groupes de l’authentification unique',
   '{}, blocked': '{}, bloqué',
   Block: 'Bloquer',
   Unblock: 'Débloquer',
-  Remove: 'Retirer',
-  'Remove {} and {}': 'Retirer {} et {}',
-  'Has {}': 'A {}',
+  Remove: 'Supprimer',
+  'Remove {} and {}': 'Supprimer {} et {}',
+  'Apps: {}': 'Applications : {}',
   Token: 'Jeton',
-  'from {}': 'du {}',
-  'until {}': 'au {}',
-  'Take back': 'Reprendre',
+  'created {}': 'créé le {}',
+  'valid until {}': 'valide jusqu’au {}',
+  Revoke: 'Révoquer',
   '30 days': '30 jours',
   '90 days': '90 jours',
-  'a year': 'un an',
-  'until it is taken back': 'jusqu’à ce qu’il soit repris',
-  'What it is for': 'À quoi il sert',
-  'How long it counts': 'Combien de temps il vaut',
-  'Make a token': 'Créer un jeton',
-  'The token of {}, which is not shown again: {}': 'Le jeton de {}, qui ne sera plus montré : {}',
-  'Somebody new': 'Quelqu’un de nouveau',
+  '1 year': '1 an',
+  'until revoked': 'jusqu’à révocation',
+  Description: 'Description',
+  Validity: 'Validité',
+  'Create a token': 'Créer un jeton',
+  'Copy the token for {} now. It will not be shown again: {}':
+    'Copiez maintenant le jeton de {}. Il ne sera plus affiché : {}',
+  'Add a user': 'Ajouter un utilisateur',
   Name: 'Nom',
-  'What he may do': 'Ce qu’il peut faire',
+  Role: 'Rôle',
   Add: 'Ajouter',
-  'A customer, who has apps of his own within limits: {}':
-    'Un client, qui a ses propres applications dans des limites : {}',
+  'To add a tenant, who deploys their own apps within quotas, use the CLI: {}':
+    'Pour ajouter un locataire, qui déploie ses propres applications dans la limite de ses quotas, utilisez la CLI : {}',
 
-  // What is counted
+  // Terminal and files
+  Terminal: 'Terminal',
+  'Terminal in {}': 'Terminal dans {}',
+  'Press Shift+Tab to leave the terminal': 'Maj+Tab pour sortir du terminal',
+  'The shell exited.': 'Le shell s’est terminé.',
+  'The shell exited with status {}.': 'Le shell s’est terminé avec le code {}.',
+  'Open again': 'Rouvrir',
+  'The connection to the shell was lost.': 'La connexion au shell a été perdue.',
+  'Any running command was interrupted.': 'Toute commande en cours a été interrompue.',
+  Files: 'Fichiers',
+  'Files of {}': 'Fichiers de {}',
+  'Point in time': 'Date',
+  Directory: 'Répertoire',
+  'This directory is empty.': 'Ce répertoire est vide.',
+  Download: 'Télécharger',
+  link: 'lien',
+  'The download is incomplete: received {} of {}.': 'Le téléchargement est incomplet : {} reçus sur {}.',
+  'Try again. The node may be shutting down, or the file may have been truncated.':
+    'Réessayez. Le nœud est peut-être en cours d’arrêt, ou le fichier a été tronqué.',
+
+  // Counted nouns and units
   app: 'application',
   apps: 'applications',
   day: 'jour',
   days: 'jours',
+  line: 'ligne',
+  lines: 'lignes',
+  notice: 'remarque',
+  notices: 'remarques',
   request: 'requête',
   requests: 'requêtes',
   snapshot: 'instantané',
@@ -258,136 +347,39 @@ export const FRENCH: Readonly<Record<string, string>> = {
   TB: 'To',
   unknown: 'inconnu',
 
-  // Words of covey's own: operations, how they end, states, roles
+  // Values that peers send: operations, outcomes, states and roles
   deploy: 'déploiement',
   move: 'déplacement',
-  takeover: 'reprise',
+  takeover: 'basculement',
   destroy: 'suppression',
   restore: 'restauration',
-  rollback: 'retour',
+  rollback: 'retour arrière',
   update: 'mise à jour',
-  clone: 'copie',
-  drain: 'vidage',
+  clone: 'clonage',
+  drain: 'drainage',
   drill: 'exercice',
   migrate: 'migration',
   maintenance: 'maintenance',
-  recover: 'rattrapage',
-  done: 'fait',
-  failed: 'échoué',
-  cancelled: 'abandonné',
-  undone: 'défait',
-  undoing: 'se défait',
-  running: 'en marche',
-  starting: 'démarre',
-  restarting: 'redémarre',
+  prove: 'test de restauration',
+  recover: 'récupération',
+  done: 'terminé',
+  failed: 'échec',
+  cancelled: 'interrompu',
+  undone: 'annulé',
+  undoing: 'annulation en cours',
+  running: 'en exécution',
+  starting: 'démarrage',
+  restarting: 'redémarrage',
   created: 'créé',
   paused: 'en pause',
-  exited: 'terminé',
-  completed: 'achevé',
-  dead: 'mort',
-  healthy: 'en bonne santé',
-  unhealthy: 'malade',
+  exited: 'arrêté',
+  completed: 'terminé',
+  dead: 'hors service',
+  healthy: 'sain',
+  unhealthy: 'défaillant',
   viewer: 'lecteur',
   operator: 'opérateur',
   admin: 'administrateur',
-  monitor: 'surveillance',
-  tenant: 'client',
-
-  // A shell, and files
-  Terminal: 'Terminal',
-  'Terminal in {}': 'Terminal dans {}',
-  'Shift+Tab leaves it': 'Maj+Tab en sort',
-  'The shell has ended.': 'Le shell est terminé.',
-  'The shell has ended with {}.': 'Le shell s’est terminé avec {}.',
-  'Open again': 'Rouvrir',
-  'The connection to the shell was lost.': 'La connexion au shell est perdue.',
-  'What ran in it was interrupted.': 'Ce qui y tournait a été interrompu.',
-  Files: 'Fichiers',
-  'Files of {}': 'Fichiers de {}',
-  'As it was': 'État',
-  Folder: 'Dossier',
-  'Nothing is in it.': 'Il est vide.',
-  Download: 'Télécharger',
-  link: 'lien',
-  'Only {} of {} have come.': 'Seuls {} sur {} sont arrivés.',
-  'The node stops, or the file has just become shorter. Try again.':
-    'Le nœud s’arrête, ou le fichier vient d’être raccourci. Réessayez.',
-
-  // Backups
-  'Backups outside of the cluster': 'Sauvegardes hors du cluster',
-  'Asks the store.': 'Interroge le dépôt.',
-  'There is no backup yet.': 'Il n’y a pas encore de sauvegarde.',
-  Backup: 'Sauvegarde',
-  'The newest does not come back: {}': 'La plus récente ne peut pas être restaurée : {}',
-  'That of {} came back into a copy, and answered.':
-    'Celle du {} a été restaurée dans une copie, qui a répondu.',
-  'Restore the backup of {}': 'Restaurer la sauvegarde du {}',
-
-  // Apps by what they have in common
-  Apps: 'Applications',
-  'by node': 'par nœud',
-  'by owner': 'par propriétaire',
-  'by state': 'par état',
-  'Not well': 'Qui vont mal',
-  'In maintenance': 'En maintenance',
-  Well: 'Qui vont bien',
-  'Of no customer': 'D’aucun client',
-
-  // What can be done about a problem
-  'Start it anew': 'Redémarrer',
-  'What runs is stopped and started again, from the same commit, with its data.':
-    'Ce qui tourne est arrêté et redémarré, avec le même commit et ses données.',
-  'Back up now': 'Sauvegarder maintenant',
-  'Its data goes to the store outside of the cluster. The app goes on running.':
-    'Ses données vont au dépôt hors du cluster. L’application continue de tourner.',
-  'Take over {}': 'Reprendre {}',
-
-  // The files of a release
-  Definition: 'Définition',
-  'As in git, beside what runs': 'Dans git, et ce qui tourne',
-  'In git: {}': 'Dans git : {}',
-  'What runs: {}': 'Ce qui tourne : {}',
-  'Reads its files.': 'Lit ses fichiers.',
-
-  // After an upgrade
-  'This page is older than covey is by now.': 'Cette page est plus ancienne que covey à présent.',
-  'Load it anew': 'La recharger',
-
-  'certificate of {} until {}': 'certificat de {} jusqu’au {}',
-
-  Network: 'Réseau',
-
-  'Age of the copy': 'Âge de la copie',
-
-  // A search through logs
-  Logs: 'Journaux',
-  'Look through the logs': 'Parcourir les journaux',
-  '{} in the logs of {} of {}': '{} dans les journaux de {} sur {}',
-  line: 'ligne',
-  lines: 'lignes',
-
-  // Data of another app
-  'Take data of another app': 'Reprendre les données d’une autre application',
-  'App whose data it is': 'Application dont ce sont les données',
-  'Choose an app': 'Choisissez une application',
-  'Its volumes become copies of those that the other one has by the same names. The other one runs on; what this one holds now is kept as a snapshot.':
-    'Ses volumes deviennent des copies de ceux que l’autre a sous les mêmes noms. L’autre continue de tourner ; ce que celle-ci contient est gardé dans un instantané.',
-
-  // An app that follows its branch
-  'Follow the branch': 'Suivre la branche',
-  'Follow no more': 'Ne plus suivre',
-  'Follows {}': 'Suit {}',
-  '{} waits': '{} attend',
-  'What is pushed to {} is deployed by itself.': 'Ce qui est poussé sur {} est déployé automatiquement.',
-  'What is pushed to {} waits until somebody deploys it.':
-    'Ce qui est poussé sur {} attend que quelqu’un le déploie.',
-
-  // Company login
-  'Company login': 'Connexion de l’entreprise',
-  'Sign in by {}': 'Se connecter par {}',
-  'By {} you sign in at': 'Par {}, connectez-vous sur',
-  'Signed in by their groups': 'Connectés par leurs groupes',
-  'Nobody has begun to sign in in this window.': 'Aucune connexion n’a commencé dans cette fenêtre.',
-  'Begin once more.': 'Recommencez.',
-  'Signs you in.': 'Connexion en cours.',
+  monitor: 'supervision',
+  tenant: 'locataire',
 };

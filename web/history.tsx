@@ -15,7 +15,7 @@ export function HistoryPage() {
       <Trouble error={error} isBelow />
       {now && (
         <section class="sheet">
-          {now.operations.length === 0 && <p class="soft">{t('Nothing yet.')}</p>}
+          {now.operations.length === 0 && <p class="soft">{t('No operations yet.')}</p>}
           <Operations operations={now.operations} />
         </section>
       )}
@@ -50,5 +50,5 @@ export const Sentence = ({ operation }: { operation: PastOperation }) => (
 function sentenceOf({ operation, outcome, fromMaster, toMaster, begun, ended }: PastOperation): string {
   const isMoved = fromMaster && toMaster && fromMaster !== toMaster;
   const what = isMoved ? t('{} from {} to {}', word(operation), fromMaster, toMaster) : word(operation);
-  return t('{} {}, after {}', what, word(outcome), length(ended - begun));
+  return t('{} {} after {}', what, word(outcome), length(ended - begun));
 }

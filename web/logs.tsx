@@ -70,10 +70,10 @@ export function Logs({ app }: { app: string }) {
   return (
     <>
       <label class="filter">
-        <span class="unseen">{t('Only lines with')}</span>
+        <span class="unseen">{t('Filter lines')}</span>
         <input
           type="search"
-          placeholder={t('Only lines with')}
+          placeholder={t('Filter lines')}
           value={wanted}
           onInput={({ currentTarget }) => setWanted(currentTarget.value)}
         />
@@ -84,7 +84,7 @@ export function Logs({ app }: { app: string }) {
         ref={box}
         // biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys
         tabIndex={0}
-        aria-label={t('Log')}
+        aria-label={t('Logs')}
         onScroll={({ currentTarget: { scrollTop, scrollHeight, clientHeight } }) => {
           isAtEnd.current = scrollHeight - scrollTop - clientHeight < 20;
         }}

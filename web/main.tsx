@@ -69,17 +69,17 @@ function Pages() {
             ),
           )}
           {isOfNode && (
-            <button type="button" class="quiet" title={me && t('You are {}', me.name)} onClick={signOut}>
+            <button type="button" class="quiet" title={me && t('Signed in as {}', me.name)} onClick={signOut}>
               {t('Sign out')}
             </button>
           )}
         </nav>
         <label class="search">
-          <span class="unseen">{t('Find anything')}</span>
+          <span class="unseen">{t('Search')}</span>
           <input
             ref={search}
             type="search"
-            placeholder={t('Find anything')}
+            placeholder={t('Search')}
             value={wanted}
             onInput={({ currentTarget }) => find(currentTarget.value)}
           />
@@ -98,7 +98,7 @@ function Pages() {
           <Trouble error={error} />
         )}
         {cluster === undefined && error === undefined && (
-          <p class="soft">{t('Asks the cluster how it is.')}</p>
+          <p class="soft">{t('Loading the cluster status…')}</p>
         )}
         {page === 'app' ? (
           <AppPage name={about} cluster={cluster} onAct={onAct} isTenant={me?.role === 'tenant'} />
@@ -130,9 +130,9 @@ function Pages() {
 const Renewal = () =>
   useIsOld() && (
     <p role="status" class="notices">
-      {t('This page is older than covey is by now.')}{' '}
+      {t('covey was upgraded after this page was loaded.')}{' '}
       <button type="button" onClick={() => location.reload()}>
-        {t('Load it anew')}
+        {t('Reload')}
       </button>
     </p>
   );

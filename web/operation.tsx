@@ -50,7 +50,7 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
   const isRunning = !isOver && past === undefined;
   return (
     <>
-      <h1>{now ? titleOf(now) : t('What was done')}</h1>
+      <h1>{now ? titleOf(now) : t('Operation')}</h1>
       <p>
         <a href={pageOf(app)}>{app}</a>
         {past && (
@@ -68,7 +68,7 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
       ) : (
         !isLost && <Trouble error={error} isBelow />
       )}
-      {isLost && <p class="soft">{t('Its steps are not known any more.')}</p>}
+      {isLost && <p class="soft">{t('The steps of this operation are no longer available.')}</p>}
       {now && (
         <section class="sheet whole">
           {isRunning && <p role="status">{wordOf(now)}</p>}

@@ -37,7 +37,7 @@ export function Running() {
         {last && `${titleOf(last)}: ${wordOf(last)}`}
       </p>
       {shown.length > 0 && (
-        <section class="under-way" aria-label={t('Under way')}>
+        <section class="under-way" aria-label={t('Running operations')}>
           {shown.map((operation) => (
             <One key={operation.id} operation={operation} />
           ))}
@@ -59,11 +59,11 @@ export const titleOf = ({ plan, method }: Operation) =>
 
 export function wordOf(operation: Operation): string {
   const { ended, error, begun, plan } = operation;
-  if (error) return error.code === 'cancelled' ? t('given up') : t('did not work');
+  if (error) return error.code === 'cancelled' ? t('cancelled') : t('failed');
   if (ended !== undefined) return t('done in {}', length(ended - begun));
   const now = nowOf(operation);
   if (now) return t('{} on {}', now.title, now.node);
-  return plan ? '' : t('looks at what is to be done');
+  return plan ? '' : t('computing the plan');
 }
 
 function One({ operation }: { operation: Operation }) {
@@ -90,7 +90,7 @@ function One({ operation }: { operation: Operation }) {
       {error?.code === 'unavailable' && plan && (
         <p>
           {rich(
-            'It may have gone on where nobody could be asked: the {} says how it ended.',
+            'The operation may have continued after the connection was lost. See the {} for its outcome.',
             <a href="#/history">{t('history')}</a>,
           )}
         </p>
@@ -98,7 +98,7 @@ function One({ operation }: { operation: Operation }) {
       <Trouble error={refusal} />
       {ended === undefined ? (
         <button type="button" onClick={() => tell('cancel')}>
-          {t('Give up, and undo it')}
+          {t('Cancel and undo')}
         </button>
       ) : (
         <button type="button" onClick={() => tell('forget')}>
@@ -111,7 +111,7 @@ function One({ operation }: { operation: Operation }) {
       <Steps operation={operation} />
       {plan && SHARED.includes(method) && (
         <p>
-          <a href={stepsOf(plan.app, id)}>{t('Its own page, to share')}</a>
+          <a href={stepsOf(plan.app, id)}>{t('Shareable link')}</a>
         </p>
       )}
     </details>
@@ -125,16 +125,14 @@ function Requests({ load: { span, requests, failed, longest } }: { load: Load })
   return (
     <>
       <p class={sum(failed) > 0 ? 'warning' : 'well'}>
-        {sum(failed) === 0
-          ? t('{}, and none failed', all)
-          : t('{}, and {} failed', all, numeral(sum(failed)))}
+        {sum(failed) === 0 ? t('{}, none failed', all) : t('{}, {} failed', all, numeral(sum(failed)))}
       </p>
       <Charts
         curves={[
           {
             title: t('Requests'),
             numbers: requests.map((each) => (each / span) * 1_000),
-            say: (value) => t('{} a second', numeral(value)),
+            say: (value) => t('{} per second', numeral(value)),
           },
           { title: t('Failed'), numbers: failed, say: numeral, isBad: sum(failed) > 0 },
           { title: t('Longest wait'), numbers: longest, say: (value) => `${numeral(value)} ms` },
@@ -167,7 +165,7 @@ export function Output({ operation: { output } }: { operation: Operation }) {
   useEffect(() => written.current?.scrollTo(0, written.current.scrollHeight), [output.length]);
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys
-    <section class="log" ref={written} tabIndex={0} aria-label={t('What it wrote last')}>
+    <section class="log" ref={written} tabIndex={0} aria-label={t('Recent output')}>
       {output.join('\n')}
     </section>
   );

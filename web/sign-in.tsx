@@ -47,14 +47,14 @@ export function SignIn() {
       {why && <Trouble error={{ code: '', message: why, hint: '' }} />}
       <Trouble error={refusal} />
       {provider && (
-        <section class="sheet" aria-label={t('Company login')}>
+        <section class="sheet" aria-label={t('Single sign-on')}>
           {sites.includes(location.origin) ? (
             <button type="button" class="main" onClick={() => begin().catch(setRefusal)}>
-              {t('Sign in by {}', provider)}
+              {t('Sign in with {}', provider)}
             </button>
           ) : (
             <p>
-              {t('By {} you sign in at', provider)}{' '}
+              {t('To sign in with {}, go to', provider)}{' '}
               {sites.map((site) => (
                 <a key={site} href={site}>
                   {site}
@@ -73,7 +73,7 @@ export function SignIn() {
           {t('Sign in')}
         </button>
         <p class="soft">
-          {rich('Who runs the cluster makes one for you: {}', <code>covey token add NAME</code>)}
+          {rich('An admin of the cluster can create a token for you: {}', <code>covey token add NAME</code>)}
         </p>
       </form>
     </Frame>
@@ -92,8 +92,8 @@ export function SignedIn() {
     const finish = async () => {
       if (tried === null) {
         throw {
-          ...{ code: 'denied', message: t('Nobody has begun to sign in in this window.') },
-          hint: t('Begin once more.'),
+          ...{ code: 'denied', message: t('No sign-in was started in this tab.') },
+          hint: t('Sign in again.'),
         };
       }
       const { kept, place } = JSON.parse(tried) as { kept: object; place: string };
@@ -111,7 +111,7 @@ export function SignedIn() {
   return (
     <Frame>
       <Trouble error={refusal} />
-      {refusal ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signs you in.')}</p>}
+      {refusal ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signing in…')}</p>}
     </Frame>
   );
 }

@@ -28,7 +28,7 @@ export function Terminal({ place, onClose }: { place: Place; onClose: () => void
     setEnd(undefined);
     void run({ app, container, node }, box.current as HTMLDivElement, ended.signal).then(
       (exitCode) =>
-        setEnd(exitCode === 0 ? t('The shell has ended.') : t('The shell has ended with {}.', exitCode)),
+        setEnd(exitCode === 0 ? t('The shell exited.') : t('The shell exited with status {}.', exitCode)),
       (thrown: unknown) => {
         if (!ended.signal.aborted) setError(thrown as Refusal);
       },
@@ -39,7 +39,7 @@ export function Terminal({ place, onClose }: { place: Place; onClose: () => void
     <section class="sheet shell" aria-label={t('Terminal in {}', container)}>
       <header class="title">
         <h2>{container}</h2>
-        <span class="soft">{t('Shift+Tab leaves it')}</span>
+        <span class="soft">{t('Press Shift+Tab to leave the terminal')}</span>
         {(error || end) && (
           <button type="button" onClick={() => setTurn(turn + 1)}>
             {t('Open again')}
@@ -98,7 +98,7 @@ async function run(place: Place, box: HTMLElement, signal: AbortSignal): Promise
     }
     throw new Refusal({
       ...{ code: 'unavailable', message: t('The connection to the shell was lost.') },
-      hint: t('What ran in it was interrupted.'),
+      hint: t('Any running command was interrupted.'),
     });
   };
   return await Promise.race([listen(), failed.promise]);

@@ -31,7 +31,7 @@ export function PastUse({ use: { now }, node }: { use: Use; node: string }) {
   const curves = [
     { title: t('CPU'), numbers: past.cpu, say: (value: number) => `${numeral(value)} %` },
     { title: t('Memory'), numbers: past.memoryMb, say: (value: number) => size(value * 1_000_000) },
-    { title: t('Age of the copy'), numbers: past.lagS, say: (value: number) => length(value * 1_000) },
+    { title: t('Replica age'), numbers: past.lagS, say: (value: number) => length(value * 1_000) },
   ];
   const known = curves.filter(({ numbers }) => numbers.some((each) => each >= 0));
   return known.length > 0 ? <Charts curves={known} timeOf={timesOf(now.since, past.cpu.length)} /> : null;
@@ -44,7 +44,7 @@ export function Requests({ use: { now, error } }: { use: Use }) {
   const { sites, since, problems } = now;
   const site = sites.find(({ host }) => host === wanted) ?? sites[0];
   const rate = (value: number) =>
-    value > 0 && value < 0.1 ? t('{} a minute', numeral(value * 60)) : t('{} a second', numeral(value));
+    value > 0 && value < 0.1 ? t('{} per minute', numeral(value * 60)) : t('{} per second', numeral(value));
   return (
     <>
       {sites.length > 1 && (
@@ -71,7 +71,7 @@ export function Requests({ use: { now, error } }: { use: Use }) {
               say: (value, at) => t('{} of {}', numeral(value), many(site.requests[at] ?? 0, 'request')),
             },
             {
-              title: t('95 of 100 answered within'),
+              title: t('95th percentile response time'),
               numbers: site.slowMs.map((each, at) => ((site.requests[at] ?? 0) > 0 ? each : -1)),
               say: (value) => (value < 1_000 ? `${value} ms` : length(value)),
             },
@@ -79,9 +79,7 @@ export function Requests({ use: { now, error } }: { use: Use }) {
           timeOf={timesOf(since, site.requests.length)}
         />
       ) : (
-        <p class="soft">
-          {t('Nobody has asked for it in the last 24 hours, as far as its nodes have counted.')}
-        </p>
+        <p class="soft">{t('No requests were recorded in the last 24 hours.')}</p>
       )}
       {problems.map((text) => (
         <p key={text} class="soft">

@@ -12,10 +12,10 @@ import { many, moment } from './words.ts';
 
 /** What somebody may do, for who chooses it; a tenant needs limits, which the command takes. */
 const ROLES = {
-  viewer: t('sees all, changes nothing'),
-  operator: t('deploys, moves, restores and destroys apps'),
-  admin: t('also makes users'),
-  monitor: t('sees the status alone'),
+  viewer: t('can view everything, but change nothing'),
+  operator: t('can deploy, move, restore and destroy apps'),
+  admin: t('can also manage users'),
+  monitor: t('can view only the status'),
 } as const;
 
 /** Who may do what, for admins. */
@@ -41,7 +41,7 @@ export function UsersPage() {
       <Trouble error={error} isBelow />
       <Trouble error={refusal} />
       {now?.users.length === 0 && (
-        <p class="soft">{t("There is none yet: whoever has an operator's certificate may do everything.")}</p>
+        <p class="soft">{t('No users exist yet. Anyone with an operator certificate has full access.')}</p>
       )}
       {now?.users.map((user) => (
         <One
@@ -52,8 +52,8 @@ export function UsersPage() {
         />
       ))}
       {others.length > 0 && (
-        <section class="sheet" aria-label={t('Signed in by their groups')}>
-          <h2>{t('Signed in by their groups')}</h2>
+        <section class="sheet" aria-label={t('Access through single sign-on groups')}>
+          <h2>{t('Access through single sign-on groups')}</h2>
           <Tokens tokens={others} change={change} titleOf={({ user, note }) => `${user}, ${note}`} />
         </section>
       )}
@@ -87,7 +87,7 @@ function One({ user, tokens, change }: { user: User; tokens: readonly Token[]; c
         )}
       </header>
       {error && <p class="warning">{error}</p>}
-      {apps.length > 0 && <p class="soft">{t('Has {}', apps.join(', '))}</p>}
+      {apps.length > 0 && <p class="soft">{t('Apps: {}', apps.join(', '))}</p>}
       <Tokens tokens={tokens} change={change} />
       {!blocked && <NewToken user={name} />}
     </section>
@@ -111,11 +111,11 @@ function Tokens({
             {titleOf(token)} <span class="soft">{token.id}</span>
           </span>
           <span class="soft">
-            {t('from {}', moment(token.since))}
-            {token.until > 0 && `, ${t('until {}', moment(token.until))}`}
+            {t('created {}', moment(token.since))}
+            {token.until > 0 && `, ${t('valid until {}', moment(token.until))}`}
           </span>
           <button type="button" onClick={() => change('RemoveToken', { id: token.id })}>
-            {t('Take back')}
+            {t('Revoke')}
           </button>
         </li>
       ))}
@@ -127,8 +127,8 @@ function Tokens({
 const PERIODS = [
   [t('30 days'), 30],
   [t('90 days'), 90],
-  [t('a year'), 365],
-  [t('until it is taken back'), 0],
+  [t('1 year'), 365],
+  [t('until revoked'), 0],
 ] as const;
 const DAY = 24 * 60 * 60;
 
@@ -156,11 +156,11 @@ function NewToken({ user }: { user: string }) {
     <>
       <form class="row" onSubmit={onSubmit}>
         <label>
-          {t('What it is for')}
+          {t('Description')}
           <input name="note" required maxLength={200} autocomplete="off" />
         </label>
         <label>
-          {t('How long it counts')}
+          {t('Validity')}
           <select name="days">
             {PERIODS.map(([title, days]) => (
               <option key={title} value={days}>
@@ -169,13 +169,13 @@ function NewToken({ user }: { user: string }) {
             ))}
           </select>
         </label>
-        <button type="submit">{t('Make a token')}</button>
+        <button type="submit">{t('Create a token')}</button>
       </form>
       <Trouble error={refusal} />
       <div role="status">
         {text && (
           <p class="token">
-            {rich('The token of {}, which is not shown again: {}', user, <code>{text}</code>)}
+            {rich('Copy the token for {} now. It will not be shown again: {}', user, <code>{text}</code>)}
           </p>
         )}
       </div>
@@ -193,14 +193,14 @@ function Add({ change }: { change: Change }) {
   };
   return (
     <section class="sheet">
-      <h2>{t('Somebody new')}</h2>
+      <h2>{t('Add a user')}</h2>
       <form class="row" onSubmit={onSubmit}>
         <label>
           {t('Name')}
           <input name="name" required autocomplete="off" spellcheck={false} />
         </label>
         <label>
-          {t('What he may do')}
+          {t('Role')}
           <select name="role">
             {Object.entries(ROLES).map(([role, about]) => (
               <option key={role} value={role}>
@@ -215,7 +215,7 @@ function Add({ change }: { change: Change }) {
       </form>
       <p class="soft">
         {rich(
-          'A customer, who has apps of his own within limits: {}',
+          'To add a tenant, who deploys their own apps within quotas, use the CLI: {}',
           <code>covey user add NAME --role tenant</code>,
         )}
       </p>

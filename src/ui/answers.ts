@@ -214,9 +214,9 @@ export async function readPages(folder: URL): Promise<Pages> {
     const packed = await Promise.all(files.map((text) => pack(text.replace(VERSION, version))));
     return { version, files: new Map(packed.map((file, at) => [names[at] ?? '', file])) };
   } catch (cause) {
-    throw new CoveyError('not-found', `The pages are not there: ${String(cause)}`, {
+    throw new CoveyError('not-found', `Cannot read the files of the web UI: ${String(cause)}.`, {
       cause,
-      hint: 'In a checkout make them: npm run build',
+      hint: 'In a checkout, run `npm run build` to create them.',
     });
   }
 }
@@ -226,7 +226,7 @@ async function bodyOf(request: IncomingMessage): Promise<object> {
     const body: unknown = JSON.parse(await text(request));
     if (typeof body === 'object' && body !== null) return body;
   }
-  throw new CoveyError('invalid', `A request is an object in JSON, of at most ${LONGEST} characters`);
+  throw new CoveyError('invalid', `The request body must be a JSON object of at most ${LONGEST} characters.`);
 }
 
 /** Bytes are text here: lines of logs. Of a terminal's colours nothing is left. */

@@ -39,8 +39,8 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
   /** One at a time: the requests of all come from this machine. */
   async function* drillAlone(request: object, signal: AbortSignal) {
     if (isDrilling) {
-      throw new CoveyError('refused', 'Another drill is under way here.', {
-        hint: 'Begin this one once that has ended.',
+      throw new CoveyError('refused', 'Another drill is already running from this machine.', {
+        hint: 'Wait until it has finished, then try again.',
       });
     }
     isDrilling = true;
@@ -89,8 +89,8 @@ const deadlineOf = (name: string) => (name === 'Plan' ? 15 * 60_000 : 60_000);
 function operationBy(name: string): Method<object, Progress> {
   const method = OPERATIONS.includes(name) ? methods[name] : undefined;
   if (method) return method as Method<object, Progress>;
-  throw new CoveyError('invalid', `${name} is no operation`, {
-    hint: `Those are: ${OPERATIONS.join(', ')}.`,
+  throw new CoveyError('invalid', `The web UI does not support the operation ${name}.`, {
+    hint: `Use one of these operations: ${OPERATIONS.join(', ')}.`,
   });
 }
 
@@ -101,7 +101,7 @@ async function* asked(
   signal: AbortSignal,
 ): AsyncGenerator<object> {
   const method = CALLS.includes(name) ? methods[name] : undefined;
-  if (method === undefined) throw new CoveyError('invalid', `There is no call ${name} for pages`);
+  if (method === undefined) throw new CoveyError('invalid', `The web UI does not support the call ${name}.`);
   if (method.responseStream) return yield* streamOf(peers, method, request, signal);
   const connection = await peers.connection();
   try {

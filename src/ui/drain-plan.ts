@@ -124,23 +124,25 @@ function loadsOf(nodes: readonly Member[], drained: string) {
 function memberOf(name: string, nodes: readonly Member[]): Member {
   const member = nodes.find((each) => each.name === name);
   if (member) return member;
-  throw new CoveyError('not-found', `There is no node ${name}.`, { hint: 'covey nodes lists them.' });
+  throw new CoveyError('not-found', `There is no node ${name}.`, {
+    hint: 'Run `covey nodes` to list the nodes.',
+  });
 }
 
 function assertDrainable({ node, to }: Wanted, nodes: readonly Member[]): void {
   for (const name of to === '' ? [node] : [node, to]) {
     const member = memberOf(name, nodes);
     if (member.state === 'alive') continue;
-    throw new CoveyError('refused', `${name} is not alive: Consul says "${member.state}".`, {
+    throw new CoveyError('refused', `${name} is not alive: its state in Consul is "${member.state}".`, {
       hint:
         name === node
-          ? 'Its apps cannot be moved. Bring it back, or let their slaves take over: covey deploy --from-replica.'
-          : 'Name another node, or none.',
+          ? 'Bring the node back to move its apps. Or fail them over with `covey deploy --from-replica`, which loses the writes since the last replication.'
+          : 'Specify another node with `--to`, or omit `--to`.',
     });
   }
   if (node === to) {
-    throw new CoveyError('invalid', `${node} cannot be emptied to itself.`, {
-      hint: 'Name another node with --to, or none.',
+    throw new CoveyError('invalid', `Cannot drain ${node} to itself.`, {
+      hint: 'Specify another node with `--to`, or omit `--to`.',
     });
   }
 }
@@ -161,23 +163,23 @@ export function assertSpared(
     );
     if (short === undefined) continue;
     const { service, members, well } = short;
-    const hint = `covey app ${name} says which one is not well. Mend that first.`;
+    const hint = `Run \`covey app ${name}\` to find the unhealthy members, and fix them first.`;
     if (well === 1)
       throw new CoveyError(
         'refused',
-        `${node} has the last member of ${service} of ${name} that is well, of ${members}: only it may have all rows.`,
+        `${node} runs the last healthy member of service ${service} of ${name} (${members} members in total). This member may have the only complete copy of the data.`,
         { hint },
       );
     throw new CoveyError(
       'refused',
-      `${node} has one of the last ${well} members of ${service} of ${name} that are well, of ${members}: without it nothing is written.`,
+      `${node} runs one of the last ${well} healthy members of service ${service} of ${name} (${members} members in total). Without this member, the service cannot accept writes.`,
       { hint },
     );
   }
 }
 
 function nowhere(): CoveyError {
-  return new CoveyError('refused', 'No other node is there to run the apps.', {
-    hint: 'See covey nodes: one has to be alive, and its peer has to answer.',
+  return new CoveyError('refused', 'No other node is available to run the apps.', {
+    hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable.',
   });
 }

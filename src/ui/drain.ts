@@ -70,8 +70,10 @@ export async function drainSteps(
 
 const titleOf = ({ app, from, to }: Move): string =>
   from.master === to.master
-    ? `replica of ${app} to ${to.slave || 'no node'}`
-    : `${app} from ${from.master}${to.slave ? `, replica on ${to.slave}` : ''}`;
+    ? to.slave
+      ? `move the replica of ${app} to ${to.slave}`
+      : `stop replicating ${app}`
+    : `move ${app} from ${from.master}${to.slave ? `, replica on ${to.slave}` : ''}`;
 
 /**
  * Moves one app after the other. Where one fails the others are moved all the same, and the end
@@ -113,7 +115,7 @@ export async function* drain(calls: Calls, request: object, signal: AbortSignal)
   }
   if (failed.length === 0) return;
   throw new CoveyError('failed', `${failed.length} of ${moves.length} apps are still on ${plan.app}.`, {
-    hint: `Mend what was in the way of ${failed.join(', ')}, and drain it again: that goes on with them.`,
+    hint: `Fix the errors of ${failed.join(', ')}, then drain ${plan.app} again to move the remaining apps.`,
   });
 }
 

@@ -80,35 +80,39 @@ function elsewhere({ name, master, slave }: Known, living: readonly Member[]): s
   const idlest = others.toSorted((a, b) => a.masters - b.masters || (a.name < b.name ? -1 : 1));
   const chosen = others.find((each) => each.name === slave) ?? idlest[0];
   if (chosen) return chosen.name;
-  throw new CoveyError('refused', `No other node is alive that ${name} could be moved to.`, {
-    hint: 'See covey nodes, or leave the move out with --redeploy-only.',
+  throw new CoveyError('refused', `Cannot move ${name}: no other node is available.`, {
+    hint: 'Run `covey nodes` to check the nodes, or use `--redeploy-only` to skip the move.',
   });
 }
 
 function named(to: string, { name, master }: Known, nodes: readonly Member[]): string {
   const member = nodes.find((each) => each.name === to);
   if (!member)
-    throw new CoveyError('not-found', `There is no node ${to}.`, { hint: 'covey nodes lists them.' });
+    throw new CoveyError('not-found', `There is no node ${to}.`, {
+      hint: 'Run `covey nodes` to list the nodes.',
+    });
   if (member.state !== 'alive') {
-    throw new CoveyError('refused', `${to} is not alive: Consul says "${member.state}".`, {
-      hint: 'Name another node, or none.',
+    throw new CoveyError('refused', `${to} is not alive: its state in Consul is "${member.state}".`, {
+      hint: 'Specify another node with `--to`, or omit `--to`.',
     });
   }
   if (to !== master) return to;
-  throw new CoveyError('invalid', `${name} is on ${to} already.`, { hint: 'Name another node, or none.' });
+  throw new CoveyError('invalid', `${name} already runs on ${to}.`, {
+    hint: 'Specify another node with `--to`, or omit `--to`.',
+  });
 }
 
 /** @throws CoveyError `refused` for an app that no visitor reaches */
 export function drillable(app: App, wanted: string | undefined): Site[] {
   const sites = sitesOf(app.urls, wanted);
   if (sites.length === 0) {
-    throw new CoveyError('refused', `${app.name} has no site that visitors could be sent to.`, {
-      hint: 'A drill is for apps with a CADDYFILE whose site address is the name of a host.',
+    throw new CoveyError('refused', `${app.name} has no site that the drill can send requests to.`, {
+      hint: 'Run the drill on an app whose CADDYFILE has a hostname as its site address.',
     });
   }
   if (!app.maintenance) return sites;
   throw new CoveyError('refused', `${app.name} is in maintenance.`, {
-    hint: `covey maintenance off ${app.name} ends it.`,
+    hint: `Run \`covey maintenance off ${app.name}\` first.`,
   });
 }
 

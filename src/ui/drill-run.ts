@@ -4,7 +4,7 @@ import type { Lane } from '../drill/look.ts';
 import { newRecorder, type Sample, type Summary } from '../drill/report.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
-import { singleLine } from '../output-block.ts';
+import { joinSentences, singleLine } from '../output-block.ts';
 import type { Drill, Phase } from './drill-plan.ts';
 
 /** Who does a drill, and tells of it. */
@@ -70,9 +70,13 @@ const BEFOREHAND = 'before';
 /** What the load itself breaks is not to be blamed on what is done under it. */
 function assertCarried({ requests, failed }: Summary, rate: number): void {
   if (failed === 0) return;
-  throw new CoveyError('refused', `${failed} of ${requests} requests failed before anything was done.`, {
-    hint: `The app or this machine does not carry ${rate} requests a second: give a lower --rate.`,
-  });
+  throw new CoveyError(
+    'refused',
+    `${failed} of ${requests} requests failed before the drill changed anything.`,
+    {
+      hint: `Use a lower \`--rate\`. The app or this machine cannot handle ${rate} requests per second.`,
+    },
+  );
 }
 
 async function runPhase(phase: Phase, app: App, driller: Driller): Promise<void> {
@@ -111,7 +115,7 @@ export async function bringHome(
   const how = `covey move ${name} --to ${master} ${slave === '' ? '--no-slave' : `--slave ${slave}`} --same-commit`;
   // What is being undone now ends later than this command.
   if (driller.signal.aborted)
-    return advised(failure, `Unless covey app ${name} says that it is on ${master}: ${how}`);
+    return advised(failure, `Run \`covey app ${name}\`. If the app is not on ${master}, run \`${how}\`.`);
   try {
     if ((await driller.master()) === master) return failure;
     driller.onPhase({ phase: 'home', master });
@@ -120,7 +124,10 @@ export async function bringHome(
   } catch (thrown) {
     return advised(
       failure,
-      `${name} could not be brought back to ${master} (${singleLine(asCoveyError(thrown).message)}): ${how}`,
+      joinSentences([
+        `Cannot move ${name} back to ${master}: ${singleLine(asCoveyError(thrown).message)}`,
+        `Run \`${how}\` to retry.`,
+      ]),
     );
   }
 }

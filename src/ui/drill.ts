@@ -74,7 +74,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
     ...{ app: name, sites: sites.map(urlOf), rate: RATE, failures: [] },
     ...planDrill(app, { to: '', redeployOnly: false }, nodes),
   };
-  const titles = { redeploy: 'deploy again', there: 'move there', back: 'move back' };
+  const titles = { redeploy: 'redeploy the app', there: 'move the app', back: 'move the app back' };
   const steps = drill.phases.map(({ phase, master }) => ({
     ...{ id: phase, node: master, title: titles[phase], afterCommit: false },
   }));

@@ -91,8 +91,8 @@ export function createOperations(
     },
     cancel: (id) =>
       running.get(id)?.controller.abort(
-        new CoveyError('cancelled', 'It was given up.', {
-          hint: 'It is being undone now, or finished if it had got too far. The history says which, once it has ended.',
+        new CoveyError('cancelled', 'The operation was cancelled.', {
+          hint: 'Check the history for the outcome. covey is undoing the operation, or finishing it if it has already committed.',
         }),
       ),
     forget: (id) => all.set(all.get().filter((each) => each.id !== id || running.has(id))),

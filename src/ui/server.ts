@@ -31,7 +31,7 @@ export async function serveUi(
   const enter = (given: string) => {
     const said = Buffer.from(given);
     if (said.length !== own.length || !timingSafeEqual(said, own))
-      throw new CoveyError('denied', 'This is the key of another covey ui');
+      throw new CoveyError('denied', 'This key belongs to another `covey ui` process.');
     return { ...desk, signal: closing.signal, [Symbol.dispose]: () => undefined };
   };
   const answers = createAnswers({ pages: async () => pages, enter, refusal: 403 });
@@ -43,9 +43,9 @@ export async function serveUi(
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) =>
       reject(
-        new CoveyError('unavailable', `The pages can't be served at 127.0.0.1:${port}: ${cause.message}`, {
+        new CoveyError('unavailable', `Cannot serve the web UI at 127.0.0.1:${port}: ${cause.message}.`, {
           cause,
-          hint: 'Choose another port by --port.',
+          hint: 'Choose another port with `--port`.',
         }),
       ),
     );

@@ -63,7 +63,7 @@ export function createTerminals(
       const { id, typed, size: resize } = inputSchema.parse(request);
       const keys = open.get(id);
       if (keys === undefined) {
-        throw new CoveyError('not-found', 'This terminal has ended.', { hint: 'Open another one.' });
+        throw new CoveyError('not-found', 'This terminal is closed.', { hint: 'Open a new terminal.' });
       }
       const input = resize ? { resize } : { stdin: Buffer.from(typed ?? '') };
       // Where it ends meanwhile nobody reads the rest.

@@ -52,9 +52,13 @@ async function bringData(calls: TryOutCalls, from: string, to: string, wait: boo
     await calls.migrate({ source: named(from), target: named(to), ...how });
   } catch (cause) {
     const { code, message } = asCoveyError(cause);
-    throw new CoveyError(code, `${to} runs, but without the data of ${from}: ${message}`, {
-      cause,
-      hint: `covey migrate ${from} ${to} brings it.`,
-    });
+    throw new CoveyError(
+      code,
+      `Preview ${to} is running, but copying the data of ${from} failed: ${message}`,
+      {
+        cause,
+        hint: `Run \`covey migrate ${from} ${to}\` to copy the data.`,
+      },
+    );
   }
 }

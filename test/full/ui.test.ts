@@ -117,8 +117,8 @@ it('deploys an app, with its plan before and its steps as they go', async () => 
   await named('button', 'Deploy an app').click();
   await page.locator('::-p-aria(Git repository)').fill(app.http);
   await page.locator('::-p-aria(Branch or tag)').fill('master');
-  await page.locator('::-p-aria(Node that runs it)').fill('node1');
-  await page.locator('::-p-aria(Node that keeps a copy of its data, and can take over)').fill('node2');
+  await page.locator('::-p-aria(Master: runs the app)').fill('node1');
+  await page.locator('::-p-aria(Slave: stores a replica for failover)').fill('node2');
   await page.locator('dialog details').wait();
   expect(await barriers('deploy')).toEqual([]);
   await confirm();
@@ -130,9 +130,9 @@ it('shows the cluster, the app, and what it writes', async () => {
   await page.locator('.apps a').wait();
   expect(await barriers('cluster')).toEqual([]);
   await named('link', HOST).click();
-  await says('Time line');
+  await says('Timeline');
   await says('ready');
-  await says('95 of 100 answered within'); // what was asked of it through node3
+  await says('95th percentile response time'); // what was asked of it through node3
   expect(await barriers('app')).toEqual([]);
   await named('link', 'History').click();
   await page.locator('.history li').wait();
@@ -150,8 +150,8 @@ it('opens a shell in a container, and shows the files of a volume', async () => 
   await says('done42');
   await named('button', 'Files of data').click();
   await named('button', 'greeting').wait();
-  await page.locator('summary ::-p-text(As in git, beside what runs)').click();
-  await says('What runs: covey.compose.yml');
+  await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
+  await says('Deployed: covey.compose.yml');
   await says('covey-kept/'); // the image, by its identity
 });
 
@@ -163,7 +163,7 @@ it('makes users and their tokens', async () => {
   await named('button', 'Add').click();
   await page.locator('section[aria-label=guest] input').fill('a look');
   expect(await barriers('users')).toEqual([]); // before there is a token to see
-  await page.locator('section[aria-label=guest] ::-p-text(Make a token)').click();
+  await page.locator('section[aria-label=guest] ::-p-text(Create a token)').click();
   await page.locator('section[aria-label=guest] .token').wait();
   const made = await page.evaluate(
     "document.querySelector('section[aria-label=guest] .token code').textContent",
@@ -180,7 +180,7 @@ it('moves an app that is dragged to another node', async () => {
   const card = await page.locator(`::-p-xpath(//li[@draggable and .//a[text()="${HOST}"]])`).waitHandle();
   const target = await page.locator('::-p-xpath(//article[.//h2="node2"])').waitHandle();
   await target.drop(card);
-  await says('are to be sent');
+  await says('will be transferred');
   await confirm();
   await eventually(
     () => record(app.name),
@@ -193,7 +193,7 @@ it('moves an app that is dragged to another node', async () => {
 
 it('goes back to a release', async () => {
   await named('link', HOST).click();
-  await page.locator('.states ::-p-text(Go back)').click();
+  await page.locator('.states ::-p-text(Roll back)').click();
   await confirm();
   const own = '//details[.//b[starts-with(., "rollback ")]]';
   await page.locator(`::-p-xpath(${own}//span[starts-with(., "done in")])`).wait();

@@ -13,8 +13,10 @@ const RUNS = 'covey.compose.yml';
 /** Its compose file as git has it, beside that by which it runs; read once somebody wants to see. */
 export const Definition = ({ app, release }: { app: string; release: string }) => (
   <section class="sheet">
-    <h2>{t('Definition')}</h2>
-    <More title={t('As in git, beside what runs')}>{() => <Both key={release} app={app} />}</More>
+    <h2>{t('Compose file')}</h2>
+    <More title={t('Compare the file in git with the deployed file')}>
+      {() => <Both key={release} app={app} />}
+    </More>
   </section>
 );
 
@@ -30,7 +32,7 @@ function Both({ app }: { app: string }) {
       const inGit = IN_GIT.filter((name) => names.has(name)).slice(0, 1);
       const found = [
         ...inGit.map((name) => ({ name, title: t('In git: {}', name) })),
-        ...(names.has(RUNS) ? [{ name: RUNS, title: t('What runs: {}', RUNS) }] : []),
+        ...(names.has(RUNS) ? [{ name: RUNS, title: t('Deployed: {}', RUNS) }] : []),
       ];
       return await Promise.all(
         found.map(async ({ name, title }) => ({ title, text: await textOf(app, name, signal) })),
@@ -39,7 +41,7 @@ function Both({ app }: { app: string }) {
     look().then(setFiles, (thrown: Refusal) => !signal.aborted && setError(thrown));
     return () => ended.abort();
   }, [app]);
-  if (!files) return error ? <Trouble error={error} /> : <p class="soft">{t('Reads its files.')}</p>;
+  if (!files) return error ? <Trouble error={error} /> : <p class="soft">{t('Loading the files…')}</p>;
   return (
     <div class="beside">
       {files.map(({ title, text }) => (

@@ -48,29 +48,29 @@ export function Timeline({ app, releases, snapshots, master, onAct }: Props) {
   );
   const row = (point: Point) => <Row key={`${point.kind} ${keyOf(point)}`} point={point} onAct={onAct} />;
   return (
-    <section class="sheet" aria-label={t('Time line')}>
+    <section class="sheet" aria-label={t('Timeline')}>
       <header class="title">
-        <h2>{t('Time line')}</h2>
+        <h2>{t('Timeline')}</h2>
         <label class="choice">
           <input
             type="checkbox"
             checked={isOutside}
             onChange={({ currentTarget }) => setIsOutside(currentTarget.checked)}
           />
-          {t('Backups outside of the cluster')}
+          {t('Show backups')}
         </label>
       </header>
       <Trouble error={error} isBelow />
       <Trouble error={refusal} />
       <p role="status" class="soft">
-        {isAsking && t('Asks the store.')}
-        {isOutside && !isAsking && !refusal && backups.length === 0 && t('There is no backup yet.')}
+        {isAsking && t('Querying the backup store…')}
+        {isOutside && !isAsking && !refusal && backups.length === 0 && t('No backups yet.')}
       </p>
       {proof && proof.error !== '' && (
-        <p class="warning">{t('The newest does not come back: {}', proof.error)}</p>
+        <p class="warning">{t('The test restore of the newest backup failed: {}', proof.error)}</p>
       )}
       {proof && proof.at > 0 && (
-        <p class="soft">{t('That of {} came back into a copy, and answered.', moment(proof.at))}</p>
+        <p class="soft">{t('The backup of {} passed a test restore.', moment(proof.at))}</p>
       )}
       <ol class="states">{points.slice(0, FIRST).map(row)}</ol>
       {points.length > FIRST && (
@@ -119,20 +119,20 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
         <Line at={point.at} by={operation}>
           <b>
             {t('Release {}', release.commit.slice(0, 10))}
-            {release.movedTo ? `, ${t('went on {}', release.movedTo)}` : ''}
+            {release.movedTo ? `, ${t('moved to {}', release.movedTo)}` : ''}
           </b>
           {isPast ? (
             onAct && (
               <button
                 type="button"
-                aria-label={t('Go back to the release of {}', moment(point.at))}
+                aria-label={t('Roll back to the release of {}', moment(point.at))}
                 onClick={() => onAct({ kind: 'rollback', release })}
               >
-                {t('Go back')}
+                {t('Roll back')}
               </button>
             )
           ) : (
-            <span class="soft">{t('runs')}</span>
+            <span class="soft">{t('running')}</span>
           )}
         </Line>
       );
@@ -195,7 +195,7 @@ const Snapshot = ({ moment: { at, held, operation }, onAct }: { moment: Moment; 
     {onAct && (
       <button
         type="button"
-        aria-label={t('Restore {}', moment(at))}
+        aria-label={t('Restore the snapshot of {}', moment(at))}
         onClick={() => onAct({ kind: 'restore', snapshots: held })}
       >
         {t('Restore')}

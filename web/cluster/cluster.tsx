@@ -128,15 +128,15 @@ const textOf = ({ name, urls, master, slave, owner, repo }: App) =>
 
 const Welcome = ({ onAct }: Pick<Props, 'onAct'>) => (
   <section class="sheet welcome">
-    <h2>{t('No app yet')}</h2>
+    <h2>{t('No apps yet')}</h2>
     <p>
       {t(
-        'An app is a git repository with a compose file. Say where it is, and which node runs it: covey fetches, builds and starts it, and every node serves its site.',
+        'An app is a git repository with a compose file. Enter its URL and choose a node to run it. covey fetches, builds and starts the app, and every node serves its site.',
       )}
     </p>
     {onAct && (
       <button type="button" class="main" onClick={() => onAct({ kind: 'deploy' })}>
-        {t('Deploy the first one')}
+        {t('Deploy your first app')}
       </button>
     )}
   </section>

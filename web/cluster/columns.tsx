@@ -65,8 +65,8 @@ export function NodeColumn({
       <p class="soft">
         {isAway
           ? state === 'alive'
-            ? t('covey does not answer there; its apps may run')
-            : t('does not answer')
+            ? t('peer unreachable; apps may still be running')
+            : t('unreachable')
           : many(node.masters, 'app')}
       </p>
       {load && !isAway && (
@@ -83,7 +83,7 @@ export function NodeColumn({
       {load && <More title={t('Last 24 hours')}>{() => <Day node={name} />}</More>}
       <Cards apps={own} about={about} isAway={isAway} />
       {replicas.length > 0 && (
-        <More title={t('Could take over {}', many(replicas.length, 'app'))}>
+        <More title={t('Failover target for {}', many(replicas.length, 'app'))}>
           {() => (
             <ul class="apps">
               {replicas.map((app) => (
@@ -147,7 +147,7 @@ function Card({
   isAway: boolean;
   isSpread: boolean;
 }) {
-  const { word, isWrong } = isAway ? { word: t('not known'), isWrong: true } : stateOf(app, facts);
+  const { word, isWrong } = isAway ? { word: t('unknown'), isWrong: true } : stateOf(app, facts);
   const operation = changing.get(app.name);
   const deployed = deployedAt(app.deployDate);
   return (
@@ -157,7 +157,7 @@ function Card({
       onDragStart={(event) => event.dataTransfer?.setData('text/plain', app.name)}
     >
       <AppLink app={app} />
-      <span>{operation ? t('{} under way', known(operation)) : word}</span>
+      <span>{operation ? t('{} in progress', known(operation)) : word}</span>
       <small>
         {[
           ...(isSpread ? [t('on {}', app.master)] : []),
@@ -168,10 +168,10 @@ function Card({
       {isAway && onAct && app.slave && isLost(app, nodes) && (
         <button
           type="button"
-          aria-label={t('Take over {}', titleOf(app))}
+          aria-label={t('Fail over {}', titleOf(app))}
           onClick={() => onAct({ kind: 'move', app, isLost: true })}
         >
-          {t('Take over')}
+          {t('Fail over')}
         </button>
       )}
     </li>

@@ -36,7 +36,7 @@ export function Day({ node }: { node: string }) {
     const timer = setInterval(() => document.hidden || look(), AGAIN);
     return () => clearInterval(timer);
   }, [node]);
-  if (its && !its.load) return <p class="soft">{t('Nothing was heard of it yet.')}</p>;
+  if (its && !its.load) return <p class="soft">{t('No data for this node yet.')}</p>;
   const curve = (title: string, numbers: readonly number[]) => ({
     ...{ title, numbers, top: 100 },
     say: (value: number) => `${value} %`,
@@ -53,7 +53,7 @@ export function Day({ node }: { node: string }) {
             {
               title: t('Network'),
               numbers: its.load.networkKb,
-              say: (value) => t('{} a second', size(value * 1_000)),
+              say: (value) => t('{} per second', size(value * 1_000)),
             },
           ]}
           timeOf={timesOf(its.since, its.load.cpu.length)}

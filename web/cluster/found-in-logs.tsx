@@ -52,7 +52,7 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
         <h2>{t('Logs')}</h2>
         {!isWanted && (
           <button type="button" onClick={() => setIsWanted(true)}>
-            {t('Look through the logs')}
+            {t('Search the logs')}
           </button>
         )}
       </header>
@@ -60,7 +60,7 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
         <>
           <p role="status" class="soft">
             {t(
-              '{} in the logs of {} of {}',
+              '{} found in the logs of {} of {}',
               many(lines.length, 'line'),
               numeral(looked),
               many(apps.length, 'app'),

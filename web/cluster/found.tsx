@@ -75,7 +75,7 @@ export function Found({ words, apps }: { words: readonly string[]; apps: readonl
       )}
       {operations.length > 0 && (
         <section class="sheet">
-          <h2>{t('What was done')}</h2>
+          <h2>{t('Operations')}</h2>
           <Operations operations={operations.slice(-MOST)} />
           {operations.length > MOST && <p class="soft">{t('{} more', operations.length - MOST)}</p>}
         </section>
@@ -91,6 +91,6 @@ const Release = ({ release: { app, commit, deployedAt, endedAt } }: { release: P
     <span>
       <a href={pageOf(app)}>{app}</a>: {commit.slice(0, 10)}
     </span>
-    <span class="soft">{endedAt === 0 && t('runs')}</span>
+    <span class="soft">{endedAt === 0 && t('running')}</span>
   </li>
 );

@@ -22,7 +22,7 @@ export interface Group {
 }
 
 /** What needs somebody comes first. */
-const STATES = { wrong: t('Not well'), maintenance: t('In maintenance'), well: t('Well') } as const;
+const STATES = { wrong: t('Unhealthy'), maintenance: t('In maintenance'), well: t('Healthy') } as const;
 
 export function byState(apps: readonly App[], facts: Facts): Group[] {
   const groups = Map.groupBy(apps, (app) =>
@@ -38,4 +38,4 @@ export function byState(apps: readonly App[], facts: Facts): Group[] {
 export const byOwner = (apps: readonly App[]): Group[] =>
   [...Map.groupBy(apps, ({ owner }) => owner)]
     .sort(([a], [b]) => Number(a === '') - Number(b === '') || (a < b ? -1 : 1))
-    .map(([owner, its]) => ({ key: `of ${owner}`, title: owner || t('Of no customer'), apps: its }));
+    .map(([owner, its]) => ({ key: `of ${owner}`, title: owner || t('No tenant'), apps: its }));

@@ -34,12 +34,12 @@ export function Needs({ cluster, onAct }: Props) {
       {wrong.length === 0 ? (
         <p class="well">{t('All is well.')}</p>
       ) : (
-        <section class="needs" aria-label={t('What is wrong')}>
+        <section class="needs" aria-label={t('Problems')}>
           <FirstOf entries={wrong} cluster={cluster} onAct={onAct} />
         </section>
       )}
       {gone.length > 0 && (
-        <section class="gone" aria-label={t('What was wrong')}>
+        <section class="gone" aria-label={t('Resolved problems')}>
           <FirstOf entries={gone} cluster={cluster} onAct={undefined} />
         </section>
       )}
@@ -52,7 +52,7 @@ export const Notices = ({ cluster, onAct }: Props) => {
   const { notices, details } = cluster.status;
   return notices.length === 0 ? null : (
     <details class="notices">
-      <summary>{many(notices.length, 'thing to know', 'things to know')}</summary>
+      <summary>{many(notices.length, 'notice')}</summary>
       <Entries entries={listProblems(notices, details, 'notice')} cluster={cluster} onAct={onAct} />
     </details>
   );
@@ -97,16 +97,16 @@ function Entries({ entries, cluster, onAct }: Props & { entries: readonly Entry[
 
 /** What a button does, and to what. */
 function nameOf(act: Act): string {
-  const title = act.kind === 'move' ? t('Take over') : TITLES[act.kind];
+  const title = act.kind === 'move' ? t('Fail over') : TITLES[act.kind];
   return t('{}: {}', title, act.kind === 'drain' ? act.node : 'app' in act ? titleOf(act.app) : '');
 }
 
 /** Of what lasts. */
 function begun({ since, until, orEarlier = false }: Partial<ProblemTime>): string {
   if (since === undefined || until !== 0) return '';
-  return t('since {}', orEarlier ? t('{} or before', when(since)) : when(since));
+  return t('since {}', orEarlier ? t('{} or earlier', when(since)) : when(since));
 }
 
 /** Of what is gone. */
 const wasSo = ({ since = 0, until = 0 }: Partial<ProblemTime>) =>
-  until > 0 && <b>{t('Was so for {}, until {}:', length(until - since), when(until))} </b>;
+  until > 0 && <b>{t('Resolved at {} after {}:', when(until), length(until - since))} </b>;

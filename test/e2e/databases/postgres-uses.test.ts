@@ -93,7 +93,7 @@ it('while a member is away nothing is done that would end the majority', { timeo
     expect(said.stdout).toContain(`has 2 of 3 healthy members (unhealthy: ${away})`);
     const refused = [
       [['snapshot', app().name, '--stop'], `This stops the member of db on ${MASTER}`],
-      [['drain', leader, '--yes'], 'has one of the last 2 members of db'],
+      [['drain', leader, '--yes'], 'runs one of the last 2 healthy members of service db'],
       [
         ['deploy', app().http, 'master', '--master', MASTER],
         `${away} does not answer, and has a member of db`,
@@ -108,7 +108,9 @@ it('while a member is away nothing is done that would end the majority', { timeo
     const install = ['apt-get', 'install', '--yes', '--reinstall', '--option', 'Dir::Bin::dpkg=/bin/true'];
     const upgrade = (...more: string[]) => on(leader, [...more, ...install, '/tmp/containerd_99_all.deb']);
     await must(leader, 'sh', '-ec', PACKAGE);
-    const reason = { stderr: expect.stringContaining('has one of the last 2 members of db') };
+    const reason = {
+      stderr: expect.stringContaining('runs one of the last 2 healthy members of service db'),
+    };
     expect(await upgrade()).toMatchObject({ exitCode: 100, ...reason });
     expect(await upgrade('env', 'COVEY_GUARD=off')).toMatchObject({ exitCode: 0 });
     // As molly-guard does before a reboot.

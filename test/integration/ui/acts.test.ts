@@ -21,15 +21,15 @@ test('an app goes back to a backup, which the store is asked for only then', asy
     return { backups: [backup], proofs: [{ app, at, error: 'its database is gone' }] };
   };
   await go(`#/app/${APP}`);
-  await says('Time line');
+  await says('Timeline');
   expect(asked).toBe(0);
-  await named('checkbox', 'Backups outside of the cluster').click();
+  await named('checkbox', 'Show backups').click();
   await says('3 GB');
-  await says('The newest does not come back: its database is gone');
-  await says('came back into a copy, and answered.');
+  await says('The test restore of the newest backup failed: its database is gone');
+  await says('passed a test restore.');
   expect(await barriers(page)).toEqual([]);
   await page.locator('button[aria-label^="Restore the backup of"]').click();
-  await says('Its volumes become what they were at');
+  await says('Restores the volumes to their state as of');
   await says(`covey restore ${APP} --from-backup --at 2026-03-01T09:00:00.000Z`);
   await named('button', 'Restore data').click();
   await expect
@@ -54,8 +54,8 @@ test('the time line leads back to a release, and says what went wrong and who di
     '.states li',
     (each) => (each as unknown as { textContent: string }).textContent,
   );
-  expect(first).toContain('deploy failed, after 9 sThe build of web failscarol');
-  await page.locator('.states ::-p-text(Go back)').click();
+  expect(first).toContain('deploy failed after 9 sThe build of web failscarol');
+  await page.locator('.states ::-p-text(Roll back)').click();
   await says(`covey rollback ${APP} --to shop_main.41111-r1`);
   expect(errors).toEqual([]);
 });
@@ -63,7 +63,7 @@ test('the time line leads back to a release, and says what went wrong and who di
 test('what git has stands beside what runs, and is read only once somebody wants to see it', async () => {
   const { page, go, says, named, errors, told } = await opened();
   await go(`#/app/${APP}`);
-  await page.locator('summary ::-p-text(As in git, beside what runs)').click();
+  await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
   await says('In git: compose.yml');
   await says('image: nginx:1');
   await says('covey-kept/shop:0ff1ce');
@@ -71,7 +71,7 @@ test('what git has stands beside what runs, and is read only once somebody wants
   told.WhoAmI = () => ({ name: 'agency', role: 'tenant', limits: null });
   await page.reload(); // a tenant may not see it
   await named('button', 'Deploy').wait();
-  expect(await page.$('::-p-text(As in git, beside what runs)')).toBeNull();
+  expect(await page.$('::-p-text(Compare the file in git with the deployed file)')).toBeNull();
   expect(errors).toEqual([]);
 });
 
@@ -84,12 +84,12 @@ test('an app takes the data of another one, which is chosen', async () => {
     },
   });
   await go(`#/app/${APP}`);
-  await named('button', 'Take data of another app').click();
+  await named('button', 'Copy data from another app').click();
   await page.select('dialog select', 'blog_main.41111');
   await says(`covey migrate blog_main.41111 ${APP}`);
   await page.locator('dialog details').wait(); // the plan comes by itself
   expect(await barriers(page)).toEqual([]);
-  await page.locator('dialog button[type="submit"]::-p-text(Take data of another app)').click();
+  await page.locator('dialog button[type="submit"]::-p-text(Copy data from another app)').click();
   const request = { source: { name: 'blog_main.41111' }, target: { name: APP } };
   await expect.poll(() => wanted).toEqual([{ method: 'Migrate', request: expect.objectContaining(request) }]);
   expect(errors).toEqual([]);
@@ -103,10 +103,10 @@ test('an app is told to follow its branch', async () => {
     return {};
   };
   await go(`#/app/${APP}`);
-  await named('button', 'Follow the branch').click();
-  await says('What is pushed to main is deployed by itself.');
+  await named('button', 'Enable automatic deploys').click();
+  await says('Commits pushed to main will be deployed automatically.');
   expect(await barriers(page)).toEqual([]);
-  await named('button', 'Begin it').click();
+  await named('button', 'Enable').click();
   await expect.poll(() => asked).toEqual([{ app: APP, off: false }]);
   expect(errors).toEqual([]);
 });

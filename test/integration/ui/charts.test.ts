@@ -23,26 +23,26 @@ test('an app shows what its sites were asked, and by keys what that was at any t
     certificates: [{ host: '*.example.com', issuer: 'An Authority', until: Date.now() + 1_000 }],
   });
   await go(APP);
-  await says('certificate of An Authority until');
-  await says('Requests: 1 a second');
-  await says('95 of 100 answered within: 90 ms');
+  await says('certificate from An Authority, valid until');
+  await says('Requests: 1 per second');
+  await says('95th percentile response time: 90 ms');
   await says('node3: it does not answer');
   await says('3 MB');
   await says('CPU: 150 %');
   await says('Memory: 286 MB');
-  await says('Age of the copy: 80 s');
+  await says('Replica age: 80 s');
   const slider = await page.waitForSelector('.charts input');
   await slider?.focus();
   await page.keyboard.press('ArrowLeft');
-  await says('Requests: 2 a second');
+  await says('Requests: 2 per second');
   await says('Errors: 6 of 1,200 requests');
   expect(await slider?.evaluate((each) => each.getAttribute('aria-valuetext'))).toContain(
-    'Requests: 2 a second. Errors: 6 of 1,200 requests. 95 of 100 answered within: 250 ms',
+    'Requests: 2 per second. Errors: 6 of 1,200 requests. 95th percentile response time: 250 ms',
   );
   await page.keyboard.press('ArrowLeft');
-  await says('Requests: not known');
+  await says('Requests: unknown');
   await page.select('.which select', 'www.shop.example.com');
-  await says('Requests: 3 a minute');
+  await says('Requests: 3 per minute');
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
@@ -50,6 +50,6 @@ test('an app shows what its sites were asked, and by keys what that was at any t
 test('a node shows its day', async () => {
   const { page, says } = await opened();
   await page.locator('.node summary ::-p-text(Last 24 hours)').click();
-  await says('at most');
+  await says('peak');
   expect(await barriers(page)).toEqual([]);
 });

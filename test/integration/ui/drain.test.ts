@@ -13,7 +13,7 @@ test('a node is drained from its column, once it was seen what goes where', asyn
     },
   });
   await named('button', 'Drain node2').click();
-  await says('wiki_main.41111 from node2, replica on node2');
+  await says('move wiki_main.41111 from node2, replica on node2');
   expect(await barriers(page)).toEqual([]);
   await says('covey drain node2 --same-commit');
   expect(begun).toEqual([]);

@@ -82,8 +82,8 @@ test('its page shows a chart while it goes', async () => {
   await says('covey drill shop_main.41111');
   await page.locator('dialog .steps li').wait();
   await page.locator('dialog button[type=submit]').click();
-  await says('150 requests, and 2 failed');
-  await says('Requests: 50 a second');
+  await says('150 requests, 2 failed');
+  await says('Requests: 50 per second');
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

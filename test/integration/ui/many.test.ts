@@ -46,11 +46,11 @@ test('apps are grouped by what else they have in common, as somebody has chosen 
     );
   await expect.poll(titles, PATIENT).toEqual(['node1', 'node2', 'node3']);
   await named('radio', 'by owner').click();
-  await expect.poll(titles, PATIENT).toEqual(['agency', 'Of no customer']);
+  await expect.poll(titles, PATIENT).toEqual(['agency', 'No tenant']);
   await named('radio', 'by state').click();
-  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Well']);
+  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Healthy']);
   await page.reload();
-  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Well']);
+  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Healthy']);
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

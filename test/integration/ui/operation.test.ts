@@ -24,7 +24,7 @@ test('a deploy has an address that shows its steps to others, as they go and onc
   goOn.resolve();
   await expect.poll(states).toEqual(Array(6).fill('done'));
   await page.reload();
-  await says('deploy done, after 42 s');
+  await says('deploy done after 42 s');
   await expect.poll(states).toEqual(Array(6).fill('done'));
   expect(errors).toEqual([]);
 });
@@ -33,7 +33,7 @@ test('where nobody knows the steps any more, the history says how it ended', asy
   const { page, go, says } = await opened();
   await go('#/history');
   await page.locator('.history .sick span a ::-p-text(deploy)').click();
-  await says('Its steps are not known any more.');
+  await says('The steps of this operation are no longer available.');
   await says('The healthcheck of web fails since 60 s');
 });
 
@@ -47,8 +47,8 @@ test('a page that was open before an upgrade says so', async () => {
   await named('button', 'Drain node2').click(); // the stream has something to tell
   await page.locator('dialog .steps li').wait();
   await page.locator('dialog button[type=submit]').click();
-  await says('This page is older than covey is by now.');
-  await Promise.all([page.waitForNavigation(), named('button', 'Load it anew').click()]);
+  await says('covey was upgraded after this page was loaded.');
+  await Promise.all([page.waitForNavigation(), named('button', 'Reload').click()]);
   await says('All is well.');
   expect(await page.$('.notices')).toBeNull();
   expect(errors).toEqual([]);

@@ -33,14 +33,14 @@ test('the first page says since when something is wrong, and until when it was',
     ].map((time) => ({ ...time, text: problemText(time.problem) })),
   });
   await page.reload();
-  await says('since 00:01 or before');
+  await says('since 00:01 or earlier');
   const texts = (selector: string) =>
     page.$$eval(`${selector} li`, (all) => all.map((each) => (each as unknown as Node).textContent));
   expect(await texts('.needs')).toEqual([
     `${late.message} since 00:01Run df.`,
-    'node3 is down. since 00:01 or before',
+    'node3 is down. since 00:01 or earlier',
   ]);
-  expect(await texts('.gone')).toEqual(['Was so for 9 days, until 00:01: Consul is unreachable. ']);
+  expect(await texts('.gone')).toEqual(['Resolved at 00:01 after 9 days: Consul is unreachable. ']);
   await page.locator('.needs .fix code').wait();
   await page.locator('.needs a').wait();
   expect(await barriers(page)).toEqual([]);
@@ -57,9 +57,9 @@ test('what can be done about a problem is a button beside it', async () => {
   ];
   told.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
-  await named('button', 'Start it anew: shop.example.com').click();
+  await named('button', 'Restart: shop.example.com').click();
   await says('covey deploy https://git.example.com/shop.git main --same-commit');
-  await named('button', 'Not now').click();
+  await named('button', 'Cancel').click();
   await named('button', 'Back up now: mail.example.com').click();
   await says('covey backup mail_stable.41111');
   await named('button', 'Back up now').wait(); // nothing is to be planned first

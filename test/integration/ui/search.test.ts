@@ -34,8 +34,8 @@ test('a search finds apps, releases and what was done, by whatever is known of t
 test('a search goes through the logs of all apps once somebody wants that', async () => {
   const { page, named, says, errors } = await opened();
   await page.locator('.search input').fill('blog pay');
-  await named('button', 'Look through the logs').click();
-  await says('1 line in the logs of 5 of 5 apps');
+  await named('button', 'Search the logs').click();
+  await says('1 line found in the logs of 5 of 5 apps');
   const found = await page.$$eval('section[aria-label=Logs] li', (all) =>
     all.map((each) => (each as unknown as { textContent: string }).textContent),
   );

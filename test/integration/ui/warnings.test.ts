@@ -23,7 +23,7 @@ test('the plan dialog shows each warning and fix once, and an error keeps its ou
     plan: { app: APP, operation: 'rollback', steps: [], ...warningFields([local('a'), local('b')]) },
   });
   await go(`#/app/${APP}`);
-  await page.locator('.states ::-p-text(Go back)').click();
+  await page.locator('.states ::-p-text(Roll back)').click();
   await says('Replicate it.');
   const shown = await page.evaluate(
     `[...document.querySelectorAll('dialog [role=status] p')].map((each) => each.textContent)`,

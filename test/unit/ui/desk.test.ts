@@ -9,6 +9,8 @@ test('one drill goes at a time, since the requests of all come from here', async
   operations.begin('Drill', { app: 'shop' });
   const next = operations.begin('Drill', { app: 'blog' });
   const isOver = () => operations.all.get().find(({ id }) => id === next)?.error;
-  await expect.poll(isOver).toMatchObject({ code: 'refused', message: 'Another drill is under way here.' });
+  await expect
+    .poll(isOver)
+    .toMatchObject({ code: 'refused', message: 'Another drill is already running from this machine.' });
   expect(operations.all.get().filter(({ ended }) => ended === undefined)).toHaveLength(1);
 });

@@ -91,7 +91,7 @@ describe('a service whose members decide by majority', () => {
     expect(() => plan([db(2)])).toThrow(
       expect.objectContaining({
         code: 'refused',
-        message: expect.stringMatching(/^n1 has one of the last 2 members of db of db/),
+        message: expect.stringMatching(/^n1 runs one of the last 2 healthy members of service db of db/),
       }),
     );
     expect(plan([db(2, { here: [] })]).moves).toEqual([]);
@@ -101,7 +101,8 @@ describe('a service whose members decide by majority', () => {
     expect(() => plan([db(1)])).toThrow(
       expect.objectContaining({
         code: 'refused',
-        message: 'n1 has the last member of db of db that is well, of 3: only it may have all rows.',
+        message:
+          'n1 runs the last healthy member of service db of db (3 members in total). This member may have the only complete copy of the data.',
       }),
     );
     expect(plan([db(1, { here: [] })]).moves).toEqual([]);
@@ -118,25 +119,29 @@ describe('is refused:', () => {
   const dead = [node('n1', 1, 0, 'failed'), node('n2')];
   it.each<[string, Parameters<typeof plan>, object]>([
     ['a node that is none', [[], []], { code: 'not-found', message: 'There is no node n1.' }],
-    ['one that is dead', [[], dead], { code: 'refused', message: 'n1 is not alive: Consul says "failed".' }],
+    [
+      'one that is dead',
+      [[], dead],
+      { code: 'refused', message: 'n1 is not alive: its state in Consul is "failed".' },
+    ],
     [
       'a target that is dead',
       [[], [node('n1'), node('n2', 0, 0, 'left')], { to: 'n2' }],
       {
         code: 'refused',
-        message: 'n2 is not alive: Consul says "left".',
-        hint: 'Name another node, or none.',
+        message: 'n2 is not alive: its state in Consul is "left".',
+        hint: 'Specify another node with `--to`, or omit `--to`.',
       },
     ],
     [
       'itself as the target',
       [[], three, { to: 'n1' }],
-      { code: 'invalid', message: 'n1 cannot be emptied to itself.' },
+      { code: 'invalid', message: 'Cannot drain n1 to itself.' },
     ],
     [
       'the only node',
       [[app('a', 'n1')], [node('n1')]],
-      { code: 'refused', message: 'No other node is there to run the apps.' },
+      { code: 'refused', message: 'No other node is available to run the apps.' },
     ],
   ])('%s', (_, args, error) => {
     expect(() => plan(...args)).toThrow(expect.objectContaining(error));

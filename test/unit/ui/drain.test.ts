@@ -36,16 +36,16 @@ test('a drain shows first what goes where, and what stays', async () => {
   const { calls, requests } = cluster();
   const { plan } = await drainSteps(calls, { node: 'n1' }, signal);
   expect(plan.steps.map(({ title, node }) => `${title} -> ${node}`)).toEqual([
-    'blog from n1, replica on n1 -> n2',
-    'shop from n1 -> n3',
-    'wiki from n1, replica on n1 -> n2',
+    'move blog from n1, replica on n1 -> n2',
+    'move shop from n1 -> n3',
+    'move wiki from n1, replica on n1 -> n2',
   ]);
   expect(plan.warnings).toEqual([
     'n1 keeps the replicas of these apps: mail.',
     'odd is not moved: it cannot be read.',
   ]);
   const all = await drainSteps(calls, { node: 'n1', replicas: true }, signal);
-  expect(all.plan.steps.map(({ title }) => title)).toContain('replica of mail to n3');
+  expect(all.plan.steps.map(({ title }) => title)).toContain('move the replica of mail to n3');
   await expect(drainSteps(calls, { node: 'n9' }, signal)).rejects.toMatchObject({ code: 'not-found' });
   expect(requests).toEqual([]);
 });

@@ -38,7 +38,7 @@ test('what is typed reaches the shell in its order, and what it says comes back 
     { resize: { rows: 50, columns: 132 } },
     { stdin: Buffer.from('exit') },
   ]);
-  await expect(terminals.type({ id, typed: 'x' }, signal)).rejects.toThrow('This terminal has ended.');
+  await expect(terminals.type({ id, typed: 'x' }, signal)).rejects.toThrow('This terminal is closed.');
 });
 
 test('a page that goes ends its shell', async () => {
@@ -46,6 +46,6 @@ test('a page that goes ends its shell', async () => {
   const told = terminals.open(place, signal);
   const { id } = (await next(told)) as { id: string };
   await told.return();
-  await expect(terminals.type({ id, typed: 'x' }, signal)).rejects.toThrow('This terminal has ended.');
+  await expect(terminals.type({ id, typed: 'x' }, signal)).rejects.toThrow('This terminal is closed.');
   await expect(terminals.open({ app: 'shop' }, signal).next()).rejects.toThrow('container');
 });

@@ -13,15 +13,15 @@ const told = (containers: object[], volumes: object[] = []) =>
   } as unknown as Status);
 
 test.each([
-  ['runs', false, app, [{}]],
+  ['running', false, app, [{}]],
   ['starting', false, app, [{}, { health: 'starting' }]],
   ['web, db down', true, app, [{ down: true }, { down: true }, { service: 'db', health: 'unhealthy' }]],
-  ['does not run', true, app, []],
+  ['not running', true, app, []],
   ['in maintenance', false, { ...app, maintenance: true }, [{}]],
-  ['does not run', true, { ...app, state: 'down', maintenance: true }, [{}]],
-  ['not known', true, { ...app, state: 'unknown' }, []],
+  ['not running', true, { ...app, state: 'down', maintenance: true }, [{}]],
+  ['unknown', true, { ...app, state: 'unknown' }, []],
   ['degraded', true, { ...app, state: 'degraded' }, [{}]],
-  ['its record is broken', true, { ...app, error: 'what?' }, [{}]],
+  ['invalid record', true, { ...app, error: 'what?' }, [{}]],
 ])('an app %s', (word, isWrong, of, containers) => {
   expect(stateOf(of, told(containers))).toEqual({ word, isWrong });
 });
@@ -38,9 +38,9 @@ test('a replica is as old as its oldest volume, and another node has no part in 
       replicatedAt: minute === undefined ? 0 : Date.now() - minute * 60_000,
     }));
   const elsewhere = { app: 'shop', replicatedTo: 'node3', replicatedAt: 1 };
-  expect(replicaOf(app, told([], [...ages(2, 5, 3), elsewhere]))).toBe('copy of 5 minutes ago');
-  expect(replicaOf(app, told([], ages(2, undefined)))).toBe('no copy yet');
-  expect(replicaOf(app, told([], [elsewhere]))).toBe('ready to run it');
+  expect(replicaOf(app, told([], [...ages(2, 5, 3), elsewhere]))).toBe('replicated 5 minutes ago');
+  expect(replicaOf(app, told([], ages(2, undefined)))).toBe('no replica yet');
+  expect(replicaOf(app, told([], [elsewhere]))).toBe('ready for failover');
 });
 
 test('what a service takes of a processor shows between two looks, unless it was started anew', () => {
