@@ -94,7 +94,7 @@ case $CONSUL in
   eager) speak=true ;;
   closed) speak=true verify=true policy=deny ;;
   *)
-    echo "CONSUL=$CONSUL: expected open, ready, eager or closed" >&2
+    echo "CONSUL must be open, ready, eager or closed, but is \"$CONSUL\"." >&2
     exit 1
     ;;
 esac

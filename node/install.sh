@@ -1,28 +1,35 @@
 #!/bin/sh
-# Prepares this host as a node of a covey cluster. Run as root; run again at any time, it changes only what is missing or differs.
-# On Debian and Ubuntu it also installs Docker, the Compose plugin and btrfs-progs, as far as they are missing.
+# Prepares this host as a node of a covey cluster. Run it as root. It is safe to run again: it only
+# changes files and settings that are missing or differ. On Debian and Ubuntu it also installs
+# Docker, the Compose plugin and btrfs-progs if they are missing.
 #
 #   node/install.sh --name node1 --address 10.0.0.1 --join 10.0.0.2,10.0.0.3 --expect 3 --encrypt "$(openssl rand -base64 32)"
 #
-#   --name NAME         of the node in the cluster (default: the host's name)
-#   --address IP        that the other nodes use; or:
-#   --interface NAME    the network interface whose first IPv4 address that is
-#   --join IP,IP,...    the other nodes
-#   --expect N          how many nodes elect the first Consul leader (default: 1)
-#   --encrypt KEY       32 random bytes in base64, the same on every node: encrypts Consul's gossip, and makes what nodes know each
-#                       other by in Consul. The variable COVEY_ENCRYPT does it too, which other accounts can't read
-#   --consul closed|open   whom Consul lets in: other nodes and who has the token, or whoever reaches its ports
-#                       (default: as the nodes to join, else closed; a node that is there stays as it is)
-#   --bundle FILE       all of these, and the certificates, as `covey ca bundle` made them; options behind it have the last word
-#   --start             build the peer's image if it is not there, and start the node's services
-#   --certificates acme|internal   where sites get their certificates from (default: acme)
-#   --insecure          no certificates between peers: for a cluster of one on a developer's machine
-#   --store-file PATH   file that becomes the BTRFS store where /var/lib/buttervolume is on no BTRFS
-#                       (default: /var/lib/buttervolume.img)
-#   --store-size SIZE   its size, which is taken from the disk at once (default: 50G, or 70 % of what is free if that is less)
-#   --storage-only      folders and store, nothing that needs Docker
+#   --name NAME         set the name of the node in the cluster (default: the hostname)
+#   --address IP        set the address at which the other nodes reach this node
+#   --interface NAME    use the first IPv4 address of this interface instead of --address
+#   --join IP,IP,...    join the nodes at these addresses
+#   --expect N          wait for N nodes before electing the first Consul leader (default: 1)
+#   --encrypt KEY       encrypt Consul's gossip with this key, and derive Consul's token and
+#                       certificates from it. Use the same 32 random bytes in base64 on every
+#                       node. To hide the key from other accounts, set COVEY_ENCRYPT instead
+#   --consul closed|open
+#                       allow only nodes and token holders to access Consul (closed), or anyone
+#                       who can reach its ports (open). An existing node keeps its setting
+#                       (default: the same as the nodes to join, otherwise closed)
+#   --bundle FILE       read the settings above and the certificates from a file that
+#                       `covey ca bundle` created. Later options override the file
+#   --start             build the peer image if it is missing, and start the node's services
+#   --certificates acme|internal
+#                       choose the issuer of site certificates (default: acme)
+#   --insecure          disable TLS between peers, for a single-node development cluster
+#   --store-file PATH   create the volume store in this file if /var/lib/buttervolume is not on
+#                       BTRFS (default: /var/lib/buttervolume.img)
+#   --store-size SIZE   set the size of that file, which is allocated immediately
+#                       (default: 50G, or 70% of the free space if that is less)
+#   --storage-only      set up only the directories and the volume store, without Docker
 #
-# Options are kept in /etc/covey/node.env and need not be given again.
+# The settings are saved in /etc/covey/node.env, so later runs do not need them again.
 set -eu
 
 here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
@@ -39,7 +46,7 @@ storage_only='' start='' bundle='' join_only=''
 # Of a bundle: settings, then each file behind its name.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
-[ "$(id -u)" = 0 ] || die 'run this as root'
+[ "$(id -u)" = 0 ] || die 'This script must run as root.'
 # shellcheck source=/dev/null
 [ ! -e $etc/node.env ] || . $etc/node.env
 [ -z "$NAME" ] || CONSUL=${CONSUL:-open}
@@ -54,11 +61,11 @@ while [ $# -gt 0 ]; do
       exit 0
       ;;
     --*)
-      [ $# -ge 2 ] || die "$1 needs a value (see --help)"
+      [ $# -ge 2 ] || die "Option \`$1\` requires a value. See \`--help\`."
       case $1 in
         --bundle)
           bundle=$2
-          [ -r "$bundle" ] && [ -n "$(part node.key)" ] || die "$bundle is no bundle: make one with covey ca bundle"
+          [ -r "$bundle" ] && [ -n "$(part node.key)" ] || die "$bundle is not a readable join bundle. Create one with \`covey ca bundle\`."
           NAME=$(setting NAME) ADDRESS=$(setting ADDRESS) JOIN=$(setting JOIN) EXPECT=$(setting EXPECT)
           ENCRYPT=$(setting ENCRYPT) CERTIFICATES=$(setting CERTIFICATES)
           join_only=${JOIN:+true}
@@ -75,26 +82,26 @@ while [ $# -gt 0 ]; do
         --certificates) CERTIFICATES=$2 ;;
         --store-file) STORE_FILE=$2 ;;
         --store-size) STORE_SIZE=$2 ;;
-        *) die "unknown option $1 (see --help)" ;;
+        *) die "Unknown option \`$1\`. See \`--help\`." ;;
       esac
       shift
       ;;
-    *) die "unexpected argument $1 (see --help)" ;;
+    *) die "Unexpected argument \`$1\`. See \`--help\`." ;;
   esac
   shift
 done
 ENCRYPT=${ENCRYPT:-${COVEY_ENCRYPT-}}
 for value in "$NAME" "$ADDRESS" "$INTERFACE" "$JOIN" "$EXPECT" "$ENCRYPT" "$CONSUL" "$GOSSIP" "$CERTIFICATES" "$INSECURE" "$STORE_FILE" "$STORE_SIZE"; do
   case $value in
-    *[!A-Za-z0-9._:,/+=-]*) die "not a valid value: $value" ;;
+    *[!A-Za-z0-9._:,/+=-]*) die "Invalid value \"$value\". Use only letters, digits and these characters: . _ : , / + = -" ;;
   esac
 done
-case $CERTIFICATES in '' | acme | internal) ;; *) die '--certificates: acme or internal' ;; esac
-case $CONSUL in '' | open | closed | ready | eager) ;; *) die '--consul: closed or open; on the way from open to closed ready, then eager (docs/guides/secure-consul.md)' ;; esac
-case $EXPECT in *[!0-9]*) die '--expect: a number' ;; esac
+case $CERTIFICATES in '' | acme | internal) ;; *) die '`--certificates` must be acme or internal.' ;; esac
+case $CONSUL in '' | open | closed | ready | eager) ;; *) die '`--consul` must be closed or open. To close an open cluster, use ready, then eager, then closed (see docs/guides/secure-consul.md).' ;; esac
+case $EXPECT in *[!0-9]*) die '`--expect` must be a number.' ;; esac
 # A node that joins others and elects itself would be refused by them.
 if [ -n "$JOIN" ] && [ "${EXPECT:-1}" -lt 2 ]; then
-  die '--join needs --expect N: the same number, 2 or more, on every node'
+  die '`--join` requires `--expect N`. Use the same number, 2 or more, on every node.'
 fi
 
 # write FILE MODE < content: by temporary file and rename, only if it differs.
@@ -105,15 +112,15 @@ write() {
     rm "$1.new"
   else
     mv "$1.new" "$1"
-    say "wrote $1"
+    say "Wrote $1"
   fi
 }
 
 # The node's services cannot run on these kinds of Docker. look.sh has the same test.
 check_docker() {
   case $(PATH=$PATH:/snap/bin docker info --format '{{.DockerRootDir}} {{.SecurityOptions}}' 2> /dev/null) in
-    /var/snap/*) die "Docker is the snap, which cannot read covey's files: move its containers to Docker from apt first" ;;
-    *name=userns*) die "Docker uses userns-remap, which forbids the host network that covey's services need: use another machine" ;;
+    /var/snap/*) die "Docker is installed as a snap, which cannot read covey's files. Move its containers to Docker from apt first." ;;
+    *name=userns*) die "Docker uses userns-remap, which forbids the host network that covey's services need. Use another machine." ;;
   esac
 }
 
@@ -150,7 +157,7 @@ packages() {
   docker compose version > /dev/null 2>&1 || set -- "$@" compose
   [ $# -gt 0 ] || return 0
   # One list that is not to be had, such as that of another program, hinders nothing that the others have.
-  update_lists || say 'not all lists of packages are to be had: goes on with those that are there'
+  update_lists || say 'Cannot update all package lists. Continuing with the available lists.'
   wanted=''
   for package in "$@"; do
     case $package in
@@ -164,7 +171,7 @@ packages() {
   # shellcheck disable=SC2086
   set -- $wanted
   [ $# -gt 0 ] || return 0
-  say "installs $*"
+  say "Installing $*"
   # Another Docker's packages would have to go for some of these, and its containers with them.
   apt install -q -y --no-install-recommends --no-remove "$@"
 }
@@ -214,21 +221,21 @@ make_store() {
   chmod 600 "$1.new"
   if [ "$size" -gt "$free" ] || [ "$size" -lt $((gib / 4)) ]; then
     rm "$1.new"
-    die "no store of ${STORE_SIZE:-256M or more} can be made in $1: $((free / 1024 / 1024)) MiB are free there. Make room, or give another --store-size or --store-file"
+    die "Cannot create a volume store of ${STORE_SIZE:-256M or more} in $1: the disk has $((free / 1024 / 1024)) MiB free, and the minimum size is 256M. Free disk space, or change \`--store-size\` or \`--store-file\`."
   fi
   mkfs.btrfs -q "$1.new"
   # It keeps what is written already. Not every filesystem can do it.
   if ! problem=$(LC_ALL=C fallocate -l "$size" "$1.new" 2>&1); then
     case $problem in
-      *'not supported'*) say "$1 stays sparse: see that its disk never gets full, or BTRFS turns read-only" ;;
+      *'not supported'*) say "$1 stays sparse because its file system cannot preallocate space. Do not let its disk fill up, or BTRFS becomes read-only." ;;
       *)
         rm "$1.new" # what it got until then is room that others need
-        die "no store of $((size / 1024 / 1024)) MiB can be made in $1: $problem. Make room, or give another --store-size or --store-file"
+        die "Cannot create a volume store of $((size / 1024 / 1024)) MiB in $1: $problem. Free disk space, or change \`--store-size\` or \`--store-file\`."
         ;;
     esac
   fi
   mv "$1.new" "$1"
-  say "made a BTRFS of $((size / 1024 / 1024)) MiB in $1"
+  say "Created a BTRFS volume store of $((size / 1024 / 1024)) MiB in $1"
 }
 
 # What an app leaves in a volume is no program with root's rights on the host, and no device. And what is deleted in a store that has
@@ -258,14 +265,14 @@ keep_allocated() {
     # shellcheck disable=SC2046
     set -- $(df -P -B 1 "$file" | awk 'NR == 2 { print $2, $4 }')
     if [ $(($2 - missing)) -lt $(($1 * 15 / 100)) ]; then
-      say "$file is sparse, and its disk has no space for the missing $((missing / 1024 / 1024)) MiB: free space, then run this again"
+      say "$file is sparse, and its disk has no space for the missing $((missing / 1024 / 1024)) MiB. Free disk space, then run this script again."
       return 0
     fi
     if ! problem=$(LC_ALL=C fallocate -l "$(stat -L -c %s "$file")" "$file" 2>&1); then
-      say "$file stays sparse, so BTRFS turns read-only if its disk fills up: $problem"
+      say "$file stays sparse, so BTRFS becomes read-only if its disk fills up: $problem"
       return 0
     fi
-    say "allocated the missing $((missing / 1024 / 1024)) MiB of $file"
+    say "Allocated the missing $((missing / 1024 / 1024)) MiB of $file"
   fi
   fstab=$(readlink -f /etc/fstab)
   updated=$(awk "$fstab_entry"' {
@@ -285,21 +292,21 @@ storage() {
   if ! is_btrfs && [ -n "$listed" ]; then
     # The node has a store. A new, empty one must not be mounted in its place.
     mount $store && is_btrfs ||
-      die "cannot mount the store $listed on $store as BTRFS: see dmesg. Do not format it. If it is lost for good, remove its line from /etc/fstab"
-    say "mounted $listed on $store"
+      die "Cannot mount the volume store $listed on $store as BTRFS. Run \`dmesg\` to find the cause. Do not format the store. If it is permanently lost, remove its line from /etc/fstab."
+    say "Mounted $listed on $store"
   elif ! is_btrfs; then
-    command -v mkfs.btrfs > /dev/null || die "$store is on no BTRFS, and mkfs.btrfs is missing: install btrfs-progs"
+    command -v mkfs.btrfs > /dev/null || die "$store is not on BTRFS, and mkfs.btrfs is missing. Install btrfs-progs."
     if [ ! -e "$file" ]; then
-      [ -z "$(ls -A $store)" ] || die "$store is on no BTRFS but holds files: move them away, or mount a BTRFS there"
+      [ -z "$(ls -A $store)" ] || die "$store is not on BTRFS and is not empty. Move its files elsewhere, or mount a BTRFS file system there."
       make_store "$file"
     fi
     options=$(store_options "$file")
     mount -o "$options" "$file" $store
-    is_btrfs || die "$store is still on no BTRFS"
-    say "mounted $file on $store"
+    is_btrfs || die "$store is not on BTRFS after mounting $file."
+    say "Mounted $file on $store"
     if [ -d /run/systemd/system ]; then
       echo "$file $store btrfs $options,nofail,x-systemd.before=docker.service 0 0" >> /etc/fstab
-      say "added $store to /etc/fstab"
+      say "Added $store to /etc/fstab"
     fi
   fi
   keep_allocated
@@ -312,9 +319,9 @@ storage() {
 find_address() {
   if [ -z "$ADDRESS" ] && [ -n "$INTERFACE" ]; then
     ADDRESS=$(ip -4 -o address show dev "$INTERFACE" scope global | awk '{ sub("/.*", "", $4); print $4; exit }')
-    [ -n "$ADDRESS" ] || die "interface $INTERFACE has no IPv4 address"
+    [ -n "$ADDRESS" ] || die "Interface $INTERFACE has no IPv4 address. Specify another \`--interface\`, or use \`--address\`."
   fi
-  [ -n "$ADDRESS" ] || die 'which address do the other nodes use? Give --address or --interface'
+  [ -n "$ADDRESS" ] || die 'The address of this node is not set. Specify `--address` or `--interface`.'
 }
 
 # Whom the nodes to join let in: closed, open, or nothing where none answers. Only bash opens connections by itself; a server that is
@@ -342,13 +349,13 @@ doors() {
   elif [ -z "$CONSUL" ]; then
     CONSUL=$(others)
     [ "$CONSUL" != closed ] || [ -n "$ENCRYPT" ] ||
-      die 'the nodes to join let in nobody without their key: give it by --encrypt KEY (ENCRYPT in /etc/covey/node.env there)'
+      die 'The nodes to join require their Consul key. Specify `--encrypt KEY`, with the value of ENCRYPT from /etc/covey/node.env on one of them.'
     # Nobody answers: those of a bundle are open if it does not say otherwise, and others are begun together with this one.
     if [ -z "$CONSUL" ]; then
       if [ -n "$ENCRYPT" ] && [ -z "$bundle" ]; then CONSUL=closed; else CONSUL=open; fi
     fi
   fi
-  [ "$CONSUL" = open ] || [ -n "$ENCRYPT" ] || die "--consul $CONSUL needs --encrypt KEY, the same on every node"
+  [ "$CONSUL" = open ] || [ -n "$ENCRYPT" ] || die "\`--consul $CONSUL\` requires \`--encrypt KEY\`. Use the same key on every node."
   # The key is new to a cluster that had none: who has it must still hear the others.
   case $CONSUL in
     ready) [ -n "$before" ] || GOSSIP=plain ;;
@@ -374,7 +381,7 @@ STORE_FILE=$STORE_FILE
 STORE_SIZE=$STORE_SIZE
 END
   export NAME ADDRESS JOIN EXPECT ENCRYPT CONSUL GOSSIP
-  consul=$(sh "$here/consul.sh" $etc/consul) || die "Consul's configuration can't be made"
+  consul=$(sh "$here/consul.sh" $etc/consul) || die 'Cannot generate the Consul configuration.'
   printf '%s\n' "$consul" | write $etc/consul/node.json 600
   # A bundle adds a node to an existing cluster. Two such nodes must not elect a leader between them while the others are off.
   # The peer maintains this file from then on.
@@ -420,9 +427,9 @@ END
 # The package starts Docker where it may, which it does not where no init system runs.
 engine() {
   answers && return
-  command -v docker > /dev/null || die 'Docker is missing: install it, then run this again'
+  command -v docker > /dev/null || die 'Docker is not installed. Install it, then run this script again.'
   if [ -d /run/systemd/system ]; then
-    systemctl enable --now docker || die 'Docker does not start: journalctl -u docker says why'
+    systemctl enable --now docker || die 'Cannot start Docker. Run `journalctl -u docker` to find the cause.'
   elif ! service docker start; then
     # Its script asks for limits that a container may not have.
     setsid dockerd > /var/log/docker.log 2>&1 < /dev/null &
@@ -430,7 +437,7 @@ engine() {
   tries=0
   until answers; do
     tries=$((tries + 1))
-    [ $tries -le 240 ] || die 'no Docker Engine answers: /var/log/docker.log or journalctl -u docker says why'
+    [ $tries -le 240 ] || die 'Docker Engine is not responding. Check /var/log/docker.log or run `journalctl -u docker`.'
     sleep 0.5
   done
 }
@@ -443,7 +450,7 @@ image() {
   if present=$(docker image inspect --format "$label" covey/peer:latest 2> /dev/null); then
     [ -n "$made_of" ] && [ "$present" != "$made_of" ] || return 0
   fi
-  say "builds the peer's image"
+  say 'Building the peer image'
   docker build --label "covey.made-of=$made_of" --tag covey/peer:latest "$here/.."
 }
 
@@ -464,8 +471,8 @@ compose() {
   container=$(docker create covey/peer:latest)
   docker cp "$container:/usr/libexec/docker/cli-plugins/docker-compose" $plugins/docker-compose
   docker rm "$container" > /dev/null
-  docker compose version > /dev/null 2>&1 || die 'docker compose is missing: install the Compose plugin'
-  say "took docker compose from the peer's image"
+  docker compose version > /dev/null 2>&1 || die '`docker compose` is not available. Install the Compose plugin.'
+  say 'Installed the Compose plugin from the peer image'
 }
 
 # Containers must not send larger packets than the way out takes.
@@ -474,7 +481,7 @@ network() {
   device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
   mtu=$(cat "/sys/class/net/$device/mtu" 2> /dev/null || echo 1500)
   docker network create --opt "com.docker.network.driver.mtu=$mtu" cluster_default > /dev/null
-  say 'made the Docker network cluster_default'
+  say 'Created the Docker network cluster_default'
 }
 
 [ -n "$storage_only" ] || check_docker
@@ -492,7 +499,7 @@ for each in /var/lib/docker /var/lib/containerd; do [ -e "$each" ] || mkdir -m 7
 network
 compose
 if [ -z "$INSECURE" ] && [ ! -e $etc/tls/node.pem ]; then
-  say "certificates are missing: \`covey ca init\` once, \`covey ca issue $NAME --san $ADDRESS\`, then put ca.pem, node.pem and node.key into $etc/tls"
+  say "The node certificate is missing. Run \`covey ca init\` (once per cluster) and \`covey ca issue $NAME --san $ADDRESS\`, then copy ca.pem, node.pem and node.key to $etc/tls."
 fi
 # When Consul was started, and whether it has read the settings of now: it does so when it starts, and an earlier call may have
 # broken off before that.
@@ -500,16 +507,16 @@ consul() { docker inspect --format '{{.State.StartedAt}}' covey-consul 2> /dev/n
 settled() { [ "$(docker exec covey-consul cat /tmp/settings 2> /dev/null)" = "$(cksum < $etc/consul/node.json)" ]; }
 started=$(consul)
 if [ -z "$start" ]; then
-  say 'ready: docker compose up -d'
-  [ -z "$started" ] || settled || say 'Consul runs by other settings than it has now: then docker restart covey-consul'
+  say 'The host is ready. Run `docker compose up -d` to start the node.'
+  [ -z "$started" ] || settled || say 'Consul is running with outdated settings. Also run `docker restart covey-consul` to apply the new ones.'
   exit 0
 fi
 image
-say "starts the node's services"
+say "Starting the node's services"
 docker compose --project-directory "$here/.." up --detach --quiet-pull
 # Both read their settings when they start.
 if [ "$started" = "$(consul)" ] && ! settled; then
-  say 'restarts Consul and the peer, whose settings have changed'
+  say 'Restarting Consul and the peer because their settings changed'
   docker restart covey-consul covey-peer > /dev/null
 fi
-say 'started: covey doctor says how this node is, covey nodes who is there'
+say 'Started the node. Run `covey doctor` to check it, and `covey nodes` to list the nodes.'

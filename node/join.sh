@@ -10,7 +10,7 @@ log=/var/log/covey-install.log
 umask 077
 exec 9> /run/covey-install.lock
 flock -n 9 || {
-  echo 'install: an earlier call is still at work; waits for its end'
+  echo 'install: Waiting for an earlier installation to finish'
   flock 9
 }
 bundle=''

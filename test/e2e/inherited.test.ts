@@ -159,7 +159,7 @@ describe('an app of the original, where peers are started', () => {
       'absent',
     ]);
     await must('node1', 'rm', `${folder}/covey-absent.json`);
-    expect(stderr).toContain('the peer of covey does not run on this node');
+    expect(stderr).toContain('the covey peer is not running on this node');
     // Docker looks for a driver that is not there at all for 15 s.
     expect(Date.now() - began).toBeLessThan(10_000);
   });
