@@ -136,13 +136,14 @@ export async function ready(container: string, signal?: AbortSignal): Promise<vo
       if (exitCode === 0) return true;
       if (stderr.includes('is not running')) {
         last = await docker(['logs', '--tail', '20', container]).catch(String);
-        throw new Error(`${container} ended while it started:\n${last}`);
+        throw new Error(`${container} exited during startup:\n${last}`);
       }
       return undefined;
     },
     {
       timeout: 120_000,
-      describe: () => `${container} did not become ready; see docker logs ${container}`,
+      describe: () =>
+        `${container} did not become ready. Run \`docker logs ${container}\` to find the cause.`,
       ...(signal && { signal }),
     },
   );

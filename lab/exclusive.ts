@@ -15,7 +15,11 @@ export async function exclusive<T>(
   signal: AbortSignal | undefined,
   work: () => Promise<T>,
 ): Promise<T> {
-  const server = await acquire(`\0${name}`, () => log(`waiting for another ${name} command to end`), signal);
+  const server = await acquire(
+    `\0${name}`,
+    () => log(`Waiting for another ${name} command to finish`),
+    signal,
+  );
   try {
     return await work();
   } finally {

@@ -50,7 +50,10 @@ export async function ensureGitServer(imageId: string, address: string): Promise
       ]).catch(() => undefined); // asked again; the wait itself says when it takes too long
       return probe === undefined ? undefined : true;
     },
-    { timeout: 30_000, describe: () => `the git server does not answer; see docker logs ${names.git}` },
+    {
+      timeout: 30_000,
+      describe: () => `The git server is not responding. Run \`docker logs ${names.git}\` to find the cause.`,
+    },
   );
   const [id, knownHosts] = await Promise.all([
     mustExec(names.git, ['cat', `${keys}/id`]),
@@ -73,18 +76,17 @@ export interface Published {
  */
 export async function publishFolder(folder: string, name: string, branch = 'master'): Promise<Published> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.endsWith('.git')) {
-    throw new CoveyError(
-      'invalid',
-      `not a repository's name: ${name} (letters, digits, ".", "_", "-"; no ".git")`,
-    );
+    throw new CoveyError('invalid', `${name} is not a valid repository name.`, {
+      hint: 'Use letters, digits, ".", "_" and "-", and omit the suffix ".git".',
+    });
   }
   if (!/^[A-Za-z0-9][A-Za-z0-9._+/-]*$/.test(branch))
-    throw new CoveyError('invalid', `not a branch: ${branch}`);
+    throw new CoveyError('invalid', `${branch} is not a valid branch name.`);
   const path = resolve(folder);
   const found = await stat(path).catch(() => undefined); // whatever keeps it from being looked at, it is no folder to publish
-  if (!found?.isDirectory()) throw new CoveyError('invalid', `not a folder: ${path}`);
+  if (!found?.isDirectory()) throw new CoveyError('invalid', `${path} is not a directory.`);
   if ((await status(names.git)) !== 'running') {
-    throw new CoveyError('refused', 'the git server does not run', { hint: 'npm run lab -- up' });
+    throw new CoveyError('refused', 'The git server is not running.', { hint: 'Run `npm run lab -- up`.' });
   }
   const commit = await pipe(
     ['tar', '-C', path, '--exclude=./.git', '-cf', '-', '.'],

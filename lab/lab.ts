@@ -72,13 +72,13 @@ async function bringUp(
   software: NodeSoftware,
 ): Promise<Machine[]> {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > 50) {
-    throw new CoveyError('invalid', `--nodes: expected 1 to 50, got ${nodes}`);
+    throw new CoveyError('invalid', `\`--nodes\` must be between 1 and 50, but is ${nodes}.`);
   }
   const { cgroupVersion } = await ensureDocker(log, signal);
-  const ids = await step(log, 'images: all here', () => ensureImages(log, signal));
+  const ids = await step(log, 'images: ready', () => ensureImages(log, signal));
   const host = { imageId: ids.get(images.machine) ?? '', cgroupVersion, identity: await labIdentity() };
   const others = await removeOthers(host);
-  if (others.length > 0) log(`removed, of another copy of the project: ${others.join(', ')}`);
+  if (others.length > 0) log(`Removed the machines of another checkout: ${others.join(', ')}`);
   const prefix = await ensureNetwork();
   const machines = machineList(prefix, nodes);
   const git = await step(log, 'git server: up', () =>
@@ -86,7 +86,7 @@ async function bringUp(
   );
   await ensureTemplate(ids, cgroupVersion, log, signal);
 
-  await step(log, `machines: ${nodes} up, each with its own Docker Engine and store`, async () => {
+  await step(log, `machines: ${nodes} up, each with its own Docker Engine and volume store`, async () => {
     await prepareMachines(machines, host);
     const start = async (machine: Machine): Promise<void> => {
       const files = await machineFiles(machine, machines, git, software.checkout);
@@ -97,7 +97,7 @@ async function bringUp(
   await software.start(machines, ids, { log, ...(signal && { signal }) });
   const all = machines.map(({ name }) => name);
   for (const [service, probe] of Object.entries(probes(all))) {
-    await step(log, `${service}: answers on every machine`, () =>
+    await step(log, `${service}: ready on every machine`, () =>
       Promise.all(all.map((name) => waitFor(name, service, probe, signal))),
     );
   }
@@ -135,12 +135,12 @@ async function bringSources({ log, signal }: LabOptions): Promise<void> {
   const running: Machine[] = [];
   for (const name of await machineNames()) running.push({ name, address: await address(name) });
   if (running.length === 0)
-    throw new CoveyError('refused', 'the lab is not up', { hint: 'npm run lab -- up' });
+    throw new CoveyError('refused', 'The lab is not running.', { hint: 'Run `npm run lab -- up`.' });
   const ids = await ensureImages(log, signal);
   await deploySources(running, ids, { log, ...(signal && { signal }) });
   const { peer } = probes([]);
   if (!peer) return;
-  await step(log, 'peer: answers on every machine', () =>
+  await step(log, 'peer: ready on every machine', () =>
     Promise.all(running.map(({ name }) => waitFor(name, 'peer', peer, signal))),
   );
 }
@@ -187,7 +187,7 @@ export function bringCommit(node: string, commit: string, options: LabOptions): 
     const { log, signal } = options;
     const container = await mustExist(node);
     await ensureImages(log, signal);
-    await step(log, `peer of ${commit} on ${node}`, () =>
+    await step(log, `${node}: peer of commit ${commit} installed`, () =>
       withPeerImage(commit, signal, (image) => bringPeer(container, image, commit, signal)),
     );
     await composeUp(node, signal);
@@ -293,5 +293,9 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
     }
   }
   if (existsSync(stateFolder)) await rm(stateFolder, { recursive: true });
-  log(options.all ? 'the lab is gone' : 'the lab is down; images and the template stay for the next `up`');
+  log(
+    options.all
+      ? 'Removed the lab, its images and its template.'
+      : 'Removed the lab. Its images and template are kept for the next `up`.',
+  );
 }

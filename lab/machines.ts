@@ -112,7 +112,9 @@ export async function shortenHealthWatch(container: string): Promise<void> {
 export async function mustExist(node: string): Promise<string> {
   const container = names.machine(node);
   if (!/^[a-z0-9]+$/.test(node) || (await status(container)) === undefined) {
-    throw new CoveyError('not-found', `the lab has no machine ${node}`, { hint: 'npm run lab -- up' });
+    throw new CoveyError('not-found', `The lab has no machine ${node}.`, {
+      hint: 'Run `npm run lab -- list` to list the machines, or `npm run lab -- up` to create them.',
+    });
   }
   return container;
 }

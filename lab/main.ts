@@ -14,19 +14,19 @@ const { signal } = abort;
 
 function count(text: string): number {
   const value = Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('expected a number from 1');
+  if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('Expected a positive integer.');
   return value;
 }
 
 async function showUp(nodes: number): Promise<void> {
   const began = performance.now();
   const machines = await up(nodes, { log, signal });
-  log(`the lab is up (${((performance.now() - began) / 1000).toFixed(1)} s)`);
+  log(`The lab is up (${((performance.now() - began) / 1000).toFixed(1)} s)`);
   const rows = [
     ['machine', 'address', 'try'],
     ...machines.map(({ name, address }) => [name, address, `npm run lab -- exec ${name} -- covey nodes`]),
   ];
-  rows.push(['git', 'http://git/', 'npm run lab -- publish FOLDER --name NAME']);
+  rows.push(['git', 'http://git/', 'npm run lab -- publish DIRECTORY --name NAME']);
   for (const row of rows)
     process.stdout.write(`${row.map((cell, i) => (i < 2 ? cell.padEnd(14) : cell)).join('')}\n`);
 }
@@ -34,7 +34,7 @@ async function showUp(nodes: number): Promise<void> {
 /** Runs a command on a machine. */
 async function showExec(node: string, words: string[]): Promise<void> {
   const argv = words[0] === '--' ? words.slice(1) : words;
-  if (argv.length === 0) throw new CoveyError('invalid', 'no command given');
+  if (argv.length === 0) throw new CoveyError('invalid', 'No command was specified.');
   const container = await mustExist(node);
   const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['--tty'] : [];
   await attached(['exec', '--interactive', ...terminal, container, ...argv]);
@@ -53,12 +53,14 @@ async function attached(args: readonly string[]): Promise<void> {
 }
 
 const program = new Command('lab')
-  .description('machines node1..nodeN with their own Docker Engine, BTRFS store and network')
+  .description(
+    'run a test cluster of machines node1..nodeN, each with its own Docker Engine, volume store and network',
+  )
   .enablePositionalOptions();
 program
   .command('up')
-  .description('bring the lab up, or up to date; safe to repeat')
-  .option('--nodes <n>', 'how many machines (default: 3)', count)
+  .description('start or update the lab (safe to repeat)')
+  .option('--nodes <n>', 'set the number of machines (default: 3)', count)
   .action(async ({ nodes }: { nodes?: number }) => showUp(nodes ?? 3));
 program
   .command('exec')
@@ -69,29 +71,29 @@ program
   .action(showExec);
 program
   .command('once')
-  .description("run a command in the project's folder on a machine of its own, which is gone afterwards")
+  .description('run a command in the project directory on a temporary machine')
   .argument('<command...>')
   .passThroughOptions()
   .action(async (words: string[]) => attached(await onceArguments(words, log, signal)));
 program
   .command('publish')
-  .description("make a folder's content a new commit in the lab's git server; prints its URL")
-  .argument('<folder>')
-  .requiredOption('--name <name>', 'of the repository')
-  .option('--branch <branch>', 'to commit to', 'master')
-  .option('--ssh', 'print the SSH URL instead of the HTTP one')
+  .description("commit a directory to the lab's git server and print the repository URL")
+  .argument('<directory>')
+  .requiredOption('--name <name>', 'commit to this repository')
+  .option('--branch <branch>', 'commit to this branch', 'master')
+  .option('--ssh', 'print the SSH URL instead of the HTTP URL')
   .action(async (folder: string, options: { name: string; branch: string; ssh?: boolean }) => {
     const published = await publish(folder, options.name, options.branch, { log });
-    log(`commit ${published.commit} on ${options.branch}`);
+    log(`Created commit ${published.commit} on ${options.branch}`);
     process.stdout.write(`${options.ssh ? published.ssh : published.http}\n`);
   });
 
 const verbs = {
-  kill: [kill, 'a machine loses its power'],
-  start: [(node: string) => start(node, signal), 'a killed machine boots'],
-  partition: [partition, 'cut a machine off the network'],
-  heal: [heal, 'join a machine again'],
-  remove: [(node: string) => remove(node, { log, signal }), 'a machine is lost for good, with its disk'],
+  kill: [kill, 'power off a machine without a shutdown'],
+  start: [(node: string) => start(node, signal), 'boot a killed machine'],
+  partition: [partition, 'disconnect a machine from the network'],
+  heal: [heal, 'reconnect a partitioned machine'],
+  remove: [(node: string) => remove(node, { log, signal }), 'delete a machine and its disk'],
 } as const;
 for (const [verb, [act, description]] of Object.entries(verbs)) {
   program
@@ -105,22 +107,22 @@ for (const [verb, [act, description]] of Object.entries(verbs)) {
 }
 program
   .command('reload')
-  .description("bring changed sources to the running machines' peers")
+  .description('load changed sources into the peers of the running machines')
   .action(() => reload({ log, signal }));
 program
   .command('down')
   .description('remove the lab')
-  .option('--all', 'its images and the template of its machines too')
+  .option('--all', "also remove the lab's images and machine template")
   .action((options: { all?: boolean }) => down({ log, ...options }));
 program
   .command('list')
-  .description('the names of the machines')
+  .description('list the machines')
   .action(async () => {
     for (const name of await machineNames()) process.stdout.write(`${name}\n`);
   });
 
 for (const name of ['SIGINT', 'SIGTERM'] as const)
-  process.once(name, () => abort.abort(new Error(`stopped by ${name}`)));
+  process.once(name, () => abort.abort(new Error(`Interrupted by ${name}.`)));
 try {
   await program.parseAsync();
 } catch (error) {

@@ -24,7 +24,7 @@ export async function withCheckout<T>(
   const { exitCode } = await capture(['git', '-C', root, 'cat-file', '-e', `${commit}^{commit}`]);
   if (exitCode !== 0) {
     throw new CoveyError('not-found', `This clone does not have commit ${commit}.`, {
-      hint: 'Fetch the history: git fetch --unshallow, or fetch-depth: 0 in continuous integration.',
+      hint: 'Run `git fetch --unshallow` to fetch the history. In CI, set `fetch-depth: 0`.',
     });
   }
   const checkout = await mkdtemp(join(tmpdir(), 'covey-past-'));

@@ -30,7 +30,7 @@ export interface RunResult {
  */
 export async function capture(argv: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const [command, ...args] = argv;
-  if (command === undefined) throw new CoveyError('invalid', 'no command given');
+  if (command === undefined) throw new CoveyError('invalid', 'No command was specified.');
   const subprocess = execa(command, args, {
     all: true,
     reject: false,
@@ -48,10 +48,14 @@ export async function capture(argv: readonly string[], options: RunOptions = {})
   }
   const result = await subprocess;
   if (result.timedOut)
-    throw new CoveyError('timeout', `${command} ${args[0] ?? ''}: no end after ${options.timeout} ms`);
-  if (result.isCanceled) throw new CoveyError('cancelled', `${command} ${args[0] ?? ''}: cancelled`);
+    throw new CoveyError(
+      'timeout',
+      `\`${argv.slice(0, 2).join(' ')}\` timed out after ${options.timeout} ms.`,
+    );
+  if (result.isCanceled)
+    throw new CoveyError('cancelled', `\`${argv.slice(0, 2).join(' ')}\` was cancelled.`);
   if (result.exitCode === undefined) {
-    throw new CoveyError('failed', `${command}: ${result.shortMessage ?? 'could not be run'}`, {
+    throw new CoveyError('failed', `Cannot run \`${command}\`: ${result.shortMessage ?? 'unknown error'}`, {
       cause: result,
     });
   }
@@ -66,7 +70,10 @@ export async function run(argv: readonly string[], options: RunOptions = {}): Pr
   const result = await capture(argv, options);
   if (result.exitCode !== 0) {
     const said = `${result.stdout}\n${result.stderr}`.trim().split('\n').slice(-25).join('\n');
-    throw new CoveyError('failed', `${argv.slice(0, 4).join(' ')} … ended with ${result.exitCode}:\n${said}`);
+    throw new CoveyError(
+      'failed',
+      `\`${argv.slice(0, 4).join(' ')} …\` exited with status ${result.exitCode}:\n${said}`,
+    );
   }
   return result.stdout.replace(/\n$/, '');
 }

@@ -37,12 +37,12 @@ export const host = {
 /** Errors: `invalid` where a variable says what no machine can be. */
 export function assertMachineKind({ debian, store }: { debian: string; store: string } = host): void {
   if (!/^[a-z]+$/.test(debian))
-    throw new CoveyError('invalid', `COVEY_LAB_DEBIAN is ${JSON.stringify(debian)}`, {
-      hint: 'It is the name of a Debian release, such as trixie or forky.',
+    throw new CoveyError('invalid', `COVEY_LAB_DEBIAN has the invalid value ${JSON.stringify(debian)}.`, {
+      hint: 'Set it to the name of a Debian release, such as trixie or forky.',
     });
   if (store !== 'graph' && store !== 'containerd')
-    throw new CoveyError('invalid', `COVEY_LAB_STORE is ${JSON.stringify(store)}`, {
-      hint: 'It is graph or containerd.',
+    throw new CoveyError('invalid', `COVEY_LAB_STORE has the invalid value ${JSON.stringify(store)}.`, {
+      hint: 'Set it to graph or containerd.',
     });
 }
 

@@ -92,6 +92,9 @@ export async function waitFor(
   } catch (error) {
     if (!(error instanceof CoveyError) || error.code !== 'timeout') throw error;
     const log = await execIn(names.machine(node), ['docker', 'logs', '--tail', '15', `covey-${service}`]);
-    throw new CoveyError('timeout', `${service} on ${node}: ${wrong}\n${log.stdout}${log.stderr}`.trim());
+    throw new CoveyError(
+      'timeout',
+      `Service ${service} on ${node} did not become ready: ${wrong}\n${log.stdout}${log.stderr}`.trim(),
+    );
   }
 }

@@ -49,9 +49,9 @@ function install() {
     cwd: root,
     stdio: ['ignore', 'ignore', 2],
   });
-  if (npm.error) fail(`npm could not be started (${npm.error.message}); install Node.js with npm first`);
-  if (npm.status !== 0) fail('npm ci failed; see above');
-  if (!isInstalled()) fail('npm ci ended well, but node_modules is not what package-lock.json asks for');
+  if (npm.error) fail(`Cannot start npm: ${npm.error.message}. Install Node.js and npm first.`);
+  if (npm.status !== 0) fail('`npm ci` failed. See its output above.');
+  if (!isInstalled()) fail('`npm ci` succeeded, but node_modules does not match package-lock.json.');
   process.stderr.write(`dependencies: done (${((Date.now() - began) / 1000).toFixed(1)} s)\n`);
 }
 
@@ -70,7 +70,7 @@ function installOnce() {
 }
 
 const [file, ...rest] = process.argv.slice(2);
-if (!file) fail('usage: node lab/start.mjs FILE [ARGUMENT...]');
+if (!file) fail('Usage: node lab/start.mjs FILE [ARGUMENT...]');
 if (file === '--install') {
   if (!isInstalled()) install();
   process.exit(0);
@@ -93,7 +93,7 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     if (signal !== 'SIGINT') child.kill(signal);
   });
 }
-child.on('error', (error) => fail(`${node}: ${error.message}`));
+child.on('error', (error) => fail(`Cannot start ${node}: ${error.message}.`));
 child.on('exit', (code, signal) => {
   if (!signal) process.exit(code ?? 1);
   process.removeAllListeners(signal);

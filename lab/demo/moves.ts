@@ -16,7 +16,7 @@ interface Volume {
  * machine comes back.
  */
 export async function moves(book: GuestBook): Promise<void> {
-  await act('the app moves to node2 with its data, node1 is its slave now', async () => {
+  await act('Move the app and its data to node2, with node1 as its slave', async () => {
     const endWatch = watchGap('node3');
     const { exitCode, said } = await covey(
       'node3',
@@ -31,15 +31,15 @@ export async function moves(book: GuestBook): Promise<void> {
     expect(exitCode === 0, 'the move to succeed');
     const sent = [...said.matchAll(/running: (?:round \d+, )?([\d.]+) MB sent$/gm)];
     const bytes = sent.reduce((sum, [, megabytes]) => sum + Number(megabytes), 0);
-    return `${bytes.toFixed(1)} MB moved; a visitor through node3 waited ${gap.toFixed(1)} s at most`;
+    return `Transferred ${bytes.toFixed(1)} MB. A client of node3 waited at most ${gap.toFixed(1)} s.`;
   });
 
-  await act('the note is read through node3', async () => {
+  await act('Read the note through node3', async () => {
     await expectNotes('node3', book.notes);
     return `GET http://${SITE}/ through node3: 200, with the note`;
   });
 
-  await act('another note, and its replica on node1', async () => {
+  await act('Write another note and wait until it is replicated to node1', async () => {
     const said = await sign('node3', book, `Hello again at ${new Date().toISOString()}`);
     const written = Date.now();
     await until(
@@ -50,33 +50,33 @@ export async function moves(book: GuestBook): Promise<void> {
         return mine.length > 0 && mine.every((each) => each.lastReplicatedAt > written);
       },
     );
-    return `${said}; covey volumes says that node1 has it`;
+    return `${said}; \`covey volumes\` shows a newer replica on node1`;
   });
 
   const late = `Written after the replica at ${new Date().toISOString()}`;
-  await act('node2 is switched off, right after one more note', async () => {
+  await act('Write one more note, then power off node2', async () => {
     await sign('node3', book, late);
     await kill('node2');
-    await until('node2 to be lost', stateOf('node2'), (state) => state === 'failed');
+    await until('Consul to report node2 as failed', stateOf('node2'), (state) => state === 'failed');
     const refused = await deploy('node3', book, 'node1');
-    expect(refused.exitCode !== 0, 'a deploy without its data to be refused');
-    return 'Consul says that node2 has failed; a plain deploy is refused';
+    expect(refused.exitCode !== 0, 'a deploy without `--from-replica` to be rejected');
+    return 'Consul reports node2 as failed. covey rejects a deploy without `--from-replica`.';
   });
 
-  await act('node1 takes over from its replica', async () => {
+  await act('Fail over to the replica on node1', async () => {
     const { exitCode, said } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
-    expect(exitCode === 0, 'the takeover to succeed');
+    expect(exitCode === 0, 'the failover to succeed');
     const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(said) ?? [];
     const kept = book.notes.filter((note) => note !== late);
     await expectNotes('node3', kept);
-    return `the app runs on node1 with data ${age} old; what was written later is on node2`;
+    return `The app runs on node1 with data that is ${age} old. Later writes are only on node2.`;
   });
 
-  await act('node2 is back: its copy gives way, and its newer data is kept', async () => {
+  await act('Power on node2, which stops its copy of the app and keeps the newer data', async () => {
     await start('node2');
-    await until('node2 to be a member', stateOf('node2'), (state) => state === 'alive');
+    await until('node2 to rejoin the cluster', stateOf('node2'), (state) => state === 'alive');
     const notice = await until(
-      'node2 to have left the app',
+      'a notice about the diverged data on node2',
       async () => {
         const status = await ask<{ details?: Problem[] }>('node3', 'status');
         return status?.details?.find(
@@ -86,7 +86,7 @@ export async function moves(book: GuestBook): Promise<void> {
       (found) => found !== undefined,
     );
     const running = await exec('node2', ['docker', 'ps', '--format', '{{.Names}}']);
-    expect(!running.stdout.includes(book.name.replace(/[^a-z0-9]/g, '')), 'the app to run on node1 alone');
+    expect(!running.stdout.includes(book.name.replace(/[^a-z0-9]/g, '')), 'the app to run only on node1');
     return `covey status: ${notice}`;
   });
 }

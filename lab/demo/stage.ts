@@ -23,7 +23,7 @@ export async function act(what: string, work: () => Promise<string>): Promise<vo
 
 export function expect(condition: boolean, what: string, page?: Page): void {
   if (condition) return;
-  const got = page ? `: got ${page.status} ${page.body.slice(0, 200)}` : '';
+  const got = page ? `, but got ${page.status} ${page.body.slice(0, 200)}` : '';
   throw new CoveyError('failed', `The demo expected ${what}${got}.`);
 }
 
@@ -62,7 +62,7 @@ export async function until<T>(
   for (;;) {
     const found = await look();
     if (satisfies(found)) return found;
-    expect(Date.now() < end, `${what} within ${seconds} s, last ${JSON.stringify(found)}`);
+    expect(Date.now() < end, `${what} within ${seconds} s (last result: ${JSON.stringify(found)})`);
     await pause(200);
   }
 }
@@ -90,17 +90,17 @@ export function watchGap(node: string): () => Promise<number> {
 }
 
 export function table({ url, token }: { url: string; token: string }): void {
-  log('\nWhat this demo did');
+  log('\nSummary');
   for (const { what, seconds, outcome } of done)
     log(`${seconds.toFixed(1).padStart(7)} s  ${what}\n           ${outcome}`);
   log(`
-Look around:
+Explore the lab, and remove it with the last command:
   npm run lab -- exec node2 -- covey status
   npm run lab -- exec node3 -- covey volumes
   npm run lab -- exec node1 -- docker ps
   npm run lab -- exec node3 -- curl -s -H 'Host: ${SITE}' http://127.0.0.1/notes
   npm run lab -- exec node1 -- btrfs subvolume list /var/lib/buttervolume
   npm run lab -- down
-In a browser: ${url}, which has a certificate of the lab's own. Sign in with
+The web UI is at ${url}. Accept the lab's certificate and sign in with this token:
   ${token}`);
 }

@@ -105,9 +105,9 @@ export async function machineMirror(etc = '/etc/apt'): Promise<Mirror> {
   if (!mirror) {
     throw new CoveyError(
       'refused',
-      `${etc} names no Debian archive, so base images cannot be made from Debian's packages`,
+      `Cannot build the base images from Debian packages: ${etc} lists no Debian archive.`,
       {
-        hint: 'make an image registry reachable, or run this on Debian',
+        hint: 'Make an image registry reachable, or run the lab on Debian.',
       },
     );
   }

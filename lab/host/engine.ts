@@ -27,16 +27,15 @@ async function reach(): Promise<Engine | undefined> {
 /**
  * A Docker Engine that answers. One that is there is used as it is. Else, as root on Debian, the
  * packages are installed and `dockerd` is started, detached, to stay after we end. Throws
- * `refused`, in one line, where neither works.
+ * `refused` if neither works.
  */
 export async function ensureDocker(log: Log, signal?: AbortSignal): Promise<Engine> {
   const present = await reach();
   if (present) return present;
   if (!host.isRoot || !existsSync('/usr/bin/apt-get')) {
-    throw new CoveyError(
-      'refused',
-      'no Docker Engine answers (`docker info` fails): start Docker and give this user access to it, or run this as root on Debian',
-    );
+    throw new CoveyError('refused', 'Cannot connect to Docker: `docker info` failed.', {
+      hint: 'Start Docker and give this user access to it, or run the lab as root on Debian.',
+    });
   }
   await step(log, 'docker: packages docker.io and iptables installed', () =>
     aptInstall(['docker.io', 'iptables'], signal),
@@ -58,10 +57,10 @@ async function startEngine(signal?: AbortSignal): Promise<Engine> {
   });
   let ended: string | undefined;
   child.on('error', (error) => (ended = error.message));
-  child.on('exit', (code) => (ended = `ended with ${code}`));
+  child.on('exit', (code) => (ended = `exited with status ${code}`));
   child.unref();
   await out.close();
-  const describe = (): string => `dockerd does not answer (${ended ?? 'still starting'}); see ${logFile}`;
+  const describe = (): string => `dockerd is not responding (${ended ?? 'still starting'}). See ${logFile}.`;
   return until(
     async () => {
       if (ended !== undefined) throw new CoveyError('failed', describe());

@@ -172,7 +172,7 @@ async function provide(
       log(`image ${recipe.tag}: pulled`);
     } else {
       made++;
-      await step(log, `image ${recipe.tag}: made`, () => recipe.make(hash, mirror, signal));
+      await step(log, `image ${recipe.tag}: built`, () => recipe.make(hash, mirror, signal));
     }
     return (await localImage(recipe.tag))?.id ?? '';
   };

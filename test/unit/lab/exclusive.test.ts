@@ -21,7 +21,7 @@ test('one at a time, in spite of failures, and whoever waits is told', async () 
     );
   const results = await Promise.allSettled([job(false), job(true), job(false)]);
   expect(results.map((result) => result.status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
-  expect(said[0]).toContain('waiting');
+  expect(said[0]).toContain('Waiting');
 });
 
 test('whoever finds it taken gets it, also if it is free again just then', async () => {

@@ -7,9 +7,9 @@ test('capture: streams and exit code as they are, final newlines included', asyn
 });
 
 test('run: a failure carries what the command said, a missing command its name', async () => {
-  await expect(run(['sh', '-c', 'echo reason >&2; exit 2'])).rejects.toThrow(/ended with 2:\nreason/);
+  await expect(run(['sh', '-c', 'echo reason >&2; exit 2'])).rejects.toThrow(/exited with status 2:\nreason/);
   await expect(run(['no-such-command-here'])).rejects.toThrow(/no-such-command-here/);
-  await expect(run(['sleep', '5'], { timeout: 20 })).rejects.toThrow(/no end after 20 ms/);
+  await expect(run(['sleep', '5'], { timeout: 20 })).rejects.toThrow(/timed out after 20 ms/);
 });
 
 test('pipe: either end failing is a failure', async () => {
