@@ -228,32 +228,32 @@ export function whyApart(
 ): Apart | undefined {
   const { master } = app.record;
   if (before === undefined || before.master === master) return undefined;
-  const theirs = `${volume} is a volume of ${other.name} too`;
+  const theirs = `volume ${volume} also belongs to ${other.name}`;
   if (!isTakeover) {
     return {
-      what: `${theirs}, and a move would part them`,
-      cure: `Give the volume another name in one of the two compose files, deploy that app where it is, then move. Of a replicated one covey clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME makes a copy by that name before.`,
+      what: `${theirs}, and a move would separate the two apps`,
+      cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
     };
   }
   const isThere = other.record.master === master;
   if (!ownVolumes(app).includes(volume)) {
     if (isThere) return undefined;
     return {
-      what: `${theirs}, and not on ${master}`,
-      cure: `Let ${other.name} run on ${master} first: the volume comes with it.`,
+      what: `${theirs} and is not on ${master}`,
+      cure: `Move or fail over ${other.name} to ${master} first, which brings the volume there.`,
     };
   }
   if (isThere) {
     return {
-      what: `${theirs}, which runs with it on ${master}`,
-      cure: `To go on with what ${other.name} has there, ${howToEnd(app.name)}, push that, and take over again with --from-replica. Else bring ${before.master} back.`,
+      what: `${theirs}, which already uses it on ${master}`,
+      cure: `To use the data that ${other.name} has there, ${howToEnd(app.name)}. Then push that change, and fail over again with \`--from-replica\`. Otherwise, bring ${before.master} back online.`,
     };
   }
   // Both left one volume on the lost node, so whichever sent a replica, it is of that one.
   if (other.record.master === before.master || other.record.slave !== master) return undefined;
   return {
-    what: `${theirs}, on ${other.record.master}, and ${master} has replicas of both`,
-    cure: `Bring ${before.master} back, or deploy ${other.name} with another slave and another name of its volume.`,
+    what: `${theirs} on ${other.record.master}, and ${master} has replicas from both apps`,
+    cure: `Bring ${before.master} back online, or deploy ${other.name} with a different slave and a different name for its volume.`,
   };
 }
 
@@ -283,7 +283,7 @@ export function pairWarning(app: App, { value, other }: Taken, { before }: Cours
 }
 
 function howToEnd(whose: string): string {
-  return `say "external: true" of it, and "x-covey: { shared: [KEY] }", in the compose file of ${whose}`;
+  return `declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${whose}`;
 }
 
 function ownerOf(app: App, other: App, volume: string): string {

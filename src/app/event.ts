@@ -47,7 +47,7 @@ interface Fired {
 export function readEvent({ name, payload }: Fired): EventRequest {
   if (!isKnown(name)) {
     throw new CoveyError('invalid', `Unknown event name: ${name}`, {
-      hint: `Events are: ${Object.keys(payloads).join(', ')}.`,
+      hint: `Use one of these events: ${Object.keys(payloads).join(', ')}.`,
     });
   }
   const json = parseJson(payload);
@@ -57,7 +57,8 @@ export function readEvent({ name, payload }: Fired): EventRequest {
     ({ path, message }) => `${path.join('.') || 'payload'}: ${message}`,
   );
   throw new CoveyError('invalid', `Wrong event payload format. Please provide json: ${formats[name]}`, {
-    hint: json === undefined ? 'It is not JSON.' : `${problems.join('; ')}.`,
+    hint:
+      json === undefined ? 'The payload is not valid JSON.' : `Correct these errors: ${problems.join('; ')}.`,
   });
 }
 

@@ -72,7 +72,12 @@ export const OFF = '{"off":true}';
 
 /** @throws CoveyError `invalid`, which names the key in Consul */
 export function parseFollow(app: string, value: string): Follow {
-  return readKey(`${FOLLOW_PREFIX}${app}`, value, followSchema, `Write it anew: covey follow ${app}`);
+  return readKey(
+    `${FOLLOW_PREFIX}${app}`,
+    value,
+    followSchema,
+    `Run \`covey follow ${app}\` to write the key again.`,
+  );
 }
 
 export const formatFollow = (follow: Follow): string => JSON.stringify(follow, null, 2);
@@ -93,9 +98,9 @@ export function parseApi(text: string, repo: string, { anyHost = false } = {}): 
   if (isApi && (anyHost || hosts.includes(url.hostname))) return url.href.replace(/\/$/, '');
   throw new CoveyError(
     'invalid',
-    `${JSON.stringify(text.slice(0, 200))} is no API of ${host ?? 'the git server'}.`,
+    `${JSON.stringify(text.slice(0, 200))} is not a valid API URL for ${host ?? 'the git server'}.`,
     {
-      hint: 'Give https://api.github.com, or https://HOST/api/v4 for GitLab, /api/v1 for Gitea and Forgejo. For an API on another host, an operator runs covey follow with --report-other-host.',
+      hint: 'Use https://api.github.com for GitHub, https://HOST/api/v4 for GitLab, or https://HOST/api/v1 for Gitea and Forgejo. For an API on another host, an operator must run `covey follow` with `--report-other-host`.',
     },
   );
 }

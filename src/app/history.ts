@@ -74,9 +74,9 @@ export function parseOperations(key: string, value: string): PastOperation[] {
   try {
     return stored.parse(JSON.parse(value)).operations;
   } catch (cause) {
-    throw new CoveyError('invalid', `The history in ${key} cannot be read.`, {
+    throw new CoveyError('invalid', `Cannot parse the history in the Consul key ${key}.`, {
       cause,
-      hint: 'Delete the key in Consul: it begins anew with the next operation.',
+      hint: `Run \`consul kv delete ${key}\`. This discards the app's history, and the next operation starts a new one.`,
     });
   }
 }
@@ -145,7 +145,7 @@ export function withSettled(history: readonly PastOperation[], about: Settled): 
     });
   }
   const draft = about.draft ?? { operation: about.operation, by: '', begun: at };
-  const message = withRemarks(`Its coordinator ${coordinator} was lost before it had ended.`);
+  const message = withRemarks(`The coordinator ${coordinator} was lost before the operation finished.`);
   return withOperation(history, {
     ...draft,
     ...{ id, coordinator, ended: at, pending: false, endedBy },

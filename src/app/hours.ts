@@ -19,16 +19,16 @@ export function askedHours(text: string, zone: string): Hours | null | undefined
 export function parseHours(text: string, zone: string): Hours {
   const [from = '', to = ''] = text.split('-');
   if (!HOURS.test(text) || from === to)
-    throw new CoveyError('invalid', `${JSON.stringify(text.slice(0, 100))} names no hours of the day.`, {
-      hint: 'Write them as 08:00-18:00, or 22:00-06:00.',
+    throw new CoveyError('invalid', `${JSON.stringify(text.slice(0, 100))} is not a valid time range.`, {
+      hint: 'Use two different times of day, such as 08:00-18:00 or 22:00-06:00.',
     });
   const hours = { from, to, zone: zone || 'UTC' };
   try {
     isWithin(hours, 0);
   } catch (cause) {
-    throw new CoveyError('invalid', `There is no time zone ${JSON.stringify(zone.slice(0, 100))}.`, {
+    throw new CoveyError('invalid', `${JSON.stringify(zone.slice(0, 100))} is not a valid time zone.`, {
       cause,
-      hint: 'Name one such as Europe/Berlin, or UTC.',
+      hint: 'Use a name such as Europe/Berlin or UTC.',
     });
   }
   return hours;

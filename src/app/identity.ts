@@ -16,9 +16,11 @@ export interface Identity {
 export function identify(repo: string, branch: string): Identity {
   const repoUrl = normaliseRepo(repo);
   const trimmed = branch.trim();
-  if (!repoUrl) throw new CoveyError('invalid', 'No repository URL given.');
+  if (!repoUrl) throw new CoveyError('invalid', 'No repository URL was specified.');
   if (!trimmed) {
-    throw new CoveyError('invalid', `No branch given for ${repoUrl}.`, { hint: 'Name a branch or a tag.' });
+    throw new CoveyError('invalid', `No branch was specified for ${repoUrl}.`, {
+      hint: 'Specify a branch or a tag.',
+    });
   }
   const path = urlPath(repoUrl.toLowerCase());
   const last =
@@ -26,7 +28,10 @@ export function identify(repo: string, branch: string): Identity {
       .replace(/^\/+|\/+$/g, '')
       .split('/')
       .at(-1) ?? '';
-  if (!last) throw new CoveyError('invalid', `The repository URL ${repoUrl} has no path.`);
+  if (!last)
+    throw new CoveyError('invalid', `The repository URL ${repoUrl} has no path.`, {
+      hint: 'Use the full URL, such as https://HOST/OWNER/REPOSITORY.',
+    });
   const plain = /^[A-Za-z0-9._+-]+$/.test(trimmed);
   const slug = plain ? trimmed : trimmed.replace(/[^A-Za-z0-9._+-]+/g, '-');
   const hash = md5(plain ? path : `${path}#${trimmed}`).slice(0, 5);
@@ -54,15 +59,17 @@ export function findIdentity(repo: string, branch: string, known: readonly Known
       if (sameApp(app, wanted)) continue;
       throw new CoveyError(
         'conflict',
-        `${wanted.repoUrl} (${wanted.branch}) would be named ${wanted.name}, which is ${app.repoUrl} (${app.branch}).`,
-        { hint: 'Two repositories with the same path on two hosts cannot live in one cluster.' },
+        `${wanted.repoUrl} (${wanted.branch}) would be named ${wanted.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,
+        {
+          hint: 'Use a different repository path or branch name. App names do not depend on the host of the repository.',
+        },
       );
     }
     if (projectOf(app.name) === wanted.project) {
       throw new CoveyError(
         'conflict',
         `${wanted.name} and ${app.name} would share the compose project ${wanted.project}.`,
-        { hint: 'Choose a branch name that differs in its lower-case letters and digits.' },
+        { hint: 'Choose a branch name that differs in its lowercase letters or digits.' },
       );
     }
   }
@@ -81,9 +88,13 @@ export function normaliseRepo(repo: string): string {
 function named(repoUrl: string, branch: string, name: string): Identity {
   const project = projectOf(name);
   if (!project)
-    throw new CoveyError('invalid', `The name ${name} of ${repoUrl} gives none for its compose project.`, {
-      hint: `Rename the key app/${name} in Consul: it needs a letter or a digit, a to z or 0 to 9.`,
-    });
+    throw new CoveyError(
+      'invalid',
+      `Cannot derive a compose project name from the app name ${name} of ${repoUrl}.`,
+      {
+        hint: `Rename the key app/${name} in Consul. The name must contain a lowercase letter (a-z) or a digit.`,
+      },
+    );
   return { repoUrl, branch, name, project };
 }
 

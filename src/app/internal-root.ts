@@ -17,7 +17,7 @@ export type InternalRoot = z.output<typeof internalRoot>;
 
 /** @throws CoveyError `invalid` */
 export function parseInternalRoot(value: string): InternalRoot {
-  const hint = `consul kv delete ${INTERNAL_ROOT_KEY}: a node then writes it anew.`;
+  const hint = `Run \`consul kv delete ${INTERNAL_ROOT_KEY}\`. A node then writes the key again.`;
   return readKey(INTERNAL_ROOT_KEY, value, internalRoot, hint);
 }
 

@@ -97,7 +97,7 @@ export function readKey<T>(key: string, value: string, schema: z.ZodType<T>, hin
   try {
     return schema.parse(JSON.parse(value));
   } catch (cause) {
-    throw new CoveyError('invalid', `The key ${key} in Consul is not what covey writes there.`, {
+    throw new CoveyError('invalid', `The Consul key ${key} has an invalid value.`, {
       cause,
       hint,
     });

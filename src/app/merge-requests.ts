@@ -88,7 +88,7 @@ export function askedTrials(text: string): string | null | undefined {
   if (text === '') return undefined;
   if (text === 'none') return null;
   if (parseInterval(text) > 0) return text;
-  throw new CoveyError('invalid', 'A try-out that is made by itself has to end by itself.', {
-    hint: 'Give a time such as 7d, or none for no try-outs.',
+  throw new CoveyError('invalid', 'Previews of merge requests must have a limited lifetime.', {
+    hint: 'Specify a lifetime such as 7d, or `none` to disable these previews.',
   });
 }

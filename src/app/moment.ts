@@ -4,7 +4,7 @@ import { asCoveyError, CoveyError } from '../errors.ts';
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?$/;
 
 const FORMAT =
-  'a time such as "2026-03-01T10:00:00Z" or "2026-03-01T12:00+02:00", or how long ago, such as "10m" or "2h"';
+  'Use a time such as "2026-03-01T10:00:00Z" or "2026-03-01T12:00+02:00", or an age such as "10m" or "2h".';
 
 /**
  * A written moment in microseconds since the epoch, in UTC if it has no offset. The `last` moment
@@ -37,5 +37,5 @@ function agoOf(text: string): number {
 }
 
 function unclear(text: string, cause?: CoveyError): CoveyError {
-  return new CoveyError('invalid', `${JSON.stringify(text)} is no time: ${FORMAT}`, cause && { cause });
+  return new CoveyError('invalid', `${JSON.stringify(text)} is not a valid time.`, { cause, hint: FORMAT });
 }

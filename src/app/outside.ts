@@ -91,7 +91,7 @@ export function outsideOf(
     },
     problems: strange.map(
       (short) =>
-        `x-covey: shared: ${short} is no volume with "external: true" that a service uses; one of its own an app shares with nobody`,
+        `x-covey: shared: ${short} must be a volume with \`external: true\` that a service uses, because an app cannot share its own volumes`,
     ),
   };
 }

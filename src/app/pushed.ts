@@ -28,7 +28,7 @@ export type Pushed = z.output<typeof schema>;
 
 /** @throws CoveyError `invalid` */
 export function parsePushed(app: string, value: string): Pushed {
-  const hint = `Delete it, then push again: consul kv delete ${PUSHED_PREFIX}${app}`;
+  const hint = `Run \`consul kv delete ${PUSHED_PREFIX}${app}\`, and then push again.`;
   return readKey(`${PUSHED_PREFIX}${app}`, value, schema, hint);
 }
 

@@ -119,7 +119,7 @@ export function parseRecord(name: string, value: string): AppRecord {
   const problems = parsed.error.issues.map(
     (issue) => `${issue.path.join('.') || 'record'}: ${issue.message}`,
   );
-  throw new CoveyError('invalid', `The record app/${name} is not usable: ${problems.join('; ')}.`, {
+  throw new CoveyError('invalid', `The record app/${name} is invalid: ${problems.join('; ')}.`, {
     hint: `Correct the key app/${name} in Consul.`,
   });
 }
@@ -195,11 +195,12 @@ export function assertNoVolumeLost(
   const lost = volumes.filter((volume) => used.includes(volume) && !present.includes(volume));
   if (lost.length === 0) return;
   const replica = slave
-    ? `stop covey-peer and covey-consul on ${master} and let ${slave} take over from its replica (--master ${slave} --from-replica), or `
+    ? `stop covey-peer and covey-consul on ${master} and fail over to ${slave} with \`--master ${slave} --from-replica\`, which loses the writes since the last replication, or `
     : '';
-  throw new CoveyError('refused', `${master} is the master and has lost ${lost.join(', ')}.`, {
+  const noun = lost.length === 1 ? 'volume' : 'volumes';
+  throw new CoveyError('refused', `The master ${master} has lost ${noun} ${lost.join(', ')}.`, {
     hint: upperFirst(
-      `${replica}put a snapshot of ${master} in its place with covey restore; to begin on nothing, make it there with docker volume create --opt empty=true.`,
+      `${replica}restore a snapshot on ${master} with \`covey restore\`. To start with an empty volume instead, run \`docker volume create --driver anybox/buttervolume:latest --opt empty=true VOLUME\` on ${master}.`,
     ),
   });
 }

@@ -37,7 +37,7 @@ export function parseReleases(key: string, value: string): PastRelease[] {
   try {
     return stored.parse(JSON.parse(value)).releases;
   } catch (cause) {
-    throw new CoveyError('invalid', `The releases in ${key} cannot be read.`, {
+    throw new CoveyError('invalid', `Cannot parse the list of releases in the Consul key ${key}.`, {
       cause,
       hint: 'Save a copy of the key, then delete it in Consul. The next deploy starts a new list: earlier releases can no longer be rolled back to, and their snapshots can be purged.',
     });
@@ -114,30 +114,30 @@ export function findRelease(
   all: readonly PastRelease[],
   { current, to }: { current: string | undefined; to: string },
 ): PastRelease {
-  const hint = `covey releases ${app} lists them.`;
+  const hint = `Run \`covey releases ${app}\` to list the releases.`;
   if (to === '') {
     const present = all.findIndex(({ record }) => record.deploy_id === current);
     let before = (present === -1 ? all.length : present) - 1;
     while (movedTo(all, before) !== undefined) before -= 1;
     const last = all[before];
     if (last) return last;
-    throw new CoveyError('not-found', `No release of ${app} is known before the one that runs.`, {
-      hint: 'Releases are kept from the first deploy by this version of covey on. Deploy the commit that you want instead.',
+    throw new CoveyError('not-found', `${app} has no previous release.`, {
+      hint: 'Deploy the commit that you want instead. The list of releases starts with the first deploy by this version of covey.',
     });
   }
   const found = all.filter(({ record }) => record.deploy_id?.startsWith(to));
   const exact = found.find(({ record }) => record.deploy_id === to);
   const [release, second] = exact ? [exact] : found;
   if (release === undefined)
-    throw new CoveyError('not-found', `No release of ${app} has a deploy id that begins with "${to}".`, {
+    throw new CoveyError('not-found', `No release of ${app} has a deploy ID that starts with "${to}".`, {
       hint,
     });
   if (second !== undefined)
-    throw new CoveyError('invalid', `Several releases of ${app} have a deploy id that begins with "${to}".`, {
+    throw new CoveyError('invalid', `Several releases of ${app} have a deploy ID that starts with "${to}".`, {
       hint,
     });
   if (release.record.deploy_id === current)
-    throw new CoveyError('refused', `${current} is the release of ${app} that runs.`, { hint });
+    throw new CoveyError('refused', `Release ${current} is already the current release of ${app}.`, { hint });
   return release;
 }
 

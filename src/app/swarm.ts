@@ -35,17 +35,21 @@ export function parseSwarm(key: string, value: string): SwarmKey {
   try {
     json = JSON.parse(value);
   } catch (cause) {
-    throw new CoveyError('invalid', `${name} is not valid JSON: ${(cause as Error).message}.`, {
-      cause,
-      hint,
-    });
+    throw new CoveyError(
+      'invalid',
+      `The Consul key ${name} is not valid JSON: ${(cause as Error).message}.`,
+      {
+        cause,
+        hint,
+      },
+    );
   }
   const parsed = schema.safeParse(json);
   if (!parsed.success) {
     const problems = parsed.error.issues.map(
-      ({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`,
+      ({ path, message }) => `${path.join('.') || 'value'}: ${message}`,
     );
-    throw new CoveyError('invalid', `${name} is not usable: ${problems.join('; ')}.`, { hint });
+    throw new CoveyError('invalid', `The Consul key ${name} is invalid: ${problems.join('; ')}.`, { hint });
   }
   const { domains } = parsed.data;
   hostsOf(name, domains);

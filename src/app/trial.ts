@@ -45,24 +45,33 @@ export function trialOf(
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
   const fail = (message: string, hint: string) => new CoveyError('invalid', message, { hint });
   if (trial)
-    throw fail(`${source.name} is a try-out itself.`, `Name the app that it is a copy of: ${trial.of}.`);
+    throw fail(
+      `${source.name} is itself a preview.`,
+      `Create the preview from the original app, ${trial.of}.`,
+    );
   if (normaliseRepo(repo) !== target.repoUrl || branch === target.branch)
-    throw fail(`${target.name} is no other branch of ${source.name}.`, `Name another branch of ${repo}.`);
+    throw fail(
+      `${target.name} is not another branch of the repository of ${source.name}.`,
+      `Specify a different branch of ${repo}.`,
+    );
   if (target.record && !target.record.trial)
-    throw new CoveyError('refused', `${target.name} is an app of its own, and no try-out.`, {
-      hint: 'covey deploy deploys it, covey migrate brings it data.',
+    throw new CoveyError('refused', `${target.name} already exists and is not a preview.`, {
+      hint: 'Use `covey deploy` to deploy that app, or `covey migrate` to copy data into it.',
     });
   if (balanced?.quorum)
     throw new CoveyError(
       'refused',
-      `${source.name} can't be tried out beside itself: the members of ${balanced.quorum.join(', ')} have ports of the nodes, and a place where they agree.`,
+      `Cannot create a preview of ${source.name}: the quorum members of ${balanced.quorum.join(', ')} use node ports and shared consensus state, so a copy would conflict with them.`,
       { hint: 'Deploy the branch on another cluster.' },
     );
   const label = wanted.label || target.record?.trial?.label || labelFor(target.branch, source.labels ?? []);
   if (!LABEL.test(label))
-    throw fail(`${JSON.stringify(label)} can't stand before a host.`, 'Name it by letters, digits and "-".');
+    throw fail(
+      `${JSON.stringify(label)} is not a valid host name prefix.`,
+      'Choose a name of at most 40 lowercase letters, digits and hyphens, without a hyphen at either end.',
+    );
   if (wanted.until !== 0 && wanted.until <= now)
-    throw fail('The try-out would be over already.', 'Say for how long it is to be there, such as 7d.');
+    throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
   const hosts = new Set(domains.map((domain) => domain.replace(/:\d+$/, '')));
   return {
     ...{ of: source.name, label },

@@ -70,7 +70,7 @@ export async function limitCgroup(root: string, name: string, limits: Limits): P
     await setMemory(path.join(root, 'memory', name), Math.floor(memory));
     return true;
   } catch (cause) {
-    const message = `The node cannot limit what builds may take: ${(cause as Error).message}`;
+    const message = `Cannot set the resource limits for builds on this node: ${(cause as Error).message}.`;
     throw new CoveyError('failed', message, { cause });
   }
 }

@@ -224,10 +224,10 @@ export async function* watchContainers(deps: {
     let events: Readable | undefined;
     try {
       // The list comes after the subscription, so that no change falls between them.
-      events = (await callDocker('tell its events', { socket, signal, timeoutMs: 30_000 }, (abortSignal) =>
+      events = (await callDocker('stream its events', { socket, signal, timeoutMs: 30_000 }, (abortSignal) =>
         untilBegun(abortSignal, subscribe),
       )) as Readable;
-      const silence = new CoveyError('unavailable', `Docker on ${socket} ended the stream of its events`);
+      const silence = new CoveyError('unavailable', `Docker on ${socket} closed its event stream.`);
       events.on('data', () => changed.set(undefined));
       events.on('error', (error) => ended.abort(error)).on('close', () => ended.abort(silence));
       for await (const _ of changed.changes(AbortSignal.any([signal, ended.signal]))) {

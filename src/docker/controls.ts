@@ -66,7 +66,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
       const stop = async () => {
         const own = (abortSignal: AbortSignal) => container.inspect({ abortSignal });
         const limit =
-          t === undefined ? graceOf(await call(`look at container ${id}`, options, own)) + LAST : t + 30;
+          t === undefined ? graceOf(await call(`inspect container ${id}`, options, own)) + LAST : t + 30;
         const work = (abortSignal: AbortSignal) =>
           container.stop({ abortSignal, ...(t !== undefined && { t }) });
         await call(`stop container ${id}`, options, work, limit * 1_000);
@@ -96,7 +96,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
     },
 
     ending: (project, options) =>
-      call(`tell what ends of project ${project}`, options, async (abortSignal) => {
+      call(`list the stopping containers of project ${project}`, options, async (abortSignal) => {
         const label = [`com.docker.compose.project=${project}`];
         const listed = await docker.listContainers({ filters: { label, status: ['running'] }, abortSignal });
         if (listed.length === 0) return [];
@@ -124,7 +124,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
       }),
 
     usage: (id, options) =>
-      call(`measure container ${id}`, options, async (abortSignal) => {
+      call(`report the resource usage of container ${id}`, options, async (abortSignal) => {
         const asked = { stream: false as const, 'one-shot': true, abortSignal };
         const { cpu_stats, blkio_stats, memory_stats } = await docker.getContainer(id).stats(asked);
         const cpu = (cpu_stats?.cpu_usage?.total_usage ?? 0) / 1_000_000;

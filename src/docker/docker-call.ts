@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { abortError } from '../command.ts';
 import { CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 
 export type DockerCall<T> = (abortSignal: AbortSignal) => Promise<T>;
 
@@ -23,14 +24,14 @@ export async function callDocker<T>(
   { socket, signal, timeoutMs }: { socket: string; signal: AbortSignal | undefined; timeoutMs: number },
   work: DockerCall<T>,
 ): Promise<T> {
-  if (signal?.aborted) throw abortError(signal, what);
+  if (signal?.aborted) throw abortError(signal, `The Docker request to ${what}`);
   const deadline = AbortSignal.timeout(timeoutMs);
   try {
     return await work(signal ? AbortSignal.any([signal, deadline]) : deadline);
   } catch (error) {
-    if (signal?.aborted) throw abortError(signal, `Docker: ${what}`);
+    if (signal?.aborted) throw abortError(signal, `The Docker request to ${what}`);
     if (deadline.aborted)
-      throw new CoveyError('timeout', `Docker did not ${what} within ${timeoutMs / 1000} s`);
+      throw new CoveyError('timeout', `Docker did not ${what} within ${timeoutMs / 1000} s.`);
     throw dockerError(what, socket, error);
   }
 }
@@ -79,16 +80,22 @@ export function dockerError(what: string, socket: string, thrown: unknown): Cove
       error.code ?? '',
     );
     if (!unreachable)
-      return new CoveyError('failed', `Docker could not ${what}: ${error.message}`, { cause: thrown });
-    return new CoveyError('unavailable', `Docker does not answer on ${socket} (${error.code})`, {
+      return new CoveyError('failed', joinSentences([`Docker could not ${what}: ${error.message}`]), {
+        cause: thrown,
+      });
+    return new CoveyError('unavailable', `Cannot connect to Docker on ${socket} (${error.code}).`, {
       cause: thrown,
-      hint: 'Is the Docker Engine running, and its socket mounted?',
+      hint: 'Check that Docker Engine is running and that its socket is mounted.',
     });
   }
   const said = error.json?.message ?? error.message ?? `status ${error.statusCode}`;
-  return new CoveyError(CODES[error.statusCode] ?? 'failed', `Docker could not ${what}: ${said}`, {
-    cause: thrown,
-  });
+  return new CoveyError(
+    CODES[error.statusCode] ?? 'failed',
+    joinSentences([`Docker could not ${what}: ${said}`]),
+    {
+      cause: thrown,
+    },
+  );
 }
 
 /** For calls that ask something to be gone or stopped: that it is so already is fine. */

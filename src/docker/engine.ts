@@ -82,7 +82,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
   return {
     containers,
     container: (name, options) =>
-      call(`look at container ${name}`, options, async (abortSignal) => {
+      call(`inspect container ${name}`, options, async (abortSignal) => {
         // Docker takes what nobody is named for the beginning of an id: "db" would be any of them.
         const [found] = await listContainers(docker, { name }, abortSignal);
         return found;
@@ -90,7 +90,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
 
     writtenBytes: (project, options = {}) =>
       call(
-        `measure the containers of ${project}`,
+        `report the disk usage of the containers of project ${project}`,
         options,
         async (abortSignal) => {
           const filters = { label: [`com.docker.compose.project=${project}`] };
@@ -140,7 +140,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
       }),
 
     localVolume: (name, options) =>
-      call(`look at volume ${name}`, options, async (abortSignal) => {
+      call(`inspect volume ${name}`, options, async (abortSignal) => {
         const { Volumes } = await docker.listVolumes({ filters: { driver: ['local'] }, abortSignal });
         const found = Volumes?.find(({ Name }) => Name === name);
         if (found === undefined || found.Options?.device) return undefined;
@@ -159,7 +159,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
     },
 
     version: (options) =>
-      call('tell its version', options, async (abortSignal) => {
+      call('report its version', options, async (abortSignal) => {
         // The library's types know no options here; it takes them.
         const { version } = docker as unknown as { version(o: object): Promise<Docker.DockerVersion> };
         const { Version, ApiVersion } = await version.call(docker, { abortSignal });
@@ -167,12 +167,12 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
       }),
 
     loggingDriver: (options) =>
-      call('tell its logging driver', options, async (abortSignal) => {
+      call('report its logging driver', options, async (abortSignal) => {
         return (await infoOf(docker, abortSignal)).LoggingDriver;
       }),
 
     runtimes: (options) =>
-      call('tell its runtimes', options, async (abortSignal) =>
+      call('report its runtimes', options, async (abortSignal) =>
         Object.keys((await infoOf(docker, abortSignal)).Runtimes ?? {}),
       ),
 

@@ -103,7 +103,7 @@ export async function openExec(
     try {
       yield* items;
     } catch (thrown) {
-      throw signal.aborted ? abortError(signal, `Docker: ${what}`) : thrown;
+      throw signal.aborted ? abortError(signal, `The Docker request to ${what}`) : thrown;
     }
   }
 
@@ -119,9 +119,13 @@ export async function openExec(
         const { ExitCode, Running } = await call((abortSignal) => exec.inspect({ abortSignal }));
         if (!Running && ExitCode !== null) return ExitCode;
         if (state === 'broken') {
-          throw new CoveyError('failed', `${argv[0]} in container ${name} goes on, but its output was lost`, {
-            hint: 'See what it did before you run it again.',
-          });
+          throw new CoveyError(
+            'failed',
+            `The connection to ${argv[0]} in container ${name} was lost. The command is still running.`,
+            {
+              hint: 'Check the effects of the command before you run it again.',
+            },
+          );
         }
         // Nothing tells us when.
         await pause(LOOK_AGAIN_MS, undefined, { signal });
@@ -202,7 +206,7 @@ export async function execIn(
         return;
       }
       room[name] -= frame.length;
-      if (room[name] < 0) stream.destroy(new CoveyError('failed', `${what} printed more than 16 MiB`));
+      if (room[name] < 0) stream.destroy(new CoveyError('failed', `The output of ${what} exceeds 16 MiB.`));
     });
     if (input !== undefined) stream.end(input);
     await finished(stream, { writable: false });
@@ -211,7 +215,8 @@ export async function execIn(
     stream.destroy();
   }
   const { ExitCode } = await exec.inspect({ abortSignal });
-  if (ExitCode === null) throw new CoveyError('failed', `${what} lost its connection before its end`);
+  if (ExitCode === null)
+    throw new CoveyError('failed', `The connection to ${what} was lost before the command exited.`);
   const text = (name: StreamName) => Buffer.concat(printed[name]).toString('utf8');
   return { exitCode: ExitCode, stdout: text('stdout'), stderr: text('stderr') };
 }

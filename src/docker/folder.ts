@@ -65,7 +65,7 @@ export async function removeDeployment(root: string, dir: string): Promise<void>
 export function assertDeployment(root: string, dir: string): void {
   const name = path.basename(dir);
   if (path.resolve(path.dirname(dir)) !== path.resolve(root) || name === '' || name.startsWith('.')) {
-    throw new CoveyError('invalid', `${dir} is not a deployment's folder below ${root}`);
+    throw new CoveyError('invalid', `${dir} is not a release directory in ${root}.`);
   }
 }
 
@@ -77,8 +77,8 @@ export function assertDeployment(root: string, dir: string): void {
 export async function discard(root: string, dir: string): Promise<void> {
   const [mounted] = await mountPoints(dir);
   if (mounted !== undefined)
-    throw new CoveyError('refused', `${dir} stays, since something is mounted at ${mounted}`, {
-      hint: `Look who needs it there, then: umount ${mounted}`,
+    throw new CoveyError('refused', `Cannot remove ${dir}: a file system is mounted at ${mounted}.`, {
+      hint: `Check that the mount is no longer needed, and then run \`umount ${mounted}\`.`,
     });
   const leaving = path.join(root, `.${path.basename(dir)}.leaving-${randomBytes(4).toString('hex')}`);
   try {

@@ -70,7 +70,7 @@ export async function* logLines(
   try {
     yield* lines;
   } catch (thrown) {
-    if (signal.aborted) throw abortError(signal, `Docker: ${what}`);
+    if (signal.aborted) throw abortError(signal, `The Docker request to ${what}`);
     throw dockerError(what, socket, thrown);
   } finally {
     stream.destroy();

@@ -90,7 +90,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
             ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(asDocker) } }),
             ...(ipv6 && { EnableIPv6: true }),
           };
-          const { id } = await call('make a network', options, (abortSignal) =>
+          const { id } = await call('create a network', options, (abortSignal) =>
             docker.createNetwork({ ...network, abortSignal }),
           );
           made.push({ id, name });
@@ -129,7 +129,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU]: mtu }) },
       };
       const make = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
-      await gone(call(`make the network ${name}`, options, make), [409]);
+      await gone(call(`create network ${name}`, options, make), [409]);
     },
 
     gateway: async (network, options) => {
@@ -148,17 +148,17 @@ export function networkCalls(docker: Docker, call: Call): Networks {
       // The library's types know no signal here; it takes one.
       const join = (abortSignal: AbortSignal) =>
         docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object);
-      await gone(call(`put ${container} on the network ${network}`, options, join), [IN_USE]);
+      await gone(call(`connect container ${container} to network ${network}`, options, join), [IN_USE]);
     },
 
     async disconnect(network, container, options) {
       const leave = (abortSignal: AbortSignal) =>
         docker.getNetwork(network).disconnect({ Container: container, Force: true, abortSignal } as object);
-      await gone(call(`take ${container} off the network ${network}`, options, leave));
+      await gone(call(`disconnect container ${container} from network ${network}`, options, leave));
     },
 
     isInSwarm: (options) =>
-      call('tell of its swarm', options, async (abortSignal) => {
+      call('report its swarm state', options, async (abortSignal) => {
         return (await infoOf(docker, abortSignal)).Swarm?.LocalNodeState === 'active';
       }),
 

@@ -22,11 +22,14 @@ export async function runInService(
     (each) => each.service === service && each.state === 'running' && !each.oneOff,
   );
   if (found === undefined)
-    throw new CoveyError('failed', `${name} runs in ${service}, which does not run here.`);
+    throw new CoveyError(
+      'failed',
+      `${name} cannot run, because service ${service} is not running on this node.`,
+    );
   // A character has at most four bytes.
   const tailBytes = 4 * MOST_OUTPUT;
   const { exitCode, stdout, stderr } = await engine.exec(found.id, command, { signal, timeoutMs, tailBytes });
   const output = `${stdout}${stderr}`.trimEnd().slice(-MOST_OUTPUT);
   if (exitCode === 0) return output;
-  throw new CoveyError('failed', withOutput(`${name} ended with exit status ${exitCode}.`, output));
+  throw new CoveyError('failed', withOutput(`${name} exited with ${exitCode}.`, output));
 }

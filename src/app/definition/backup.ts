@@ -54,24 +54,30 @@ export function backupOf(
     const isPath =
       path.length === 0 || (PATH.test(path.join('/')) && !path.some((part) => /^\.+$/.test(part)));
     if (volume === undefined)
-      problems.push(`x-covey: backup.exclude: ${each}: the compose file has no volume ${short} of its own`);
+      problems.push(`x-covey: backup.exclude: ${each}: the compose file has no non-external volume ${short}`);
     else if (!isPath)
-      problems.push(`x-covey: backup.exclude: ${each} is no path in a volume, such as ${short}/cache/tmp`);
+      problems.push(
+        `x-covey: backup.exclude: ${each} is not a valid path in a volume (example: ${short}/cache/tmp)`,
+      );
     return volume ? [[volume.full, ...path].join('/')] : [];
   });
   const commandOf = (name: string, given: typeof before) => {
     if (!given) return undefined;
     const service = given.service ?? services[0] ?? '';
     if (given.service === undefined && services.length > 1)
-      problems.push(`x-covey: backup.${name}: service is needed: ${services.join(', ')}`);
+      problems.push(
+        `x-covey: backup.${name}: \`service\` is required and must be one of ${services.join(', ')}`,
+      );
     if (given.service !== undefined && !services.includes(service))
       problems.push(`x-covey: backup.${name}: the compose file has no service ${service}`);
     return { service, command: wordsOf(given.command) };
   };
   const commands = { before: commandOf('before', before), after: commandOf('after', after) };
-  if (after && !before) problems.push('x-covey: backup.after ends what before began, and there is no before');
+  if (after && !before) problems.push('x-covey: backup.after: requires a `before` command');
   if (before && !volumes.some(({ full, replicated }) => replicated && !found.includes(full)))
-    problems.push('x-covey: backup.before: no volume of the app is in its backups, so what it writes is not');
+    problems.push(
+      'x-covey: backup.before: the backups include no volume of the app, so the files that the command writes would not be backed up',
+    );
   return {
     backup: {
       ...(every && { every }),
@@ -108,5 +114,8 @@ export function backupEvery({ backup }: Pick<Recorded, 'backup'>, every: number)
 function readEvery(text: string): number {
   const every = parseInterval(text);
   if (every === 0 || every >= SHORTEST) return every;
-  throw new CoveyError('invalid', `${text} is too short: ${formatDuration(SHORTEST)} at least, or "off"`);
+  throw new CoveyError(
+    'invalid',
+    `The interval ${text} is too short: use at least ${formatDuration(SHORTEST)}, or "off".`,
+  );
 }

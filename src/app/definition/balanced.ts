@@ -83,9 +83,9 @@ export function placeBalanced(
   if (unknown.length > 0) {
     throw new CoveyError(
       'invalid',
-      `covey.nodes of the release names ${unknown.join(', ')}: there is no such node.`,
+      `The label \`covey.nodes\` lists nodes that are not in the cluster: ${unknown.join(', ')}.`,
       {
-        hint: `The nodes are: ${known.join(', ')}. Correct the compose file, commit, and deploy again.`,
+        hint: `Correct the compose file, commit, and deploy again. The cluster's nodes are ${known.join(', ')}.`,
       },
     );
   }
@@ -93,8 +93,8 @@ export function placeBalanced(
   if (asked.quorum && nodes.length < FEWEST) {
     throw new CoveyError(
       'invalid',
-      `covey.quorum of ${asked.quorum.join(', ')} needs ${FEWEST} nodes, and there is ${nodes.join(' and ')}: of two members neither may be lost.`,
-      { hint: 'Name three nodes in covey.nodes, commit, and deploy again.' },
+      `The label \`covey.quorum\` of ${asked.quorum.join(', ')} requires at least ${FEWEST} nodes, but the app would run only on ${nodes.join(' and ')}. With fewer members, losing one leaves no majority.`,
+      { hint: 'List at least three nodes in `covey.nodes`, commit, and deploy again.' },
     );
   }
   return { ...asked, nodes };
@@ -133,14 +133,14 @@ export function balancedOf(
   problems.push(
     ...asking.flatMap(({ name, nodes }) =>
       (typeof nodes === 'string' ? [nodes] : faultsOf(name, names, config, about)).map(
-        (fault) => `service ${name}: ${LABEL} ${fault}`,
+        (fault) => `service ${name}: \`${LABEL}\` ${fault}`,
       ),
     ),
   );
   const differing = asking.filter(({ nodes }) => `${nodes}` !== `${first.nodes}`).map(({ name }) => name);
   if (differing.length > 0)
     problems.push(
-      `${LABEL} is another one in ${differing.join(', ')} than in ${first.name}: all of an app say the same`,
+      `\`${LABEL}\` of ${differing.join(', ')} differs from that of ${first.name}: use the same value in all services that have the label`,
     );
   if (problems.length > 0 || typeof first.nodes === 'string') return { balanced: null, problems };
   const balanced: AskedBalance = {
@@ -163,9 +163,11 @@ function decidingOf({ services }: ComposeConfig, spread: readonly string[]) {
   for (const [name, { labels }] of Object.entries(services)) {
     const said = String(labels?.[QUORUM] ?? 'off').trim();
     if (said === 'off') continue;
-    if (said !== 'on') problems.push(`service ${name}: ${QUORUM} is "on" or "off", not "${said}"`);
+    if (said !== 'on') problems.push(`service ${name}: \`${QUORUM}\` must be "on" or "off", not "${said}"`);
     else if (!spread.includes(name))
-      problems.push(`service ${name}: ${QUORUM} needs ${LABEL}, which says where its members are`);
+      problems.push(
+        `service ${name}: \`${QUORUM}\` requires \`${LABEL}\`, which lists the nodes of the members`,
+      );
     else deciding.push(name);
   }
   return { deciding, problems };
@@ -194,7 +196,7 @@ function nodesIn(label: string): string[] | string {
   if (label.trim() === 'all') return [];
   const names = label.split(',').map((name) => name.trim());
   const fault = names.find((name) => !isIdentifier(name));
-  if (fault !== undefined) return `is "all" or names of nodes with commas, not "${label}"`;
+  if (fault !== undefined) return `must be "all" or a comma-separated list of nodes, not "${label}"`;
   return [...new Set(names)];
 }
 
@@ -215,15 +217,18 @@ function faultsOf(
   return [
     ...shared.map(
       ({ short }) =>
-        `and the replicated volume ${short} do not go together: one node alone writes to it. If each node is to have a volume of its own, label that ${REPLICATE}: "off"`,
+        `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE}: "off"\``,
     ),
     ...(isByPort(service) ? closedPorts(service, ports.get(name) ?? {}) : []),
     ...(caddyfile !== '' && (upstreams.length === 0 || upstreams.some(({ http }) => !http))
-      ? ['needs a site that sends requests to its own container, and by plain HTTP']
+      ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),
-    ...needed.map((other) => `and depends_on ${other} do not go together: ${other} runs on the master alone`),
+    ...needed.map(
+      (other) => `cannot be used with \`depends_on\` ${other}, because ${other} runs only on the master`,
+    ),
     ...contested.map(
-      (host) => `and ${host} do not go together: it is a site of a service too that runs on the master alone`,
+      (host) =>
+        `cannot be used with the site ${host}, because a service that runs only on the master also serves it`,
     ),
   ];
 }
@@ -237,7 +242,7 @@ function closedPorts({ network_mode: mode, ports }: ComposeService, part: Haprox
     .filter((port) => !open.includes(String(port)))
     .map(
       (port) =>
-        `without a site needs peer_port ${port} of its HAPROXY open on each node: publish it (ports), or say network_mode: host`,
+        `without a site requires \`peer_port\` ${port} from HAPROXY to be open on each node: publish it under \`ports\`, or set \`network_mode: host\``,
     );
 }
 

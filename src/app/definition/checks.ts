@@ -35,16 +35,16 @@ export function parseCheckUrls(source: string, { isOld = false } = {}): string[]
     return fault === undefined ? [] : [`CONSUL_CHECK_URLS ${JSON.stringify(item)}: ${fault}`];
   });
   // Every address of the list with what is wrong with it.
-  if (faults.length > 0) throw new CoveyError('invalid', faults.join('; '));
+  if (faults.length > 0) throw new CoveyError('invalid', `${faults.join('; ')}.`);
   return items as string[];
 }
 
 function faultOf(item: unknown): string | undefined {
-  if (typeof item !== 'string' || !URL.canParse(item)) return 'it is no URL';
-  if (/\s/.test(item)) return 'it holds a blank';
-  if (!/^https?:$/.test(new URL(item).protocol)) return 'only http and https can be checked';
+  if (typeof item !== 'string' || !URL.canParse(item)) return 'it is not a valid URL';
+  if (/\s/.test(item)) return 'it contains whitespace';
+  if (!/^https?:$/.test(new URL(item).protocol)) return 'only http and https URLs can be checked';
   // The agent asks the host's resolver, which knows no containers: the check would always fail.
   if (item.includes('$CONTAINER'))
-    return "Consul's agent does not know names of containers; give a site address";
+    return 'the Consul agent cannot resolve container names, so use a site address';
   return undefined;
 }

@@ -48,7 +48,7 @@ const ACCEPTED: Record<string, string> = {
   'configs.*': FILE,
 };
 
-const USE_FILE = 'use "file" with a file of the repository';
+const USE_FILE = 'use `file` with a file in the repository';
 
 /** Keys that compose accepts and covey refuses, with the alternative. */
 const REFUSED: Record<string, string> = {
@@ -59,8 +59,8 @@ const REFUSED: Record<string, string> = {
   // Compose itself rejects these, but only when it creates the container.
   'configs.*.external': USE_FILE,
   'configs.*.template_driver': USE_FILE,
-  'secrets.*.driver': 'use "external: true" and "covey secret set"',
-  'secrets.*.template_driver': 'use "external: true" and "covey secret set"',
+  'secrets.*.driver': 'use `external: true` and `covey secret set`',
+  'secrets.*.template_driver': 'use `external: true` and `covey secret set`',
 };
 
 /** The image of a mount of type `image` would be neither pinned nor copied to other nodes. */
@@ -112,7 +112,7 @@ function select(config: unknown, path: string): Match[] {
   );
 }
 
-const nameOf = ({ owner, keys }: Match, ...more: string[]) => `${owner}${[...keys, ...more].join('.')}`;
+const nameOf = ({ owner, keys }: Match, ...more: string[]) => `${owner}\`${[...keys, ...more].join('.')}\``;
 
 const isSet = (value: unknown) => (typeof value === 'object' ? entriesOf(value).length > 0 : Boolean(value));
 
@@ -138,7 +138,7 @@ export function keyProblems(config: unknown): string[] {
     .filter(({ value }) => !MOUNT_TYPES.includes(String(value)))
     .map(
       ({ owner, value }) =>
-        `${owner}a mount of type ${value} is not supported: use a volume, or COPY --from in a Dockerfile`,
+        `${owner}a mount of type ${value} is not supported: use a volume, or \`COPY --from\` in a Dockerfile`,
     );
   return [...new Set([...unknown, ...refused, ...mounts])];
 }

@@ -91,12 +91,13 @@ export function nameFault(container: string, proxy: 'caddy' | 'haproxy'): string
   const labels = container.split('.');
   const long = labels.find((label) => label.length > 63);
   if (long !== undefined)
-    return `has ${long.length} characters${labels.length > 1 ? ' without a dot' : ''}, and a host at most 63`;
-  if (container.length > 253) return `has ${container.length} characters, and a host at most 253`;
-  if (labels.includes('')) return 'has a dot at its end, or two in a row';
+    return `has ${long.length} characters${labels.length > 1 ? ' in a row without a dot' : ''}, but the limit for a host name is 63`;
+  if (container.length > 253)
+    return `has ${container.length} characters, but the limit for a host name is 253`;
+  if (labels.includes('')) return 'ends with a dot or has two dots in a row';
   if (proxy === 'haproxy') return undefined;
-  if (labels.some((label) => /^-|-$/.test(label))) return 'has a hyphen at an end';
-  return /^[\d.]+$/.test(container) ? 'has digits alone' : undefined;
+  if (labels.some((label) => /^-|-$/.test(label))) return 'has a part that starts or ends with a hyphen';
+  return /^[\d.]+$/.test(container) ? 'consists only of digits' : undefined;
 }
 
 export function joins(config: ComposeConfig, service: ComposeService, network: string): boolean {

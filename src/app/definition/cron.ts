@@ -18,10 +18,12 @@ export type CronCommand = z.output<typeof cronSchema>;
 /** Of an app: all that are due begin at once. */
 const MOST = 20;
 
-const COMMAND = 'is needed: a line for sh, or a list of words';
+const COMMAND = 'must be a shell command or a list of arguments';
 
 const when = {
-  schedule: z.string({ error: 'is needed, such as "*/15 * * * *"' }).superRefine(told(readSchedule)),
+  schedule: z
+    .string({ error: 'must be a cron expression, such as "*/15 * * * *"' })
+    .superRefine(told(readSchedule)),
   timezone: z.string().superRefine(told(readTimezone)).default('UTC'),
 };
 
@@ -55,13 +57,17 @@ export function cronOf(
 ): { cron: CronCommand[]; problems: string[] } {
   const problems: string[] = [];
   if (Object.keys(declared).length > MOST)
-    problems.push(`x-covey: cron: an app has at most ${MOST} commands`);
+    problems.push(`x-covey: cron: an app can have at most ${MOST} cron jobs`);
   const cron = Object.entries(declared).map(([name, { service: chosen, command, ...times }]) => {
     const service = chosen ?? services[0] ?? '';
     if (!/^[\w.-]{1,40}$/.test(name))
-      problems.push(`x-covey: cron.${name}: a name has up to 40 letters, digits, ".", "_" and "-"`);
+      problems.push(
+        `x-covey: cron.${name}: the name must consist of at most 40 letters, digits, ".", "_" and "-"`,
+      );
     if (chosen === undefined && services.length > 1)
-      problems.push(`x-covey: cron.${name}: service is needed: ${services.join(', ')}`);
+      problems.push(
+        `x-covey: cron.${name}: \`service\` is required and must be one of ${services.join(', ')}`,
+      );
     if (chosen !== undefined && !services.includes(chosen))
       problems.push(`x-covey: cron.${name}: the compose file has no service ${chosen}`);
     return { name, ...times, service, command: wordsOf(command) };
@@ -82,16 +88,20 @@ function readSchedule(text: string): void {
   try {
     next = clock(text).nextRun();
   } catch (cause) {
-    const message = `"${text}" is no schedule: minute, hour, day, month and weekday are, such as "30 3 * * 1-5"`;
+    const message = `"${text}" is not a valid cron expression: use five fields (minute, hour, day, month, weekday), such as "30 3 * * 1-5".`;
     throw new CoveyError('invalid', message, { cause });
   }
-  if (next === null) throw new CoveyError('invalid', `"${text}" never comes`);
+  if (next === null) throw new CoveyError('invalid', `The schedule "${text}" never matches a date.`);
 }
 
 function readTimezone(text: string): void {
   try {
     new Intl.DateTimeFormat('en', { timeZone: text });
   } catch (cause) {
-    throw new CoveyError('invalid', `"${text}" is no time zone, as "Europe/Paris" is`, { cause });
+    throw new CoveyError(
+      'invalid',
+      `"${text}" is not a valid time zone: use a name such as "Europe/Paris".`,
+      { cause },
+    );
   }
 }

@@ -80,7 +80,8 @@ export interface Source {
 export function describeRelease(source: Source): Release {
   const { release, problems } = examineRelease(source);
   if (release !== undefined) return release;
-  throw new CoveyError('invalid', `The release cannot be served: ${problems.join('; ')}.`, {
+  const clauses = problems.map((problem) => problem.replace(/\.$/, ''));
+  throw new CoveyError('invalid', `The release is invalid: ${clauses.join('; ')}.`, {
     hint: 'Correct the compose file, commit, and deploy again.',
   });
 }
@@ -89,7 +90,7 @@ export function examineRelease(source: Source): { release?: Release; problems: s
   const parsed = composeSchema.safeParse(source.config);
   if (!parsed.success) {
     const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-    return { problems: issues.map((issue) => `the compose file is not understood at ${issue}`) };
+    return { problems: issues.map((issue) => `the compose file has an invalid value at ${issue}`) };
   }
   const config = parsed.data;
   const problems: string[] = [];
@@ -237,20 +238,23 @@ function bind(caddyfile: string, located: Located): string {
 /** The container's name, where it is one that the proxies can reach. */
 function onNetwork({ service, config, container }: Located, what: string): string {
   if (container === undefined) {
-    throw new CoveyError('invalid', `${what} needs a container, and the service runs none (0 replicas)`);
+    throw new CoveyError('invalid', `${what} requires a container, but the service has 0 replicas.`);
   }
   if (service.network_mode) {
     const [, other] = /^service:(.+)$/.exec(service.network_mode) ?? [];
     const advice = other
-      ? `put ${what} on the service ${other}, whose network it shares, and join ${other} to ${CLUSTER_NETWORK}`
-      : `remove network_mode, and join the service to ${CLUSTER_NETWORK}`;
+      ? `put ${what} on service ${other}, whose network it shares, and connect ${other} to ${CLUSTER_NETWORK}`
+      : `remove \`network_mode\`, and connect the service to ${CLUSTER_NETWORK}`;
     throw new CoveyError(
       'invalid',
-      `${what} can't reach a service with network_mode ${service.network_mode}: ${advice}`,
+      `${what} cannot reach a service with \`network_mode: ${service.network_mode}\`: ${advice}.`,
     );
   }
   if (!joins(config, service, CLUSTER_NETWORK)) {
-    throw new CoveyError('invalid', `${what} needs the service on the external network ${CLUSTER_NETWORK}`);
+    throw new CoveyError(
+      'invalid',
+      `${what} requires the service to be on the external network ${CLUSTER_NETWORK}.`,
+    );
   }
   const fault = nameFault(container, what === 'HAPROXY' ? 'haproxy' : 'caddy');
   if (fault !== undefined) throw unnamed(what, container, fault);
@@ -258,8 +262,11 @@ function onNetwork({ service, config, container }: Located, what: string): strin
 }
 
 function unnamed(what: string, container: string, fault: string): CoveyError {
-  const cure = 'give the service a shorter or simpler container_name';
-  return new CoveyError('invalid', `${what} can't reach ${container}: the name ${fault}; ${cure}`);
+  const cure = 'give the service a shorter or simpler `container_name`';
+  return new CoveyError(
+    'invalid',
+    `${what} cannot reach container ${container}, because its name ${fault}: ${cure}.`,
+  );
 }
 
 function volumesOf(config: ComposeConfig, source: Source): Volume[] {
@@ -293,9 +300,10 @@ export interface Examined {
 /** Judges a compose file as a deploy does, but for what only shows on a node or in a proxy. */
 export function examine(source: Source, name: string): Examined {
   const { release, problems } = examineRelease(source);
-  if (release === undefined) return { problems, warnings: [] };
+  const asSentence = (problem: string) => joinSentences([problem]);
+  if (release === undefined) return { problems: problems.map(asSentence), warnings: [] };
   const refused = renderingProblems(name, release);
-  if (refused.length > 0) return { problems: refused, warnings: [] };
+  if (refused.length > 0) return { problems: refused.map(asSentence), warnings: [] };
   // Who its slave is, is said by the deploy.
   return {
     problems: [],

@@ -15,7 +15,10 @@ export const followExtension = z.preprocess(
         report: z.string().optional(),
         try: z.string().superRefine(told(askedTrials)).optional(),
       },
-      { error: 'is true, or has not-between, such as "08:00-18:00", zone, report or try' },
+      {
+        error:
+          'must be `true` or a mapping with the keys `not-between` (such as "08:00-18:00"), `zone`, `report` or `try`',
+      },
     )
     .superRefine(({ 'not-between': hours = SOME, zone = '' }, issue) =>
       told(() => parseHours(hours, zone))(hours, issue),

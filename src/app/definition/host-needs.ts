@@ -90,14 +90,14 @@ export function portProblems(ports: readonly PublishedPort[]): string[] {
     const where = `service ${service}: port ${from}`;
     if (protocol === 'tcp' && own.includes(from))
       return [
-        `${where} of each node is that of covey's HAProxy, which serves all sites: take it out of ports, and give the service a CADDYFILE`,
+        `${where} is reserved on every node for covey's HAProxy, which serves all sites: remove it from \`ports\`, and give the service a CADDYFILE`,
       ];
     const other = single.slice(0, index).find((before) => isSamePort(before, each));
     if (other === undefined) return [];
     return [
       other.service === service
-        ? `${where} can be had by one of its containers alone`
-        : `${where} is published by the service ${other.service} too`,
+        ? `${where} can be published by only one container of the service`
+        : `${where} is also published by service ${other.service}`,
     ];
   });
 }

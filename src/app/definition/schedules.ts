@@ -62,7 +62,7 @@ export function scheduleProblems(volume: Volume): string[] {
       PARSERS[kind](text);
       return [];
     } catch (thrown) {
-      return [`volume ${volume.short}: label ${LABELS[kind]}: ${asCoveyError(thrown).message}`];
+      return [`volume ${volume.short}: label \`${LABELS[kind]}\`: ${asCoveyError(thrown).message}`];
     }
   });
 }

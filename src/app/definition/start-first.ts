@@ -54,11 +54,14 @@ function labelOf({ labels }: ComposeService): string {
 
 function faultOf(service: ComposeService, folder: string | undefined): string[] {
   const label = labelOf(service);
-  if (!['', 'true', 'false'].includes(label)) return [`${LABEL} is "true" or "false", not "${label}"`];
+  if (!['', 'true', 'false'].includes(label))
+    return [`\`${LABEL}\` must be "true" or "false", not "${label}"`];
   const inTheWay = label === 'true' ? obstacle(service, folder) : undefined;
   return inTheWay === undefined
     ? []
-    : [`${LABEL} "true" and ${inTheWay} do not go together: two of its containers run for a moment`];
+    : [
+        `\`${LABEL}: "true"\` cannot be used with ${inTheWay}, because start-first briefly runs two containers of the service`,
+      ];
 }
 
 /** Why no second container of the service may run beside the first; undefined: it may. */
@@ -66,16 +69,16 @@ function obstacle(service: ComposeService, folder: string | undefined): string |
   const { networks, ports, volumes, volumes_from: others, pid, ipc } = service;
   if (labelOf(service) === 'false') return `${LABEL} "false"`;
   if (replicas(service) > 1) return 'several replicas';
-  if (service.container_name) return 'container_name';
-  if (service.mac_address) return 'mac_address';
+  if (service.container_name) return '`container_name`';
+  if (service.mac_address) return '`mac_address`';
   const mode = [service.network_mode, pid, ipc].find((each) => each && !OWN.includes(each));
-  if (mode) return `the mode "${mode}"`;
+  if (mode) return `the namespace mode "${mode}"`;
   if (Object.values(networks ?? {}).some(isFixed)) return 'a fixed address';
   const port = (ports ?? []).find(({ published }) => !['', undefined, null].includes(published as string));
-  if (port) return `port ${port.published} of the machine`;
-  if (others?.length) return 'volumes_from';
+  if (port) return `published port ${port.published}`;
+  if (others?.length) return '`volumes_from`';
   const data = (volumes ?? []).find((volume) => !isOwn(volume, folder));
-  return data && `the volume ${data.source ?? data.target ?? ''}`;
+  return data && `volume ${data.source ?? data.target ?? ''}`;
 }
 
 type Mount = NonNullable<ComposeService['volumes']>[number];

@@ -33,7 +33,7 @@ const extension = z.strictObject({
     .strictObject({
       after: z.string().default(DEFAULT_AFTER).superRefine(told(readAfter)),
       'max-age': z
-        .string({ error: 'is needed: how old the data may be, such as "1h"' })
+        .string({ error: 'must be the maximum age of the replicas, such as "1h"' })
         .superRefine(told(readAge)),
     })
     .nullish(),
@@ -86,7 +86,10 @@ export function takeoverOf(given: unknown): { takeover: Takeover | null; problem
 function readAfter(text: string): number {
   const after = parseInterval(text);
   if (after >= SHORTEST_AFTER) return after;
-  throw new CoveyError('invalid', `${text} is too short: ${formatDuration(SHORTEST_AFTER)} at least`);
+  throw new CoveyError(
+    'invalid',
+    `The delay ${text} is too short: use at least ${formatDuration(SHORTEST_AFTER)}.`,
+  );
 }
 
 function readAge(text: string): number {
@@ -94,6 +97,6 @@ function readAge(text: string): number {
   if (age > 0) return age;
   throw new CoveyError(
     'invalid',
-    '"off" is no age: leave takeover out where no slave is to take over by itself',
+    '"off" is not a valid age: to disable automatic failover, remove `takeover`.',
   );
 }

@@ -6,7 +6,8 @@ export function told(read: (text: string) => unknown) {
     try {
       read(text);
     } catch (thrown) {
-      issue.addIssue(asCoveyError(thrown).message);
+      // Issues are joined into one sentence.
+      issue.addIssue(asCoveyError(thrown).message.replace(/\.$/, ''));
     }
   };
 }

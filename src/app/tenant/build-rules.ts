@@ -2,12 +2,12 @@ import { posix } from 'node:path';
 import { alike, any, both, each, type Fault, map, never, oneOf, type Rule, shown, text } from './rule.ts';
 import { hosts, isInside, labels, ulimits } from './service-rules.ts';
 
-const PLAIN = 'Take it out: an image is built of the repository and of what its Dockerfile loads.';
+const PLAIN = 'Remove it. A build can use only the repository and the files that its Dockerfile downloads.';
 
 /** A folder or file of the repository. */
 const inside = (instead: string): Rule =>
   text((path, about) =>
-    isInside(path, about) ? undefined : { what: `${path} is outside of the repository`, instead },
+    isInside(path, about) ? undefined : { what: `${path} is outside the repository`, instead },
   );
 
 /** The files that a build reads on the node: compose prints some of them below the context. */
@@ -42,15 +42,21 @@ export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: nu
   const frontend = strangeFrontend(text);
   if (frontend) {
     const { name: needle, line } = frontend;
-    const instead = 'Take that line out, or name docker/dockerfile:1.';
-    return { line, what: `${needle} would read the Dockerfile`, instead, needle };
+    const instead = 'Remove that line, or use `docker/dockerfile:1`.';
+    const source = needle === '{' ? 'a Dockerfile in JSON format' : needle;
+    return { line, what: `custom frontends are not allowed for tenants (${source})`, instead, needle };
   }
   // The builder refuses it too, wherever it stands: only that counts, and this says where.
   for (const [index, line] of text.split('\n').entries()) {
     const url = /^\s*(?:ONBUILD\s+)?ADD\s.*?((?:https?|git|ssh):\/\/[^\s",]+|git@\S+)/i.exec(line)?.[1];
     if (url === undefined) continue;
-    const instead = 'Load it by RUN, or put it into the repository.';
-    return { line: index + 1, what: `ADD would load ${shown(url)} by the node itself`, instead, needle: url };
+    const instead = 'Download the file with `RUN`, or add it to the repository.';
+    return {
+      line: index + 1,
+      what: `\`ADD\` would download ${shown(url)} from the node's own network`,
+      instead,
+      needle: url,
+    };
   }
   return undefined;
 }
@@ -58,8 +64,8 @@ export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: nu
 const context = text((path, about) => {
   if (isInside(path, about)) return undefined;
   const instead =
-    'Name a folder of the repository, or an image by FROM in the Dockerfile; what services share is a stage of it ("target").';
-  return { what: `${path} is no folder of the repository`, instead };
+    'Use a directory in the repository, or an image with `FROM` in the Dockerfile. To share files between services, use a build stage and `target`.';
+  return { what: `${path} is not a directory in the repository`, instead };
 });
 
 /** Behind a "=" buildx takes the rest of the name for the folder. */
@@ -67,7 +73,7 @@ const contextNames: Rule = (value, path) =>
   Object.keys(value ?? {})
     .filter((name) => name.includes('='))
     .map((name) => ({
-      ...{ path: [...path, name], what: 'has a "=" in its name', instead: 'Choose another name.' },
+      ...{ path: [...path, name], what: 'the name contains "="', instead: 'Choose another name.' },
       needle: name,
     }));
 
@@ -82,15 +88,15 @@ const rules = map({
       .filter((name) => name.startsWith('BUILDKIT_'))
       .map((name) => ({
         path: [...path, name],
-        what: 'is for covey to set',
-        instead: 'Take it out.',
+        what: 'this argument is reserved for covey',
+        instead: 'Remove it.',
         needle: name,
       })),
   dockerfile_inline: text(dockerfileFault),
-  context: inside('Name a folder of the repository. What is elsewhere may be a submodule.'),
+  context: inside('Use a directory in the repository. Add code from other repositories as a submodule.'),
   dockerfile: any, // by its full path: see below
   additional_contexts: both(contextNames, each(context)),
-  network: oneOf(['none', 'default'], 'Take it out: a build reaches the internet, and nothing of the node.'),
+  network: oneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
   secrets: each(
     map({
       ...alike('target uid gid mode', any),
@@ -98,7 +104,10 @@ const rules = map({
       source: text((name, { inFiles }) =>
         inFiles.includes(name)
           ? undefined
-          : { what: `${name} is no file of the repository`, instead: 'Say "file" of the secret.' },
+          : {
+              what: `secret ${name} is not a file in the repository`,
+              instead: 'Declare the secret with `file`.',
+            },
       ),
     }),
   ),
@@ -111,9 +120,9 @@ export const buildRule: Rule = (value, path, about) => {
   const isOwn = context !== undefined && isInside(context, about);
   if (!isOwn || strange === undefined) return rules(value, path, about);
   const at = (value as { dockerfile?: unknown }).dockerfile === 'Dockerfile' ? 'context' : 'dockerfile';
-  const instead = 'Put the file itself into the repository.';
-  const fault = { path: [...path, at], what: `${shown(strange)} is outside of the repository`, instead };
+  const instead = 'Commit the file itself to the repository.';
+  const fault = { path: [...path, at], what: `${shown(strange)} is outside the repository`, instead };
   return [...rules(value, path, about), fault];
 };
 
-export const insideRule = inside('Put the file into the repository, and write its path here.');
+export const insideRule = inside('Add the file to the repository, and use its relative path.');

@@ -38,8 +38,8 @@ export async function examineOwned(
   if ((await reading.leaves('service.json')) || (await reading.read('service.json')) !== undefined)
     refusals.push({
       file: 'service.json',
-      what: 'Consul would run its checks from the node, which reaches more than your app',
-      instead: 'Take it out, and name URLs of your sites in CONSUL_CHECK_URLS.',
+      what: 'this file is not allowed for tenants, because Consul runs its checks from the node, which has more network access than your app',
+      instead: 'Remove the file, and list URLs of your sites in `CONSUL_CHECK_URLS`.',
     });
   const read = await readSources(reading, { starts: reading.starts, known: knownKeys });
   refusals.push(...read.refusals);
@@ -71,12 +71,12 @@ export function refusedSubmodules(gitmodules: string, { repositories }: Limits):
   return gitmodules.split('\n').flatMap((text, index) => {
     const url = /^url\s*=(.*)$/i.exec(text.trim())?.[1]?.replaceAll('"', '').trim();
     if (url === undefined || /^\.\.?\//.test(url) || isRepositoryAllowed(url, repositories)) return [];
-    const instead = 'Put the files themselves into the repository, or ask who runs the cluster.';
+    const instead = 'Commit the files to your repository, or ask a cluster admin to allow the URL.';
     return [
       {
         file: '.gitmodules',
         line: index + 1,
-        what: `the submodule ${url} is none that you may have`,
+        what: `the submodule ${url} is not in your allowed repositories`,
         instead,
       },
     ];

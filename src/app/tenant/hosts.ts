@@ -15,7 +15,9 @@ export function isHostAllowed(host: string, domains: readonly string[]): boolean
 
 /** What is between two numbers, in words for a person. */
 export const portsText = (ports: readonly [number, number] | undefined): string =>
-  ports === undefined ? 'You may publish none.' : `Yours are ${ports[0]} to ${ports[1]}.`;
+  ports === undefined
+    ? 'Ask a cluster admin for a port range.'
+    : `Use a port from ${ports[0]} to ${ports[1]}.`;
 
 export const isPortAllowed = (
   from: number,

@@ -24,7 +24,7 @@ import {
 } from './rule.ts';
 import { labels, serviceRules } from './service-rules.ts';
 
-const OWN = "Take it out: compose names what is the app's own.";
+const OWN = 'Remove `name`, so that compose generates one.';
 
 const service = map({ ...serviceRules, build: buildRule });
 
@@ -35,8 +35,8 @@ const services: Rule = (value, path, about) =>
     const isTagged = !isNothing(declared?.build) && !isNothing(declared?.image);
     const tagged: Fault = {
       path: [...at, 'image'],
-      what: `${shown(declared?.image)} would be the name of what is built here, for all apps of the node`,
-      instead: 'Take it out: compose names what it builds.',
+      what: `${shown(declared?.image)} would tag the built image for all apps on the node`,
+      instead: 'Remove `image`, so that compose generates the name.',
     };
     return [
       ...(fault ? [{ ...fault, path: at }] : []),
@@ -49,14 +49,14 @@ const network: Rule = (value, path, about) => {
   const { external, name } = (value ?? {}) as Record<string, unknown>;
   // A tenant's release has the tenant's own network in its place.
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
-  const instead = `Leave it out, or join ${CLUSTER_NETWORK}: there Caddy reaches your app.`;
+  const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
   return map({
     ...{ attachable: any, enable_ipv4: any, enable_ipv6: any, internal: any, labels },
     name: external ? any : ownName(OWN),
-    external: never(instead, `${shown(name ?? path.at(-1))} is a network of others`),
+    external: never(instead, `network ${shown(name ?? path.at(-1))} does not belong to this app`),
     driver: oneOf(['bridge', 'default']),
-    driver_opts: never('Take it out.'),
-    ipam: never('Take it out: Docker chooses addresses that are free.'),
+    driver_opts: never('Remove it.'),
+    ipam: never('Remove it. Docker assigns free addresses.'),
   })(value, path, about);
 };
 
@@ -66,9 +66,9 @@ const MOST_SNAPSHOTS = 500;
 const schedule: Rule = (value, path) => {
   const count = ifReadable(() => [mostSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
   if (count <= MOST_SNAPSHOTS) return [];
-  const what = `would keep more than ${MOST_SNAPSHOTS} snapshots`;
+  const what = `the schedule would retain more than ${MOST_SNAPSHOTS} snapshots`;
   const instead =
-    'Say covey.retention with fewer or shorter ages, such as "1h:1d:1w", or covey.replicate and covey.snapshot less often.';
+    'Use fewer or shorter ages in `covey.retention`, such as "1h:1d:1w", or longer intervals in `covey.replicate` and `covey.snapshot`.';
   return [{ path, what, instead }];
 };
 
@@ -77,16 +77,16 @@ const volume: Rule = (value, path, about) => {
   return map({
     labels: both(labels, schedule),
     name: external ? any : ownName(OWN),
-    external: never('Declare a volume of the app: "external" would be one of others.'),
+    external: never('Remove it. An app can use only its own volumes.'),
     driver: oneOf(['local', about.driver]),
     driver_opts:
       driver === about.driver
         ? map({ copyonwrite: any })
-        : never('Take it out: a volume is a folder that Docker makes, and nothing else of the node.'),
+        : never('Remove it. A volume must be a directory that Docker creates.'),
   })(value, path, about);
 };
 
-const IN_REPOSITORY = never('Say "file", and put that into the repository.');
+const IN_REPOSITORY = never('Use `file` with a file in the repository.');
 
 const file = {
   ...{ name: any, content: any, labels, file: insideRule },
@@ -144,13 +144,13 @@ export function judge(
   // By these covey itself would take the release for one that it has sealed.
   const sealed = Object.keys(config ?? {}).filter((key) => /^x-covey-/.test(key));
   faults.push(
-    ...sealed.map((key) => ({ path: [key], what: 'is written by covey alone', instead: 'Take it out.' })),
+    ...sealed.map((key) => ({ path: [key], what: 'this key is reserved for covey', instead: 'Remove it.' })),
   );
   const told = faults.slice(0, MOST).map((fault) => toRefusal(fault, sources));
   const [last] = told.slice(-1);
   if (last === undefined || faults.length <= MOST) return told;
-  const what = `${faults.length - MOST} more places are not allowed to tenants`;
-  return [...told, { file: last.file, what, instead: 'Correct those above first.' }];
+  const what = `${faults.length - MOST} more settings are not allowed for tenants`;
+  return [...told, { file: last.file, what, instead: 'Correct the settings above first.' }];
 }
 
 /** The host's paths that a release names: a link on the way may lead out of its folder. */
@@ -178,7 +178,7 @@ function toRefusal({ path, what, instead, needle }: Fault, sources: readonly Sou
   const whose = name === undefined ? top : `${kind} ${name}`;
   return {
     ...placeOf(path, needle, sources),
-    what: `${whose}: ${rest.join('.')}${rest.length > 0 ? ' ' : ''}${what}`,
+    what: `${whose}: ${rest.join('.')}${rest.length > 0 ? ': ' : ''}${what}`,
     instead,
   };
 }

@@ -28,13 +28,14 @@ export function nameFault(written: string, service: string, { project, taken, re
   const instead = 'Choose another name.';
   if (name.length > LONGEST) return { what: `${shown(written)} is too long`, instead };
   if (isOwn(name, project)) return undefined;
-  if (OF_THE_NODE.test(name)) return { what: `${written} is a name of the cluster itself`, instead };
+  if (OF_THE_NODE.test(name)) return { what: `${written} is reserved for the cluster`, instead };
   if (OF_AN_APP.test(name) || AN_ID.test(name) || taken.some((other) => other.toLowerCase() === name))
-    return { what: `${written} may be the name of another app's container`, instead };
-  if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name)) return { what: `${written} is no host`, instead };
+    return { what: `${written} could be the name of another app's container`, instead };
+  if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name))
+    return { what: `${written} is not a valid host name`, instead };
   // Caddy would reach it in the place of the host that is called so in all the world.
   if (name.includes('.') && reached.includes(service.toLowerCase()))
-    return { what: `${written} may be somebody else's host`, instead: 'Choose a name without a dot.' };
+    return { what: `${written} could shadow an external host`, instead: 'Choose a name without a dot.' };
   return undefined;
 }
 
@@ -44,7 +45,9 @@ export const aliasRule: Rule = (value, path, about) =>
 /** A name that counts for all apps of a node: only what begins with the project is the app's. */
 export const ownName = (instead: string): Rule =>
   text((name, { project }) =>
-    isOwn(name, project) ? undefined : { what: `the name ${name} is for all apps of the node`, instead },
+    isOwn(name, project)
+      ? undefined
+      : { what: `the name ${name} could collide with other apps on the node`, instead },
   );
 
 /**
@@ -52,7 +55,7 @@ export const ownName = (instead: string): Rule =>
  * names that only covey and compose give, and ids, would be other apps' images.
  */
 function imageFault(written: string, { project }: Pick<About, 'project'>): Found {
-  const instead = 'Name an image as its registry does, with its tag: "postgres:17".';
+  const instead = 'Use the name and tag of an image in a registry, such as "postgres:17".';
   if (written.length > LONGEST) return { what: `${shown(written)} is too long`, instead };
   // Docker leaves these out: by them a pull would put another image in the place of one that is
   // here.
@@ -60,14 +63,14 @@ function imageFault(written: string, { project }: Pick<About, 'project'>): Found
   const [first = ''] = image.split('/');
   const isLocal = !image.includes('/') || !(/[.:A-Z]/.test(first) || first === 'localhost');
   const registry = isLocal ? 'docker.io' : plainHost(first.replace(/:\d*$/, ''));
-  if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} may be the id of an image`, instead };
+  if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} could be an image ID`, instead };
   if (isOwn(image, project)) return undefined; // what compose calls what it builds
   if (registry === undefined || isOwnHost(registry))
-    return { what: `${image} is of a registry on the node itself`, instead };
+    return { what: `${image} refers to a registry on the node itself`, instead };
   if (isLocal && /^covey([-_/]|$)/.test(image))
-    return { what: `${image} is an image of the cluster itself`, instead };
+    return { what: `${image} is an image name reserved for covey`, instead };
   if (!image.includes('/') && /^[a-z0-9]*[0-9a-f]{5}[-_]/.test(image))
-    return { what: `${image} may be an image that another app has built`, instead };
+    return { what: `${image} could be an image that another app has built`, instead };
   return undefined;
 }
 

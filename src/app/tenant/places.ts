@@ -36,14 +36,21 @@ export function readPlaces(source: string): Place[] {
   // To compose these end a line, and with it a comment; to YAML 1.2 they do not.
   const strange = /\r(?!\n)|[\u0085\u2028\u2029]|(?!^)\ufeff/.exec(source);
   if (strange)
-    throw fail(strange.index, 'a line end of another kind than usual stands here', 'End lines by "\\n".');
+    throw fail(
+      strange.index,
+      'the line contains an unsupported line break or byte order mark',
+      'Remove that character, and end lines with "\\n".',
+    );
   let events: Event[];
   try {
     events = parseEvents(source, {});
   } catch (cause) {
     const message = (cause instanceof Error ? cause.message : String(cause)).split('\n', 1)[0];
     const line = /\((\d+):\d+\)/.exec(message ?? '')?.[1] ?? '1';
-    throw new CoveyError('invalid', `${line}: this is no YAML: ${message}`, { cause, hint: 'Correct it.' });
+    throw new CoveyError('invalid', `${line}: invalid YAML: ${message}`, {
+      cause,
+      hint: 'Correct the syntax.',
+    });
   }
   const anchors = new Map<string, Place>();
   const documents: Place[] = [];
@@ -52,7 +59,11 @@ export function readPlaces(source: string): Place[] {
   const add = (event: Extract<Event, { tagStart: number }>, place: Place) => {
     const tag = event.tagStart < 0 ? '' : source.slice(event.tagStart, event.tagEnd);
     if (tag !== '' && !TAGS.test(tag))
-      throw fail(event.tagStart, `the tag ${tag} is not allowed to tenants`, 'Write the value itself.');
+      throw fail(
+        event.tagStart,
+        `the tag ${tag} is not allowed for tenants`,
+        'Write the value without the tag.',
+      );
     // Only when it has ended: so nothing contains itself.
     if (event.anchorStart >= 0) anchors.set(source.slice(event.anchorStart, event.anchorEnd), place);
     open.at(-1)?.items.push(place);
@@ -60,7 +71,7 @@ export function readPlaces(source: string): Place[] {
   for (const [index, event] of events.entries()) {
     if (event.type === EVENT_ID.DOCUMENT) {
       if (event.directives.some(({ kind }) => kind === 'tag'))
-        throw fail(0, '%TAG is not allowed to tenants', 'Take it out.');
+        throw fail(0, '%TAG is not allowed for tenants', 'Remove it.');
       anchors.clear();
       open.push({ event, items: documents });
     } else if (event.type === EVENT_ID.ALIAS) {
@@ -69,8 +80,8 @@ export function readPlaces(source: string): Place[] {
       if (!found)
         throw fail(
           event.anchorStart,
-          `*${name} has no anchor before it`,
-          `Put &${name} where it is declared.`,
+          `the alias *${name} has no preceding anchor`,
+          `Define the anchor &${name} before the alias.`,
         );
       open.at(-1)?.items.push(found);
     } else if (event.type === EVENT_ID.SCALAR) {

@@ -37,7 +37,7 @@ const MOST_NAMED = 2000;
 /** So many refusals are enough to begin with. */
 const MOST_TOLD = 100;
 
-const ITSELF = 'Put the file into the repository, and write its path here.';
+const ITSELF = 'Add the file to the repository, and use its relative path.';
 
 /**
  * The compose files that compose would read, and what of them, or of `.env`, would show or take
@@ -59,12 +59,16 @@ export async function readSources(
     if (seen.has(`${base}\0${file}`)) continue;
     seen.add(`${base}\0${file}`);
     if (seen.size > MOST_FILES) {
-      const what = `more than ${MOST_FILES} compose files are read, or one includes itself`;
-      refusals.push({ file, what, instead: 'Put them together.' });
+      const what = `the app has more than ${MOST_FILES} compose files, or a file includes itself`;
+      refusals.push({ file, what, instead: 'Merge the files, or remove the circular include.' });
       break;
     }
     if (await checkout.leaves(file)) {
-      refusals.push({ ...(from ?? { file }), what: `${file} links out of the repository`, instead: ITSELF });
+      refusals.push({
+        ...(from ?? { file }),
+        what: `${file} links to a path outside the repository`,
+        instead: ITSELF,
+      });
       continue;
     }
     const text = await checkout.read(file);
@@ -92,8 +96,8 @@ export async function readSources(
       for (const named of filesNamed(document)) {
         looked += 1;
         if (looked > MOST_NAMED || refusals.length > MOST_TOLD) {
-          const what = `more than ${MOST_NAMED} files are named, or too many are refused`;
-          return { sources, refusals: [...refusals, { file, what, instead: 'Name fewer.' }] };
+          const what = `the compose files refer to more than ${MOST_NAMED} files, or too many references are not allowed`;
+          return { sources, refusals: [...refusals, { file, what, instead: 'Refer to fewer files.' }] };
         }
         const at = { file, line: named.line, what: '', instead: ITSELF };
         const path = posix.join(base, named.path);
@@ -106,7 +110,10 @@ export async function readSources(
             from: at,
           });
         else if (await checkout.leaves(path))
-          refusals.push({ ...at, what: `${named.key}: ${named.path} links out of the repository` });
+          refusals.push({
+            ...at,
+            what: `${named.key}: ${named.path} links to a path outside the repository`,
+          });
       }
     }
   }
@@ -115,11 +122,11 @@ export async function readSources(
 
 /** Why a path, as written, is none of the repository. `joined`: from its top. */
 function whyOutside(written: string, joined: string): string | undefined {
-  if (written.includes('$')) return `${written} has a variable, and its file has to be known before`;
+  if (written.includes('$')) return `${written} contains a variable, but the path must be literal`;
   // What compose takes for a repository of git or a registry.
-  if (/[:\\]|^~|^github\.com\//.test(written)) return `${written} is no path`;
+  if (/[:\\]|^~|^github\.com\//.test(written)) return `${written} is not a local path`;
   if (posix.isAbsolute(written) || joined === '..' || joined.startsWith('../'))
-    return `${written} is outside of the repository`;
+    return `${written} is outside the repository`;
   return undefined;
 }
 
@@ -189,8 +196,8 @@ function* unknownKeys(file: string, document: Place, known: Known): Iterable<Ref
     pairs
       .filter(({ key }) => !keys.has(key) && !key.startsWith('x-'))
       .map(({ key, line }) => ({
-        ...{ file, line, what: `${whose}${key} is not known to covey` },
-        instead: 'Take it out. If your app needs it, ask who runs the cluster.',
+        ...{ file, line, what: `${whose}${key}: this setting is unknown to covey` },
+        instead: 'Remove it, or contact a cluster admin if your app needs it.',
       }));
   yield* unknown(pairsOf(document), known.top, '');
   for (const { value: services } of pairsOf(document, 'services'))
@@ -216,17 +223,17 @@ const HARMLESS = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
 async function refusedVariables(checkout: Checkout): Promise<Refusal[]> {
   const file = '.env';
   if (await checkout.leaves(file))
-    return [{ file, what: `${file} links out of the repository`, instead: ITSELF }];
+    return [{ file, what: `${file} links to a path outside the repository`, instead: ITSELF }];
   const text = (await checkout.read(file)) ?? '';
   // Anywhere: after a quoted value compose goes on in the same line.
   return [...text.matchAll(TAKEN)]
     .filter(([name]) => !HARMLESS.includes(name))
     .map(({ 0: name, index }) => ({
       ...{ file, line: text.slice(0, index).split('\n').length },
-      what: `${name} would be a setting of docker compose itself`,
+      what: `\`${name}\` would configure docker compose itself`,
       instead:
         name === 'COMPOSE_FILE'
-          ? 'Call the file compose.yaml, or name it there below "include".'
-          : 'Take it out. What is meant for a container goes below "environment" of its service.',
+          ? 'Rename the file to compose.yaml, or list it under `include` in compose.yaml.'
+          : 'Remove it. Set variables for a container under `environment` in its service.',
     }));
 }

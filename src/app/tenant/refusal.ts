@@ -1,4 +1,5 @@
 import { CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 
 /** Something that a tenant's repository may not have. */
 export interface Refusal {
@@ -12,13 +13,17 @@ export interface Refusal {
 }
 
 export function formatRefusal({ file, line, what, instead }: Refusal): string {
-  return `${file}${line === undefined ? '' : `:${line}`}: ${what}. ${instead}`;
+  return joinSentences([`${file}${line === undefined ? '' : `:${line}`}: ${what}`, instead]);
 }
 
 /** One error of all of them, which `who` gets. */
 export function refusedTo(who: string, refusals: readonly Refusal[]): CoveyError {
   const lines = [...new Set(refusals.map(formatRefusal))];
-  return new CoveyError('denied', `The release has what ${who} may not have:\n${lines.join('\n')}`, {
-    hint: 'Correct these places, commit, and deploy again. `covey check --as tenant` reports them before a push, and docs/reference/tenants.md lists what is allowed.',
-  });
+  return new CoveyError(
+    'denied',
+    `The release uses settings that are not allowed for tenant ${who}:\n${lines.join('\n')}`,
+    {
+      hint: 'Correct these settings, commit, and deploy again. `covey check --as tenant` reports them before a push, and docs/reference/tenants.md lists what is allowed.',
+    },
+  );
 }

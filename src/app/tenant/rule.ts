@@ -25,7 +25,7 @@ export interface About {
 export interface Fault {
   /** From the top of what compose prints. */
   readonly path: readonly string[];
-  /** What is wrong, to follow on the path in words. */
+  /** What is wrong, as a clause that follows the path and a colon. */
   readonly what: string;
   readonly instead: string;
   /** A text that stands in the item that is meant, where that is one of a list. */
@@ -52,17 +52,17 @@ export function isNothing(value: unknown): boolean {
 
 /** Not for tenants, whatever it says, but for nothing at all. */
 export const never =
-  (instead: string, why = 'is not allowed to tenants'): Rule =>
+  (instead: string, why = 'this setting is not allowed for tenants'): Rule =>
   (value, path) =>
     isNothing(value) ? [] : [{ path, what: why, instead }];
 
 /** One of these values, as texts. */
 export const oneOf =
-  (values: readonly string[], instead = `Allowed is ${values.join(', ')}.`): Rule =>
+  (values: readonly string[], instead = `Use ${values.join(' or ')}.`): Rule =>
   (value, path) =>
     isNothing(value) || values.includes(String(value))
       ? []
-      : [{ path, what: `${shown(value)} is not allowed to tenants`, instead, needle: String(value) }];
+      : [{ path, what: `${shown(value)} is not allowed for tenants`, instead, needle: String(value) }];
 
 /** A text of which `fault` knows what is wrong. */
 export const text =
@@ -94,7 +94,7 @@ export const map =
   (value, path, about) => {
     if (value === null || value === undefined) return [];
     if (typeof value !== 'object' || Array.isArray(value))
-      return [{ path, what: `${shown(value)} is not understood`, instead: 'Write it as a map.' }];
+      return [{ path, what: `${shown(value)} has the wrong type`, instead: 'Write it as a mapping.' }];
     return Object.entries(value).flatMap(([key, item]) => {
       if (key.startsWith('x-')) return []; // compose leaves these alone
       const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
@@ -108,8 +108,8 @@ const unknown: Rule = (value, path) =>
     : [
         {
           path,
-          what: 'is not known to be harmless',
-          instead: 'Take it out. If your app needs it, ask who runs the cluster.',
+          what: 'this setting is not on the allowlist for tenants',
+          instead: 'Remove it, or contact a cluster admin if your app needs it.',
         },
       ];
 

@@ -18,9 +18,9 @@ import {
 import { environment } from './sites.ts';
 
 const RIGHTS =
-  'Take it out: a container has what most programs need. Ask who runs the cluster if yours needs more.';
-const ALONE = 'Take it out: a container sees its own processes and files alone.';
-const LIMITS = 'Take it out, and set "cpus" and "mem_limit".';
+  'Remove it. The default privileges are enough for most programs. Contact a cluster admin if your app needs more.';
+const ALONE = 'Remove it. A container can access only its own processes and files.';
+const LIMITS = 'Remove it, and set `cpus` and `mem_limit` instead.';
 
 /** In a folder of the release, without a link that leads out of it. */
 export function isInside(path: string, { folder, leaving }: Pick<About, 'folder' | 'leaving'>): boolean {
@@ -35,8 +35,8 @@ export const labels: Rule = (value, path) =>
       ? [
           {
             path: [...path, label],
-            what: 'is a label for the cluster',
-            instead: 'Take it out.',
+            what: 'this label is reserved for the cluster',
+            instead: 'Remove it.',
             needle: label,
           },
         ]
@@ -54,9 +54,14 @@ const nodes: Rule = (value, path, { limits }) => {
     .map((node) => node.trim())
     .filter((node) => !limits.nodes.includes(node));
   if (strange.length === 0) return [];
-  const instead = `Name those that you may use: ${limits.nodes.join(', ')}.`;
+  const instead = `Use only your allowed nodes: ${limits.nodes.join(', ')}.`;
   return [
-    { path: [...path, 'covey.nodes'], what: `${strange.join(', ')} is not for you`, instead, needle: wanted },
+    {
+      path: [...path, 'covey.nodes'],
+      what: `you are not allowed to use ${strange.join(', ')}`,
+      instead,
+      needle: wanted,
+    },
   ];
 };
 
@@ -66,7 +71,7 @@ const ofService = (...more: string[]): Rule =>
     if (more.includes(value)) return undefined;
     const [, name] = /^service:(.+)$/.exec(value) ?? [];
     if (name !== undefined && services.includes(name)) return undefined;
-    return { what: `${value} is not allowed to tenants`, instead: ALONE };
+    return { what: `${value} is not allowed for tenants`, instead: ALONE };
   });
 
 export const ulimits: Rule = map(alike('as core cpu data fsize memlock nofile nproc stack', any));
@@ -83,14 +88,14 @@ export const hosts: Rule = each(
       );
     if (isOwn || (isPlain && !isNear)) return undefined;
     return {
-      what: `${value} leads to the node, or to what only it reaches`,
-      instead: 'Ask other services by their names, and other sites by their domains.',
+      what: `${value} points to the node or to a private network`,
+      instead: 'Address other services by their service names, and other sites by their domains.',
       needle: address,
     };
   }),
 );
 
-const READ_ONLY = 'Mount a file or folder of the repository with ":ro", and a volume for data.';
+const READ_ONLY = 'Mount a file or directory of the repository with `:ro`, and use a volume for data.';
 
 const mount: Rule = (value, path, about) => {
   const { type, source, target, read_only: readOnly } = value as Record<string, unknown>;
@@ -100,11 +105,12 @@ const mount: Rule = (value, path, about) => {
   if (type === 'volume')
     return map({ ...MOUNT, volume: map({ nocopy: any, subpath: any }) })(value, path, about);
   if (type === 'tmpfs') return map({ ...MOUNT, tmpfs: map({ size: any, mode: any }) })(value, path, about);
-  if (type !== 'bind') return fault(`a mount of the type ${shown(type)} is not allowed to tenants`);
+  if (type !== 'bind') return fault(`a mount of type ${shown(type)} is not allowed for tenants`);
   if (typeof source !== 'string' || !isInside(source, about))
-    return fault(`${shown(source)} of the node is not allowed to tenants`);
+    return fault(`the host path ${shown(source)} is not allowed for tenants`);
   // Else a container could change how its own release is started, and covey starts that as root.
-  if (readOnly !== true) return fault(`${shown(target)} could be written to, and is the release itself`);
+  if (readOnly !== true)
+    return fault(`the mount at ${shown(target)} gives write access to the release directory`);
   return map({ ...MOUNT, bind: map({ create_host_path: any, selinux: any }) })(value, path, about);
 };
 
@@ -118,8 +124,8 @@ const tmpfs: Rule = each(
       .filter((option) => !/^((size|mode|uid|gid)=\w+%?|no\w+|r[ow]|)$/.test(option));
     if (strange.length === 0) return undefined;
     return {
-      what: `${strange.join(',')} is not allowed to tenants`,
-      instead: 'Allowed are size, mode, uid and gid.',
+      what: `${strange.join(',')} is not allowed for tenants`,
+      instead: 'Use only the options `size`, `mode`, `uid` and `gid`.',
     };
   }),
 );
@@ -127,12 +133,19 @@ const tmpfs: Rule = each(
 const port: Rule = (value, path, { limits }) => {
   const { target, published } = value as Record<string, unknown>;
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
-  const instead = `For a site use CADDYFILE. ${portsText(limits.ports)}`;
+  const instead = `${portsText(limits.ports)} For a site, use \`CADDYFILE\` instead.`;
   const needle = String(published ?? target);
   if (from === undefined || Number(from) === 0)
-    return [{ path, what: `Docker would choose any port of the node for ${shown(target)}`, instead, needle }];
+    return [
+      {
+        path,
+        what: `Docker would publish container port ${shown(target)} on a random node port`,
+        instead,
+        needle,
+      },
+    ];
   if (isPortAllowed(Number(from), Number(to), limits.ports)) return [];
-  return [{ path, what: `port ${published} of the node is not for you`, instead, needle }];
+  return [{ path, what: `you are not allowed to publish port ${published}`, instead, needle }];
 };
 
 const network: Rule = (value, path, about) => {
@@ -149,8 +162,8 @@ const logging: Rule = both(
   (value, path) => {
     const { driver, options } = (value ?? {}) as { driver?: string; options?: Record<string, string> };
     if (isNothing(value) || driver === 'none' || options?.['max-size']) return [];
-    const instead = 'Say max-size, or take "logging" out: covey bounds it then.';
-    return [{ path, what: 'has no bound, and would fill the disk', instead }];
+    const instead = 'Set `max-size`, or remove `logging` so that covey applies its default limit.';
+    return [{ path, what: 'the log has no size limit and could fill the disk', instead }];
   },
 );
 
@@ -165,12 +178,14 @@ const bounded = (most: number): Rule =>
   text((value) =>
     Number(value) > 0 && Number(value) <= most
       ? undefined
-      : { what: `${value} is no bound`, instead: `Say a number from 1 to ${most}.` },
+      : { what: `${value} is out of range`, instead: `Use a number from 1 to ${most}.` },
   );
 
 /** 0 means no limit to Docker. */
 const aboveZero: Rule = text((value) =>
-  Number(value) > 0 ? undefined : { what: `${value} is no limit`, instead: 'Say how much it may take.' },
+  Number(value) > 0
+    ? undefined
+    : { what: `${value} is not a valid limit`, instead: 'Use a value greater than 0.' },
 );
 
 const amounts = { cpus: aboveZero, memory: aboveZero, pids: bounded(MOST_PIDS) };
@@ -200,13 +215,13 @@ export const serviceRules = {
   // Compose has read them when it prints a service: see `readSources`.
   ...{ env_file: any, label_file: any, extends: any },
   image: imageRule,
-  container_name: never('Take it out: services reach each other by the names that they have here.'),
+  container_name: never('Remove it. Services reach each other by their service names.'),
   hostname: aliasRule,
-  domainname: never('Take it out.'),
+  domainname: never('Remove it.'),
   labels: both(labels, nodes),
   networks: each(network),
   links: each(text((link, about) => aliasOf(link, about))),
-  external_links: never('Take it out: only services of one app reach each other by name.'),
+  external_links: never('Remove it. Only services of the same app can reach each other by name.'),
   extra_hosts: hosts,
   ports: each(port),
   volumes: each(mount),
@@ -214,7 +229,7 @@ export const serviceRules = {
     text((value, { services }) =>
       services.includes(value.split(':')[0] ?? '')
         ? undefined
-        : { what: `${value} is not of this app`, instead: 'Name a service of the app.' },
+        : { what: `${value} is not a service of this app`, instead: 'Use a service of this app.' },
     ),
   ),
   tmpfs,
@@ -237,12 +252,15 @@ export const serviceRules = {
     text((group) =>
       /^\d+$/.test(group)
         ? undefined
-        : { what: `${group} is a group of the image or of the node`, instead: 'Say its number.' },
+        : {
+            what: `${group} is a group name, which depends on the image or the node`,
+            instead: 'Use the numeric group ID.',
+          },
     ),
   ),
   pull_policy: (value, path, about) =>
     value === 'never' || value === 'build'
-      ? [{ path, what: `${value} could take an image that somebody else has here`, instead: 'Take it out.' }]
+      ? [{ path, what: `${value} could use another app's image on the node`, instead: 'Remove it.' }]
       : any(value, path, about),
   ...alike('cap_add credential_spec device_cgroup_rules devices gpus privileged runtime', never(RIGHTS)),
   ...alike('use_api_socket annotations provider models storage_opt isolation', never(RIGHTS)),
@@ -250,12 +268,12 @@ export const serviceRules = {
   ...alike('blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period', never(LIMITS)),
   ...alike('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', never(LIMITS)),
   ...alike('oom_kill_disable oom_score_adj', never(LIMITS)),
-  ...alike('dns dns_opt dns_search mac_address', never('Take it out.')),
+  ...alike('dns dns_opt dns_search mac_address', never('Remove it.')),
 } satisfies Record<string, Rule>;
 
 function aliasOf(link: string, about: About) {
   const [service = '', alias = service] = link.split(':');
   if (!about.services.includes(service))
-    return { what: `${link} is no service of the app`, instead: 'Name a service of the app.' };
+    return { what: `${link} is not a service of this app`, instead: 'Use a service of this app.' };
   return alias === service ? undefined : aliasRule(alias, [], about)[0];
 }

@@ -12,17 +12,20 @@ import { type About, type Fault, ifReadable, type Rule } from './rule.ts';
 type Found = Omit<Fault, 'path'>;
 
 function hostFaults(hosts: readonly string[], { limits }: About): Found[] {
-  const yours = limits.domains.length === 0 ? 'You have none.' : `Yours are ${limits.domains.join(', ')}.`;
+  const yours =
+    limits.domains.length === 0
+      ? 'Ask a cluster admin for a domain.'
+      : `Use one of your domains: ${limits.domains.join(', ')}.`;
   return [...new Set(hosts)]
     .filter((host) => !isHostAllowed(host, limits.domains))
-    .map((host) => ({ what: `${host} is no domain of yours`, instead: yours, needle: host }));
+    .map((host) => ({ what: `${host} is not an allowed domain`, instead: yours, needle: host }));
 }
 
 function portFaults(source: string, { limits: { ports } }: About): Found[] {
   return Object.entries(parseHaproxy(source)).flatMap(([key, { frontend, backends }]) => {
     if (isBuiltIn(key)) {
-      const what = `${key} is the frontend of all sites`;
-      return [{ what, instead: 'Give the service a CADDYFILE.', needle: key }];
+      const what = `${key} is the frontend that all sites share`;
+      return [{ what, instead: 'Use `CADDYFILE` instead.', needle: key }];
     }
     const bound = bindsOf(frontend ?? {}).flatMap((bind) => {
       const ranges = readBind(bind);
@@ -34,7 +37,7 @@ function portFaults(source: string, { limits: { ports } }: About): Found[] {
     return [...bound, ...peers]
       .filter(([from, to]) => !isPortAllowed(from, to, ports))
       .map(([from, to]) => ({
-        what: `port ${from === to ? from : `${from}-${to}`} of the node is not for you`,
+        what: `you are not allowed to use node port ${from === to ? from : `${from}-${to}`}`,
         instead: portsText(ports),
         needle: `${from}`,
       }));
@@ -63,8 +66,9 @@ function lineFaults(source: string): Found[] {
     ...backends.flatMap(({ server_option: text = '' }) => (OWN_SERVER.test(words(text)) ? [] : [text])),
   ]);
   return odd.map((text) => ({
-    what: `"${text}" is not among the lines that tenants may write`,
-    instead: 'Allowed are timeouts, limits, balance, checks, and who may connect by his address (acl … src).',
+    what: `the line "${text}" is not allowed for tenants`,
+    instead:
+      'Use only timeouts, limits, `balance`, health checks and rules on the client address (`acl … src`).',
     needle: text,
   }));
 }

@@ -40,6 +40,8 @@ export function takesOnAll(all: Takes, beside: Takes | undefined, further: numbe
 
 const MIB = 1024 * 1024;
 
+const formatCpus = (cpus: number): string => `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
+
 /**
  * What is too much of an app, with all other apps of its tenant; undefined: it is within the
  * limits.
@@ -52,15 +54,15 @@ export function excess(
   const { cpus, memory } = sumOf([own, ...others]);
   const faults = [
     ...(limits.cpus !== undefined && cpus > limits.cpus + 1e-6
-      ? [`${cpus} processors, and ${limits.cpus} are allowed`]
+      ? [`${formatCpus(cpus)} (limit: ${limits.cpus})`]
       : []),
     ...(limits.memory !== undefined && memory > limits.memory
-      ? [`${Math.ceil(memory / MIB)} MiB of memory, and ${Math.floor(limits.memory / MIB)} are allowed`]
+      ? [`${Math.ceil(memory / MIB)} MiB of memory (limit: ${Math.floor(limits.memory / MIB)} MiB)`]
       : []),
   ];
   if (faults.length === 0) return undefined;
-  const what = `With this release your apps could take ${faults.join('; ')}.`;
+  const what = `With this release, your apps would exceed your limits: they could use ${faults.join(' and ')}.`;
   return new CoveyError('denied', what, {
-    hint: `Set "cpus" and "mem_limit" of its services: without them each counts as ${SERVICE_DEFAULTS.cpus} processor and ${SERVICE_DEFAULTS.memory / MIB} MiB. This app: ${own.cpus} and ${Math.ceil(own.memory / MIB)} MiB.`,
+    hint: `Set lower \`cpus\` and \`mem_limit\` values on the app's services. A service without them counts as ${formatCpus(SERVICE_DEFAULTS.cpus)} and ${SERVICE_DEFAULTS.memory / MIB} MiB. This app counts as ${formatCpus(own.cpus)} and ${Math.ceil(own.memory / MIB)} MiB.`,
   });
 }

@@ -298,7 +298,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
           await pull([service]);
         } catch (error) {
           if (asCoveyError(error).code !== 'failed' || !(await imageIsHere(image, signal))) throw error;
-          onLine?.(`${image} cannot be pulled; the one that is here is used`);
+          onLine?.(`Cannot pull ${image}, using the local image instead`);
         }
       }
     },

@@ -63,12 +63,13 @@ async function loadError(dir: string, thrown: unknown): Promise<CoveyError> {
   const cause = explainMissingPlugin(thrown);
   if (cause.code !== 'failed') return cause;
   if (/MarshalJSON for type \*?types\.SSHKey/.test(cause.message))
-    return new CoveyError('invalid', 'build.ssh with a key file is not supported.', {
+    return new CoveyError('invalid', '`build.ssh` with a key file is not supported.', {
       cause,
-      hint: 'Pass the key to the build as a secret with "file", or fetch the code as a submodule.',
+      hint: 'Pass the key to the build as a secret with `file`, or fetch the code as a submodule.',
     });
   const reason = cause.message.replace(LOGGED_WARNING, '');
-  const hint = 'Nodes have only committed files. Commit it, or set its passwords with "covey secret set".';
+  const hint =
+    'Commit the env file, or set its passwords with `covey secret set`. Nodes have only committed files.';
   return new CoveyError('invalid', `${await findComposeFile(dir)} is not a valid compose file: ${reason}`, {
     cause,
     ...(/env file .* not found/.test(reason) && { hint }),
@@ -80,8 +81,8 @@ export function explainMissingPlugin(thrown: unknown): CoveyError {
   const error = asCoveyError(thrown);
   const refusal = /is not a docker command|unknown (shorthand )?(flag|command)/;
   if (error.code !== 'failed' || !refusal.test(error.message)) return error;
-  return new CoveyError('unavailable', 'Docker on this node has no "docker compose"', {
+  return new CoveyError('unavailable', 'The Docker Compose plugin is not installed on this node.', {
     cause: error,
-    hint: 'Install the compose plugin, version 2.20 or later',
+    hint: 'Install the compose plugin, version 2.20 or later.',
   });
 }

@@ -89,7 +89,7 @@ export function parseModel(output: string): unknown {
   try {
     printed = JSON.parse(output, keepInt64);
   } catch (error) {
-    throw new CoveyError('internal', 'docker compose config printed something that is not JSON', {
+    throw new CoveyError('internal', 'The output of `docker compose config` is not valid JSON.', {
       cause: error,
     });
   }

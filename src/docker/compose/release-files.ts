@@ -23,8 +23,8 @@ export const STARTS = [...COMPOSE_FILES, ...OVERRIDES];
 export async function findComposeFile(dir: string): Promise<string> {
   for (const name of COMPOSE_FILES) if (await exists(path.join(dir, name))) return name;
   if (/^\s*(export\s+)?COMPOSE_FILE\s*=\s*\S/m.test(await readEnv(dir))) return ENV_FILE;
-  throw new CoveyError('invalid', `There is no compose file in ${dir}`, {
-    hint: `An application has one of ${COMPOSE_FILES.join(', ')} at the top of its repository`,
+  throw new CoveyError('invalid', `There is no compose file in ${dir}.`, {
+    hint: `Add one of these files to the root of the repository: ${COMPOSE_FILES.join(', ')}.`,
   });
 }
 
@@ -89,13 +89,20 @@ export async function readReleaseFile(
   try {
     const real = await realpath(path.join(dir, name));
     if (!real.startsWith(`${await realpath(dir)}${path.sep}`))
-      throw new CoveyError('invalid', `${name} links out of the repository, to ${real}`, {
+      throw new CoveyError('invalid', `${name} links to ${real}, which is outside the repository.`, {
         hint: 'Commit the file itself.',
       });
     const found = await stat(real);
-    if (!found.isFile()) throw new CoveyError('invalid', `${name} is no file`);
+    if (!found.isFile())
+      throw new CoveyError('invalid', `${name} is not a regular file.`, {
+        hint: 'Replace it with a file, or remove it.',
+      });
     if (found.size > most) {
-      throw new CoveyError('invalid', `${name} has ${found.size} bytes; at most ${most} are taken`);
+      throw new CoveyError(
+        'invalid',
+        `${name} is too large: it has ${found.size} bytes, and the limit is ${most}.`,
+        { hint: 'Shorten the file.' },
+      );
     }
     return await readFile(real, 'utf8');
   } catch (error) {

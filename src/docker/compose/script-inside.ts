@@ -19,10 +19,10 @@ export function scriptService(read: unknown): string {
   const [only, ...others] = running;
   if (!chosen && only !== undefined && others.length === 0) return only;
   const fault = chosen
-    ? `x-covey: scripts: ${chosen} is no service that ${chosen in services ? 'always runs' : 'the compose file has'}.`
-    : `Its scripts run in a container of the app, and there are several services: ${running.join(', ')}.`;
+    ? `\`x-covey.scripts\` names service ${chosen}, which ${chosen in services ? 'runs only with a profile' : 'is not in the compose file'}.`
+    : `Cannot choose a container for the scripts, because the app has several services: ${running.join(', ')}.`;
   throw new CoveyError('invalid', fault, {
-    hint: 'Name the service at the top level of the compose file: x-covey: { scripts: SERVICE }',
+    hint: 'Set `x-covey: { scripts: SERVICE }` at the top level of the compose file.',
   });
 }
 

@@ -38,7 +38,7 @@ export async function runScript({
   if (path.basename(script) !== script || script.startsWith('-') || script.startsWith('.') || script === '') {
     throw new CoveyError(
       'invalid',
-      `${JSON.stringify(script)} is not the name of a script in the deploy folder`,
+      `${JSON.stringify(script)} is not a valid name for a script in the release directory.`,
     );
   }
   await run('sh', [script, ...args], {

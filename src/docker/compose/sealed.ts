@@ -112,8 +112,8 @@ export function sealed(
 ): unknown {
   // It would have told whoever judged the release of another one.
   if (tenant && SOURCE in Object(read))
-    throw new CoveyError('refused', `The compose file has ${SOURCE}, which is covey's own.`, {
-      hint: 'Take it out.',
+    throw new CoveyError('refused', `The compose file contains \`${SOURCE}\`, which is reserved for covey.`, {
+      hint: 'Remove the key.',
     });
   const own = tenant && withTenancy(read, tenant);
   const { services, ...rest } = config.parse(own ? own.config : read);

@@ -151,12 +151,12 @@ function fileOf(
 ): Omit<SecretFile, 'optional'> {
   // It is the name of a file; `covey secret` takes no other either.
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name))
-    throw new CoveyError('invalid', `No secret can be called ${JSON.stringify(name)}.`, {
-      hint: 'It takes letters, digits, ".", "_" and "-", at most 64.',
+    throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid secret name.`, {
+      hint: 'Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.',
     });
   const id = (value: z.output<typeof number>, what: string) => {
     if (/^\d{1,9}$/.test(`${value ?? 0}`)) return Number(value ?? 0);
-    throw new CoveyError('invalid', `The secret ${source} has the ${what} "${value}": it takes a number.`);
+    throw new CoveyError('invalid', `The \`${what}\` of secret ${source} must be a number, not "${value}".`);
   };
   const owner = { uid: id(uid, 'uid'), gid: id(gid, 'gid') };
   // Without an owner everybody in the container may read it, as compose's standard has it.

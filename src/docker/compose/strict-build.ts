@@ -51,8 +51,8 @@ const csv = (...fields: string[]) => fields.map((field) => `"${field.replaceAll(
 /** Buildx would take the file or the variable that is called as the secret is, of the node. */
 function fileOf(secret: string, declared: { file?: string | null | undefined } | null | undefined): string {
   if (declared?.file) return declared.file;
-  throw new CoveyError('refused', `The secret ${secret} of a build is no file of the repository.`, {
-    hint: 'Say "file" of the secret in the compose file.',
+  throw new CoveyError('refused', `The build secret ${secret} is not a file in the repository.`, {
+    hint: 'Declare the secret with `file` in the compose file.',
   });
 }
 

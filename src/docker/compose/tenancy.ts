@@ -193,8 +193,8 @@ function isItsOwn(project: string, declared: z.output<typeof network> | null): b
 
 function refuseOthersNetworks(names: readonly string[]): void {
   if (names.length === 0) return;
-  const message = `The app of a tenant may not be on these networks: ${names.join(', ')}.`;
-  const hint = `Use ${CLUSTER_NETWORK} (external), or networks without external, name, driver and driver_opts.`;
+  const message = `A tenant's app is not allowed to use these networks: ${names.join(', ')}.`;
+  const hint = `Use ${CLUSTER_NETWORK} (external), or declare networks without \`external\`, \`name\`, \`driver\` and \`driver_opts\`.`;
   throw new CoveyError('refused', message, { hint });
 }
 
@@ -220,8 +220,8 @@ function othersNames(project: string, name: string, service: Service, common: re
 
 function refuseOthersNames(names: readonly string[]): void {
   if (names.length === 0) return;
-  const message = `On ${CLUSTER_NETWORK} these names could be taken for somebody else's: ${names.join(', ')}.`;
+  const message = `These names could shadow an external host or another app on ${CLUSTER_NETWORK}: ${names.join(', ')}.`;
   const hint =
-    'Take out container_name, and give the service, its hostname and aliases names without a dot, and unlike a container of another app.';
+    'Remove `container_name`. For the service, its `hostname` and its `aliases`, use names that contain no dot and do not resemble a container of another app.';
   throw new CoveyError('refused', message, { hint });
 }

@@ -4,8 +4,8 @@ import { redactUrl } from './names.ts';
 
 /** @param what each repository, with the place that names it */
 export function notAllowed(...what: string[]): CoveyError {
-  return new CoveyError('denied', `The app may not have ${what.join(', nor ')}.`, {
-    hint: 'Put the files themselves into the repository, or ask who runs the cluster to add its URL to the limits.',
+  return new CoveyError('denied', `The app is not allowed to use ${what.join(' or ')}.`, {
+    hint: 'Commit the files to an allowed repository, or ask a cluster admin to add the URL to the allowed repositories.',
   });
 }
 
@@ -49,6 +49,6 @@ export async function assertLfsAllowed(
   const args = ['config', '--null', `--blob=${commit}:${file}`, '--get-regexp', 'url$'];
   const { stdout } = await fetched(args, { accept: [0, 1] }); // 1: there is none
   const urls = stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
-  const named = urls.map((url) => ({ url, text: url, what: 'files of Git LFS from' }));
+  const named = urls.map((url) => ({ url, text: url, what: 'Git LFS files from' }));
   await assertAllowed(fetched, { commit, file, named, allows });
 }

@@ -81,7 +81,7 @@ export async function sshCommand(folder: string): Promise<string> {
   if (!/^[\w./-]+$/.test(folder))
     throw new CoveyError(
       'invalid',
-      `The folder of SSH keys ${folder} has other characters in its name than letters, digits, "_", ".", "/" and "-"`,
+      `The path of the SSH key directory ${folder} must contain only letters, digits, "_", ".", "/" and "-".`,
     );
   const key = path.join(folder, 'id');
   const options = [
@@ -102,6 +102,6 @@ export function unreadable(name: string, thrown: unknown): CoveyError {
   if (error.code !== 'failed' && error.code !== 'timeout') return error;
   return new CoveyError('unavailable', `Cannot read ${name}: ${error.message}`, {
     cause: error,
-    hint: 'Check the URL, and the SSH key and known_hosts in /etc/covey/ssh of this node',
+    hint: 'Check the URL, and the SSH key and known_hosts in /etc/covey/ssh on this node.',
   });
 }

@@ -57,7 +57,7 @@ const ALONE = {
 export function createCopies(root: string, { most = MOST } = {}): Copies {
   function of(app: string): string {
     if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PLACE, app);
-    throw new CoveyError('invalid', `${JSON.stringify(app)} is no name of an app that could be pushed.`);
+    throw new CoveyError('invalid', `${JSON.stringify(app)} is not a valid name for a pushed app.`);
   }
 
   const git = (
@@ -146,9 +146,9 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
         if (exitCode !== 0)
           throw new CoveyError(
             'invalid',
-            withOutput(`What came has not all of the commit ${commit}.`, stderr),
+            withOutput(`The received pack is missing objects of commit ${commit}.`, stderr),
             {
-              hint: 'Of a clone that has a part of the history alone, get the rest first: git fetch --unshallow',
+              hint: 'If your clone is shallow, run `git fetch --unshallow` and push again.',
             },
           );
         if (after !== undefined && !(await isBefore(app, [after, commit], { signal, env })))
@@ -164,7 +164,7 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
     },
     give: async function* (app, commit, theirs, signal) {
       if (!(await has(app, commit, signal)))
-        throw new CoveyError('not-found', `This node has not the commit ${commit} of ${app}.`);
+        throw new CoveyError('not-found', `This node does not have commit ${commit} of ${app}.`);
       const known = theirs !== '' && (await has(app, theirs, signal));
       yield* packOf(commit, known ? theirs : '', { cwd: of(app), env: ALONE, signal });
     },
@@ -181,17 +181,13 @@ const packOf = (commit: string, has: string, where: { cwd: string; env: Environm
   });
 
 const tooLarge = (most: number) =>
-  new CoveyError(
-    'refused',
-    `A pushed branch may have ${most / 1_000_000} MB with its history, and this has more.`,
-    {
-      hint: 'Keep large files in a volume, or deploy from a git server: covey deploy URL BRANCH',
-    },
-  );
+  new CoveyError('refused', `The pushed branch and its history exceed the limit of ${most / 1_000_000} MB.`, {
+    hint: 'Store large files in a volume, or deploy from a git server with `covey deploy URL BRANCH`.',
+  });
 
 const notContained = (commit: string) =>
-  new CoveyError('refused', `The commit ${commit}, which was pushed before, is not in this history.`, {
-    hint: 'Merge it first. Or replace what is there: covey push --force',
+  new CoveyError('refused', `The branch does not contain the previously pushed commit ${commit}.`, {
+    hint: 'Merge that commit first, or run `covey push --force` to overwrite the previously pushed commits.',
   });
 
 /** A pack counts as soon as its index is there, so that comes last. */

@@ -5,6 +5,7 @@ import { simpleGit } from 'simple-git';
 import { baseEnvironment } from '../../command.ts';
 import { CoveyError } from '../../errors.ts';
 import { readIfThere } from '../../files.ts';
+import { joinSentences } from '../../output-block.ts';
 import { exists, placeDeployment } from '../folder.ts';
 import { notAllowed } from './allowed.ts';
 import { ANY_OWNER, type GitSettings, makeCallGit, unreadable } from './call.ts';
@@ -79,8 +80,8 @@ export function makeGit(settings: GitSettings = {}): Git {
     const refs = new Map(stdout.split('\n').map((line) => line.split('\t').reverse() as [string, string]));
     const commit = refs.get(head) ?? refs.get(peeled) ?? refs.get(tag);
     if (commit !== undefined && COMMIT.test(commit)) return commit;
-    throw new CoveyError('not-found', `${redactUrl(repo)} has no branch or tag ${branch}`, {
-      hint: 'Check its name, and that it has been pushed.',
+    throw new CoveyError('not-found', `${redactUrl(repo)} has no branch or tag ${branch}.`, {
+      hint: 'Check the name, and that the branch or tag has been pushed.',
     });
   }
 
@@ -113,14 +114,14 @@ export function makeGit(settings: GitSettings = {}): Git {
 async function commitOf(dir: string): Promise<string> {
   // Not with an upward search: a folder below somebody else's checkout is no checkout.
   if (!(await exists(path.join(dir, '.git'))))
-    throw new CoveyError('not-found', `${dir} is not a git checkout`);
+    throw new CoveyError('not-found', `${dir} is not a git checkout.`);
   try {
     const config = Object.entries(ANY_OWNER).map((setting) => setting.join('='));
     return await simpleGit({ baseDir: dir, config }).env(baseEnvironment).revparse(['HEAD']);
   } catch (error) {
     throw new CoveyError(
       'failed',
-      `Can't tell the commit of ${dir}: ${redactUrl((error as Error).message).trim()}`,
+      joinSentences([`Cannot determine the commit of ${dir}: ${redactUrl((error as Error).message).trim()}`]),
     );
   }
 }

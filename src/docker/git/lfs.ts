@@ -49,27 +49,31 @@ export async function fetchLfs(git: CallGitThere, dir: string, name: string): Pr
     if (error.message.includes("'lfs' is not a git command"))
       throw new CoveyError(
         'unavailable',
-        `Git LFS has ${which} of ${name}, and git-lfs is missing on this node`,
+        `Cannot fetch ${which} of ${name}: git-lfs is not installed on this node.`,
         {
           cause: error,
-          hint: 'Install it there (Debian has a package git-lfs), or build the image of the peer anew',
+          hint: 'Install the Debian package git-lfs, or rebuild the image of the peer.',
         },
       );
     const isGone = /Object does not exist|\[404\]/.test(error.message);
     throw new CoveyError(
       isGone ? 'not-found' : 'unavailable',
-      `Git LFS does not give ${which} of ${name}: ${error.message}`,
+      `Git LFS cannot fetch ${which} of ${name}: ${error.message}`,
       {
         cause: error,
-        hint: 'Check that the server of the repository has Git LFS, and these files: git lfs push --all origin',
+        hint: 'Check that the git server supports Git LFS, and upload missing files with `git lfs push --all origin`.',
       },
     );
   }
   const [left] = await pointersIn(git, dir);
   if (left !== undefined)
-    throw new CoveyError('invalid', `Git LFS left ${left} of ${name} without its content`, {
-      hint: 'What stands there is no whole pointer. Commit the file anew, with git-lfs installed.',
-    });
+    throw new CoveyError(
+      'invalid',
+      `Git LFS did not fetch the content of ${left} in ${name}: the pointer file is invalid.`,
+      {
+        hint: 'Commit the file again with git-lfs installed.',
+      },
+    );
 }
 
 /** Moves what Git LFS loaded into the `.git` that stays: releases go between nodes by that. */

@@ -12,17 +12,17 @@ export function assertRepo(repo: string, { allowFile = false }: { allowFile?: bo
   if (problem === null) return;
   // Harder than redactUrl: what is no URL may hold a password anywhere before its last @.
   const shown = repo.replace(/(:\/\/).*@/s, '$1***@').slice(0, 200);
-  throw new CoveyError('invalid', `Repository ${JSON.stringify(shown)}: ${problem}`, {
-    hint: 'Give https://host/path, ssh://git@host/path or git@host:path',
+  throw new CoveyError('invalid', `Invalid repository URL ${JSON.stringify(shown)}: ${problem}.`, {
+    hint: 'Use the form https://HOST/PATH, ssh://git@HOST/PATH or git@HOST:PATH.',
   });
 }
 
 function repoProblem(repo: string, allowFile: boolean): string | null {
   if (repo === '') return 'it is empty';
   if (repo.startsWith('-')) return 'it starts with a dash';
-  if (/[\p{Cc}\s]/u.test(repo)) return 'it has a space or a control character';
+  if (/[\p{Cc}\s]/u.test(repo)) return 'it contains whitespace or a control character';
   if (repo.length > 2000) return 'it is longer than 2000 characters';
-  if (/^[A-Za-z0-9+.-]*::/.test(repo)) return 'a transport that is a program (name::address) is not allowed';
+  if (/^[A-Za-z0-9+.-]*::/.test(repo)) return 'remote helpers (name::address) are not allowed';
   if (!repo.includes('://')) {
     const [, user = 'git', host = '', path = ''] = SCP_LIKE.exec(repo) ?? [];
     if (host === '' || path === '') return 'it is neither a URL nor user@host:path';
@@ -32,30 +32,34 @@ function repoProblem(repo: string, allowFile: boolean): string | null {
   if (!url) return 'it is not a valid URL';
   if (url.protocol === 'file:' && allowFile) return null;
   if (!SCHEMES.has(url.protocol)) return `the scheme ${url.protocol} is not allowed`;
-  if (url.hostname === '') return 'it names no host';
+  if (url.hostname === '') return 'it has no host';
   if ([url.hostname, decoded(url.username)].some((part) => part.startsWith('-')))
     return 'a part of it starts with a dash';
-  return url.pathname.replace(/\//g, '') === '' ? 'it names no repository on that host' : null;
+  return url.pathname.replace(/\//g, '') === '' ? 'it has no repository path' : null;
 }
 
 /** A branch or tag by git's own rules (git check-ref-format --branch). Errors: `invalid`. */
 export function assertBranch(branch: string): void {
   const problem = branchProblem(branch);
   if (problem === null) return;
-  throw new CoveyError('invalid', `Branch ${JSON.stringify(branch.slice(0, 200))}: ${problem}`, {
-    hint: 'Give the name of a branch or of a tag',
-  });
+  throw new CoveyError(
+    'invalid',
+    `Invalid branch name ${JSON.stringify(branch.slice(0, 200))}: ${problem}.`,
+    {
+      hint: 'Specify the name of a branch or a tag.',
+    },
+  );
 }
 
 function branchProblem(branch: string): string | null {
   if (branch === '') return 'it is empty';
   if (branch.startsWith('-')) return 'it starts with a dash';
-  if (branch === '@' || branch === 'HEAD') return 'it is a name that git keeps for itself';
+  if (branch === '@' || branch === 'HEAD') return 'git reserves this name';
   if (Buffer.byteLength(branch) > 200) return 'it is longer than 200 bytes';
   // biome-ignore lint/suspicious/noControlCharactersInRegex: git forbids exactly these.
   if (/[\x00-\x20\x7f~^:?*[\\]/.test(branch))
-    return 'it has a space, a control character or one of ~ ^ : ? * [ \\';
-  if (branch.includes('..') || branch.includes('@{')) return 'it has ".." or "@{"';
+    return 'it contains a space, a control character or one of "~^:?*[\\"';
+  if (branch.includes('..') || branch.includes('@{')) return 'it contains ".." or "@{"';
   if (branch.endsWith('.')) return 'it ends with a dot';
   for (const part of branch.split('/')) {
     if (part === '') return 'it starts or ends with a slash, or has two in a row';
@@ -68,7 +72,9 @@ function branchProblem(branch: string): string | null {
 /** A commit by its whole name. Errors: `invalid`. */
 export function assertCommit(commit: string): void {
   if (/^[0-9a-f]{40}([0-9a-f]{24})?$/.test(commit)) return;
-  throw new CoveyError('invalid', `${JSON.stringify(commit)} is not a commit: 40 hexadecimal digits`);
+  throw new CoveyError('invalid', `${JSON.stringify(commit)} is not a full commit hash.`, {
+    hint: 'Use all 40 hexadecimal digits of the hash.',
+  });
 }
 
 /** Any text with the passwords and tokens of the URLs in it replaced, for errors and logs. */

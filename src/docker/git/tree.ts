@@ -107,8 +107,10 @@ export async function fetchTree(
       if (beside)
         throw new CoveyError(
           'invalid',
-          `The submodule ${beside.place} is beside the repository, where nothing is that was pushed.`,
-          { hint: 'Give it a whole URL in .gitmodules, or put its files into the repository.' },
+          `The submodule ${beside.place} has a relative URL, which cannot be resolved for a pushed app.`,
+          {
+            hint: 'Use an absolute URL in .gitmodules, or commit the files of the submodule to the repository.',
+          },
         );
       if (allows) {
         const named = submodules.map(({ url, place }) => ({
@@ -181,11 +183,11 @@ async function fetchCommit(
     return;
   }
   throw branch === undefined
-    ? new CoveyError('not-found', `${name} does not have the commit ${commit}`, {
-        hint: 'Push that commit there, or let the repository above have another one.',
+    ? new CoveyError('not-found', `Commit ${commit} does not exist in ${name}.`, {
+        hint: 'Push that commit to the submodule, or point the parent repository at another commit.',
       })
-    : new CoveyError('not-found', `${redactUrl(url)} no longer has the commit ${commit} of ${branch}`, {
-        hint: 'The branch was replaced there. Deploy again, and it is what the branch has now.',
+    : new CoveyError('not-found', `${redactUrl(url)} no longer has commit ${commit} of ${branch}.`, {
+        hint: 'Deploy again to use the current commit of the branch, whose history was rewritten.',
       });
 }
 
@@ -201,10 +203,10 @@ async function submodulesOf(
     if (error.code !== 'failed') throw error;
     throw new CoveyError(
       'invalid',
-      `.gitmodules of ${name} does not tell of all submodules: ${error.message}`,
+      `The .gitmodules file of ${name} does not list all submodules: ${error.message}`,
       {
         cause: error,
-        hint: 'Add what is missing by git submodule add, or take the folder out by git rm --cached.',
+        hint: 'Add the missing submodule with `git submodule add`, or remove its directory from the index with `git rm --cached`.',
       },
     );
   }

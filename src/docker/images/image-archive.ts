@@ -48,7 +48,10 @@ export function startLoading(
   // Nothing takes what is written once Docker has answered: then whoever waits for room is told.
   const answered = new AbortController();
   const done = load(archive, stop.signal);
-  const early = new CoveyError('failed', 'Docker ended to load an image before all of it had come');
+  const early = new CoveyError(
+    'failed',
+    'Docker stopped loading an image before it had received all layers.',
+  );
   done.then(
     () => answered.abort(early),
     (error: unknown) => answered.abort(error),
@@ -97,7 +100,7 @@ export function startLoading(
       await done;
     },
 
-    abort: () => stop.abort(new CoveyError('cancelled', 'Nobody goes on with this image')),
+    abort: () => stop.abort(new CoveyError('cancelled', 'The image transfer was cancelled.')),
   };
 }
 

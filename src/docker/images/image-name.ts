@@ -3,7 +3,7 @@ import { CoveyError } from '../../errors.ts';
 /** Splits `host:5000/a/b:1` for Docker's API. Errors: `invalid` for a name by digest. */
 export function splitImageName(name: string): { repo: string; tag: string } {
   if (name.includes('@'))
-    throw new CoveyError('invalid', `${name} names an image by its digest; it cannot be given`);
+    throw new CoveyError('invalid', `Cannot use ${name} as an image tag, because it contains a digest.`);
   const colon = name.lastIndexOf(':');
   // A colon before the last slash is a registry's port.
   if (colon <= name.lastIndexOf('/')) return { repo: name, tag: 'latest' };
@@ -36,9 +36,13 @@ export function keptId(name: string): string | undefined {
 /** Accepts names by which nodes keep images of releases. Errors: `invalid` for any other. */
 export function assertKeptName(name: string): void {
   if (/^covey-kept\/[a-z0-9]+([._-]+[a-z0-9]+)*:[0-9a-f]{64}$/.test(name)) return;
-  throw new CoveyError('invalid', `${JSON.stringify(name)} is no image that nodes give to each other`, {
-    hint: 'These are named covey-kept/PROJECT:ID.',
-  });
+  throw new CoveyError(
+    'invalid',
+    `${JSON.stringify(name)} is not a valid name for an image transfer between nodes.`,
+    {
+      hint: 'Use a name of the form covey-kept/PROJECT:ID.',
+    },
+  );
 }
 
 /** As people write it: `node:24` for `docker.io/library/node:24`. */

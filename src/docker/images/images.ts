@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { type Call, type CallOptions, infoOf } from '../docker-call.ts';
 import { builtName, KEPT, splitImageName } from './image-name.ts';
 
@@ -60,7 +61,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
     // The library's types know no signal here; it takes one.
     const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
     try {
-      const found = await call(`look at image ${name}`, options, inspect);
+      const found = await call(`inspect image ${name}`, options, inspect);
       const { Id, RootFS, Architecture, RepoDigests } = found;
       return {
         ...{ id: Id, layers: RootFS.Layers ?? [], architecture: Architecture },
@@ -80,7 +81,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
 
     async pulledAs(name, options) {
       const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
-      const { RepoDigests, Config } = await call(`look at image ${name}`, options, inspect);
+      const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
       // With containerd's store what was built here has a digest for each of its names too.
       if (Config?.Labels?.['com.docker.compose.project'] !== undefined) return undefined;
       return (RepoDigests ?? []).find((each) => !each.startsWith(KEPT));
@@ -97,7 +98,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
     },
 
     storage: (options) =>
-      call('tell where it keeps its data', options, async (abortSignal) => {
+      call('report its storage configuration', options, async (abortSignal) => {
         const { DockerRootDir, Driver, DriverStatus } = await infoOf(docker, abortSignal);
         const isContainerd = DriverStatus.some(([, value]) => value.startsWith('io.containerd.snapshotter'));
         return { root: DockerRootDir, driver: Driver, isContainerd };
@@ -118,7 +119,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
         error ?? (stream?.startsWith('Error unpacking image') ? stream.trim() : undefined);
       const failure = lines.map((line) => failureOf(JSON.parse(line))).find((text) => text !== undefined);
       if (failure !== undefined)
-        throw asFull(new CoveyError('failed', `Docker could not load images: ${failure}`));
+        throw asFull(new CoveyError('failed', joinSentences([`Docker could not load images: ${failure}`])));
     },
 
     hasImage: async (id, options) => (await imageId(id, options)) !== undefined,
@@ -176,6 +177,6 @@ export function imageCalls(docker: Docker, call: Call): Images {
 function asFull(error: CoveyError): CoveyError {
   if (!/no space left on device|disk quota exceeded/i.test(error.message)) return error;
   return new CoveyError('refused', `Docker's disk is full: ${error.message}`, {
-    hint: 'Make room there, for example by "docker image prune".',
+    hint: 'Free disk space on the node, for example with `docker image prune`, which removes dangling images.',
   });
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { type RunOptions, run } from '../../command.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import { type ComposeSettings, dockerEnvironment, loginOf } from '../compose/compose.ts';
 import { parseModel } from '../compose/model.ts';
 import type { CallOptions } from '../docker-call.ts';
@@ -37,7 +38,7 @@ export function createRegistry(settings: ComposeSettings): Registry {
       const file = ['--project-name', 'covey', '--project-directory', '/', '--file', '-'];
       // Compose of Debian 13 resolves nothing where it interpolates too.
       const how = ['--resolve-image-digests', '--no-interpolate', '--format', 'json'];
-      const about = { timeoutMs: TIMES.digest, ...options, input, label: `the registry of ${image}` };
+      const about = { timeoutMs: TIMES.digest, ...options, input, label: `The registry query for ${image}` };
       try {
         const { stdout } = await docker(['compose', ...file, 'config', ...how], tenant, about);
         const found = resolved.safeParse(parseModel(stdout)).data?.services.image.image;
@@ -47,10 +48,14 @@ export function createRegistry(settings: ComposeSettings): Registry {
         if (code !== 'failed') throw thrown;
         // What the registry or Docker says comes last.
         const why = message.split(/Error response from daemon: /).at(-1);
-        throw new CoveyError('failed', `What ${image} is by now is not known: ${why}`, { cause: thrown });
+        throw new CoveyError(
+          'failed',
+          joinSentences([`Cannot resolve the digest of image ${image}: ${why}`]),
+          { cause: thrown },
+        );
       }
-      throw new CoveyError('failed', `Docker does not say what ${image} is by now.`, {
-        hint: 'docker compose 2.20 or later does.',
+      throw new CoveyError('failed', `Docker returned no digest for image ${image}.`, {
+        hint: 'Install docker compose 2.20 or later.',
       });
     },
     async has(image, tenant, signal) {

@@ -37,9 +37,10 @@ export async function readStoredImage(storage: Storage, wanted: ImageLayers): Pr
     const image = await (isContainerd ? readContainerdImage(folder, wanted) : readOverlayImage(root, id));
     if (image) return image;
   }
-  const hint = "The peer's container mounts Docker's folders: see docker-compose.yml.";
-  const where = `${root}, where Docker keeps it by ${driver}`;
-  throw new CoveyError('not-found', `The image ${id} can't be read in ${where}`, { hint });
+  const hint =
+    "Check that the peer's container mounts Docker's data directories, as in covey's docker-compose.yml.";
+  const where = `Docker's data directory ${root} (storage driver ${driver})`;
+  throw new CoveyError('not-found', `Cannot read image ${id} from ${where}.`, { hint });
 }
 
 export interface KnownLayers {
@@ -266,7 +267,10 @@ function filesOf(folder: string): (name: string, at: number, length: number) => 
   async function checkInside(parent: string): Promise<void> {
     const real = (await realpath(Buffer.from(parent, 'latin1'), 'buffer')).toString('latin1');
     if (`${real}/`.startsWith(`${root}/`)) return;
-    throw new CoveyError('failed', `A layer in ${folder} has files behind a link that leads out of it`);
+    throw new CoveyError(
+      'failed',
+      `The image layer in ${folder} has files behind a symbolic link that points outside the layer.`,
+    );
   }
 
   return async (name, at, length) => {
@@ -280,7 +284,10 @@ function filesOf(folder: string): (name: string, at: number, length: number) => 
     try {
       const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, at);
       if (bytesRead === length) return buffer;
-      throw new CoveyError('failed', `${path} in Docker's folder is shorter than the layer says`);
+      throw new CoveyError(
+        'failed',
+        `The file ${path} is shorter than the size that its image layer records.`,
+      );
     } finally {
       await file.close();
     }

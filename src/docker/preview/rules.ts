@@ -39,7 +39,7 @@ export const omitWithWarning =
 export const refuse =
   (reason: string): KeyRule =>
   (value, { path, refusals }) => {
-    if (!isUnset(value)) refusals.push(`${path} ${reason}`);
+    if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
   };
 
 /** Allows a string, or a list of strings, if each one passes the test. Refuses it otherwise. */
@@ -48,7 +48,7 @@ export const allowIf =
   (value, { path, refusals }) => {
     const unsafe = isUnset(value) ? [] : [value].flat().filter((item) => !isSafe(String(item)));
     if (unsafe.length === 0) return value;
-    refusals.push(`${path} (${unsafe.join(', ')}) ${reason}`);
+    refusals.push(`\`${path}\` (${unsafe.join(', ')}) ${reason}`);
     return undefined;
   };
 

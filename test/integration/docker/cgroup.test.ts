@@ -50,6 +50,6 @@ it('says where there are none to see, and where the kernel takes no limits', asy
   expect(await limitCgroup(path.join(root, 'nowhere'), 'covey/alice', {})).toBe(false);
   await files('', 'cgroup.controllers');
   await expect(limitCgroup(root, 'covey/alice', {})).rejects.toThrow(
-    /^The node cannot limit what builds may take: ENOENT/,
+    /^Cannot set the resource limits for builds on this node: ENOENT/,
   );
 });

@@ -87,7 +87,7 @@ describe('containers', () => {
       'while :; do echo aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa; done | cat';
     await expect(engine.exec(id, ['/bin/sh', '-c', flood])).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringMatching(/ in container \S+ printed more than 16 MiB$/),
+      message: expect.stringMatching(/ in container \S+ exceeds 16 MiB\.$/),
     });
     await engine.stopContainer(id, { graceSeconds: 0 });
     await expect(engine.exec(id, ['/bin/cat'])).rejects.toMatchObject({ code: 'conflict' });

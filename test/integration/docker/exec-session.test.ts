@@ -46,7 +46,7 @@ it('a command whose connection breaks is no success', async () => {
   await filled;
   await expect(running.exitCode()).rejects.toMatchObject({
     code: 'failed',
-    message: `/bin/sh in container ${name} goes on, but its output was lost`,
+    message: `The connection to /bin/sh in container ${name} was lost. The command is still running.`,
   });
   running.close();
 });

@@ -109,6 +109,6 @@ it('a slow reader is not sent more than it takes', async () => {
 it('a container that is not there is named', async () => {
   await expect(read('nope', { name: 'shop-web-1' })).rejects.toMatchObject({
     code: 'not-found',
-    message: 'Docker could not read the log of container shop-web-1: No such container: nope',
+    message: 'Docker could not read the log of container shop-web-1: No such container: nope.',
   });
 });

@@ -5,11 +5,11 @@ useCheckout();
 
 describe('a build has the repository alone', () => {
   it.each<Row>([
-    ['a context above', built('context: .. # <-'), /context .* is outside/],
+    ['a context above', built('context: .. # <-'), /context: .* is outside/],
     [
       'a context of the node',
       { 'compose.yaml': 'services:\n  web:\n    build: /etc # <-\n' },
-      /context \/etc is outside/,
+      /context: \/etc is outside/,
     ],
     [
       'a context by git',
@@ -20,12 +20,12 @@ describe('a build has the repository alone', () => {
     [
       'a Dockerfile above',
       built('context: .', 'dockerfile: ../secret.env # <-'),
-      /dockerfile .*secret.env is outside/,
+      /dockerfile: .*secret.env is outside/,
     ],
     [
       'a Dockerfile by a link',
       { ...built('context: .', 'dockerfile: File # <-'), File: '->../secret.env' },
-      /dockerfile .*File is outside/,
+      /dockerfile: .*File is outside/,
     ],
     [
       'a .dockerignore by a link',
@@ -40,9 +40,9 @@ describe('a build has the repository alone', () => {
     [
       'what another service builds',
       built('context: .', 'additional_contexts: {base: "service:web"} # <-'),
-      /service:web is no folder of the repository.*"target"/,
+      /service:web is not a directory in the repository.*`target`/,
     ],
-    ['the network of the node', built('context: .', 'network: host # <-'), /build.network host/],
+    ['the network of the node', built('context: .', 'network: host # <-'), /build.network: host/],
     ['all rights', built('context: .', 'privileged: true # <-'), /privileged/],
     ['an entitlement', built('context: .', 'entitlements: [security.insecure] # <-'), /entitlements/],
     ["the peer's keys", built('context: .', 'ssh: [default] # <-'), /build.ssh/],
@@ -52,7 +52,7 @@ describe('a build has the repository alone', () => {
         built('context: .', 'secrets: [{source: key, target: /etc/covey/tls/node.key}] # <-'),
         'secrets: {key: {external: true}}',
       ),
-      /build.secrets.source key is no file of the repository/,
+      /build.secrets.source: secret key is not a file in the repository/,
     ],
     [
       'a folder of the node by the name of a context',
@@ -60,24 +60,24 @@ describe('a build has the repository alone', () => {
         ...built('context: .', 'additional_contexts: {"x=./in": "."} # <-'),
         'in=/deploy/x': '->/etc',
       },
-      /has a "=" in its name/,
+      /the name contains "="/,
     ],
     ['a cache of the node', built('context: .', 'cache_from: ["type=local,src=/x"] # <-'), /cache_from/],
     ['a cache that is written', built('context: .', 'cache_to: ["type=local,dest=/x"] # <-'), /cache_to/],
     [
       "all apps' caches, by a setting",
       built('context: .', 'args: {BUILDKIT_CACHE_MOUNT_NS: x} # <-'),
-      /is for covey to set/,
+      /this argument is reserved for covey/,
     ],
     [
       "all apps' caches, by a program",
       { ...built('context: .'), Dockerfile: '#syntax=example.com/own # <-\nFROM alpine:3\n' },
-      /example.com\/own would read the Dockerfile/,
+      /custom frontends are not allowed for tenants \(example.com\/own\)/,
     ],
     [
       'the same in the compose file',
       built('context: .', 'dockerfile_inline: |', '  // syntax=example.com/own # <-', '  FROM alpine:3'),
-      /example.com\/own would read/,
+      /custom frontends .*example.com\/own/,
     ],
     [
       'what the node reaches',
@@ -85,7 +85,7 @@ describe('a build has the repository alone', () => {
         ...built('context: .'),
         Dockerfile: 'FROM alpine:3\nADD a.txt /\nADD --chmod=644 http://127.0.0.1:8500/v1/kv /kv # <-\n',
       },
-      /Dockerfile:3: ADD would load http:\/\/127.0.0.1:8500\/v1\/kv by the node itself/,
+      /Dockerfile:3: `ADD` would download http:\/\/127.0.0.1:8500\/v1\/kv from the node's own network/,
     ],
     ['names for others', built('context: .', 'tags: ["postgres:17"] # <-'), /tags/],
     [
@@ -94,7 +94,7 @@ describe('a build has the repository alone', () => {
         'compose.yaml': 'services:\n  web:\n    build: .\n    image: postgres:17 # <-\n',
         Dockerfile: '# syntax=docker/dockerfile:1\nFROM alpine:3\n',
       },
-      /postgres:17 would be the name of what is built here/,
+      /postgres:17 would tag the built image/,
     ],
   ])('%s', (_, files, what, options) => expectRefused(files, what, options));
 });

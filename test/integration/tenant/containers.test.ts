@@ -5,7 +5,11 @@ useCheckout();
 
 describe('a container does not get out', () => {
   it.each<Row>([
-    ['all rights', web('privileged: true # <-'), /service web: privileged is not allowed.* Take it out/],
+    [
+      'all rights',
+      web('privileged: true # <-'),
+      /service web: privileged: this setting is not allowed.* Remove it/,
+    ],
     ['a capability', web('cap_add: [SYS_ADMIN] # <-'), /cap_add/],
     ['a capability, in a list', web('cap_add: # <-', '  - NET_ADMIN'), /cap_add/],
     ['a device', web('devices: ["/dev/sda:/dev/sda"] # <-'), /devices/],
@@ -20,17 +24,21 @@ describe('a container does not get out', () => {
       ),
       /devices/,
     ],
-    ['processes of the node', web('pid: host # <-'), /pid host is not allowed/],
-    ['memory of the node', web('ipc: host # <-'), /ipc host/],
-    ["another app's memory", web('ipc: "container:shop" # <-'), /ipc container:shop/],
+    ['processes of the node', web('pid: host # <-'), /pid: host is not allowed/],
+    ['memory of the node', web('ipc: host # <-'), /ipc: host/],
+    ["another app's memory", web('ipc: "container:shop" # <-'), /ipc: container:shop/],
     ['users of the node', web('userns_mode: host # <-'), /userns_mode/],
     ['the name of the node', web('uts: host # <-'), /uts/],
     ['cgroups of the node', web('cgroup: host # <-'), /cgroup/],
     ['a cgroup without limits', web('cgroup_parent: / # <-'), /cgroup_parent/],
-    ['the network of the node', web('network_mode: host # <-'), /network_mode host/],
-    ["another app's network", web('network_mode: "container:shop-web-1" # <-'), /network_mode container:/],
-    ['the common bridge', web('network_mode: bridge # <-'), /network_mode bridge/],
-    ['no confinement', web('security_opt: ["apparmor:unconfined"] # <-'), /security_opt apparmor:unconfined/],
+    ['the network of the node', web('network_mode: host # <-'), /network_mode: host/],
+    ["another app's network", web('network_mode: "container:shop-web-1" # <-'), /network_mode: container:/],
+    ['the common bridge', web('network_mode: bridge # <-'), /network_mode: bridge/],
+    [
+      'no confinement',
+      web('security_opt: ["apparmor:unconfined"] # <-'),
+      /security_opt: apparmor:unconfined/,
+    ],
     ['a profile of seccomp', web('security_opt: ["seccomp=unconfined"] # <-'), /security_opt/],
     ['a setting of the kernel', web('sysctls: {kernel.msgmax: 1} # <-'), /sysctls.kernel.msgmax/],
     ['another runtime', web('runtime: crun # <-'), /runtime/],
@@ -38,10 +46,10 @@ describe('a container does not get out', () => {
     ['weights of disks', web('blkio_config: {weight: 1000} # <-'), /blkio_config/],
     ['never killed', web('oom_kill_disable: true # <-'), /oom_kill_disable/],
     ['killed last', web('oom_score_adj: -1000 # <-'), /oom_score_adj/],
-    ['a first place at the processors', web('cpu_shares: 262144 # <-'), /cpu_shares.*"cpus"/],
+    ['a first place at the processors', web('cpu_shares: 262144 # <-'), /cpu_shares.*`cpus`/],
     ['real time', web('ulimits: {rtprio: 99} # <-'), /ulimits.rtprio/],
-    ['any number of processes', web('pids_limit: -1 # <-'), /pids_limit -1 is no bound/],
-    ['groups of the node', web('group_add: [docker] # <-'), /group_add docker/],
+    ['any number of processes', web('pids_limit: -1 # <-'), /pids_limit: -1 is out of range/],
+    ['groups of the node', web('group_add: [docker] # <-'), /group_add: docker/],
   ])('%s', (_, files, what, options) => expectRefused(files, what, options));
 });
 
@@ -50,21 +58,25 @@ describe('a container has no files of the node', () => {
     [
       "Docker's socket",
       web('volumes: ["/var/run/docker.sock:/var/run/docker.sock"] # <-'),
-      /docker.sock of the node/,
+      /host path \S+docker.sock is not allowed/,
     ],
     [
       'a folder',
       beside(web('volumes:', '  - data:/data', '  - /etc:/host:ro # <-'), 'volumes: {data: }'),
-      /\/etc of the node/,
+      /host path \/etc is not allowed/,
     ],
     [
       'a folder in the long form',
       web('volumes:', '  - type: bind # <-', '    source: /', '    target: /host'),
-      /\/ of the node is not allowed/,
+      /host path \/ is not allowed/,
     ],
-    ['what is above the repository', web('volumes: ["../:/above:ro"] # <-'), /of the node/],
-    ['a home', web('volumes: ["~/.ssh:/ssh:ro"] # <-'), /of the node/],
-    ['its own release, to change it', web('volumes: [".:/app"] # <-'), /the release itself.*":ro"/],
+    ['what is above the repository', web('volumes: ["../:/above:ro"] # <-'), /the host path/],
+    ['a home', web('volumes: ["~/.ssh:/ssh:ro"] # <-'), /the host path/],
+    [
+      'its own release, to change it',
+      web('volumes: [".:/app"] # <-'),
+      /write access to the release directory.*`:ro`/,
+    ],
     [
       'mounts that come later',
       web(
@@ -76,12 +88,12 @@ describe('a container has no files of the node', () => {
     [
       'a link of the repository',
       { ...web('volumes: ["./host/passwd:/p:ro"] # <-'), host: '->/etc' },
-      /host\/passwd of the node/,
+      /host path \S+host\/passwd is not allowed/,
     ],
     [
       'a link that leads out by another one',
       { ...web('volumes: ["./a/b/out:/p:ro"] # <-'), 'a/b/top': '->../..', 'a/b/out': '->top/../..' },
-      /of the node/,
+      /the host path/,
     ],
     [
       'a volume that is a folder',
@@ -106,7 +118,7 @@ describe('a container has no files of the node', () => {
     [
       'another driver',
       beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {driver: sshfs} # <-'),
-      /driver sshfs is not allowed.*local, anybox/,
+      /driver: sshfs is not allowed.*local or anybox/,
     ],
     [
       "another app's volume",
@@ -121,12 +133,12 @@ describe('a container has no files of the node', () => {
     [
       'a secret of the node',
       beside(web('secrets: [key]'), 'secrets:', '  key: {file: /etc/covey/node.key} # <-'),
-      /secret key: file \/etc\/covey\/node.key is outside/,
+      /secret key: file: \/etc\/covey\/node.key is outside/,
     ],
     [
       'a config above the repository',
       beside(web('configs: [key]'), 'configs:', '  key: {file: ../secret.env} # <-'),
-      /config key: file .* is outside/,
+      /config key: file: .* is outside/,
     ],
     [
       "a secret of the peer's environment",
@@ -134,6 +146,6 @@ describe('a container has no files of the node', () => {
       /secret key: environment/,
     ],
     ["another app's containers", web('volumes_from: ["container:shop-web-1"] # <-'), /volumes_from/],
-    ['options of tmpfs', web('tmpfs: ["/run:size=1m,suid"] # <-'), /tmpfs suid/],
+    ['options of tmpfs', web('tmpfs: ["/run:size=1m,suid"] # <-'), /tmpfs: suid/],
   ])('%s', (_, files, what, options) => expectRefused(files, what, options));
 });

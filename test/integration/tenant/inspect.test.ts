@@ -29,7 +29,7 @@ it('tells all that is refused at once, also behind a profile', async () => {
   await expect(inspected(bad)).rejects.toMatchObject({
     code: 'denied',
     message: expect.stringMatching(
-      /^The release has what anna may not have:\n.*compose.yaml:8: service db: pid host[^\n]+\n.*compose.yaml:4: service web: privileged/s,
+      /^The release uses settings that are not allowed for tenant anna:\n.*compose.yaml:8: service db: pid: host[^\n]+\n.*compose.yaml:4: service web: privileged/s,
     ),
     hint: expect.stringContaining('covey check --as tenant'),
   });

@@ -10,7 +10,7 @@ describe('nobody takes the place of others', () => {
     [
       'the name of a host',
       web('hostname: covey-consul # <-'),
-      /hostname covey-consul is a name of the cluster/,
+      /hostname: covey-consul is reserved for the cluster/,
     ],
     [
       "another site's host",
@@ -18,24 +18,24 @@ describe('nobody takes the place of others', () => {
         web('networks: [cluster_default]', 'hostname: api.example.com # <-'),
         'networks: {cluster_default: {external: true}}',
       ),
-      /api.example.com may be somebody else's host/,
+      /api.example.com could shadow an external host/,
     ],
     [
       "another app's container, by an alias",
       beside(web('networks:', '  default:', '    aliases: [shopmasterddb14-web-1] # <-'), ''),
-      /aliases shopmasterddb14-web-1 may be the name of another app's container/,
+      /aliases: shopmasterddb14-web-1 could be the name of another app's container/,
     ],
     [
       "another app's container, by a service",
       { 'compose.yaml': 'services:\n  shopmasterddb14-web-1: # <-\n    image: nginx:1\n' },
-      /may be the name of another app's container/,
+      /could be the name of another app's container/,
     ],
     ['an address on a network', web('networks: {default: {ipv4_address: 10.1.1.1}} # <-'), /ipv4_address/],
     ['a hardware address', web('mac_address: "02:42:ac:11:00:02" # <-'), /mac_address/],
     [
       "another app's network",
       beside(web('networks: [shop]'), 'networks:', '  shop: {external: true, name: shop_default} # <-'),
-      /shop_default is a network of others.*cluster_default/,
+      /shop_default does not belong to this app.*cluster_default/,
     ],
     [
       'a network by its name',
@@ -50,18 +50,22 @@ describe('nobody takes the place of others', () => {
     [
       'a network card of the node',
       beside(web('networks: [lan]'), 'networks:', '  lan: {driver: macvlan} # <-'),
-      /driver macvlan/,
+      /driver: macvlan/,
     ],
     ['links to others', web('external_links: ["shop-web-1:shop"] # <-'), /external_links/],
-    ['the node by a name', web('extra_hosts: ["node:host-gateway"] # <-'), /extra_hosts .*leads to the node/],
+    [
+      'the node by a name',
+      web('extra_hosts: ["node:host-gateway"] # <-'),
+      /extra_hosts: .*points to the node/,
+    ],
     ['the cloud by a name', web('extra_hosts: ["meta:169.254.169.254"] # <-'), /169.254/],
     ['another resolver', web('dns: 127.0.0.1 # <-'), /dns/],
-    ["an image of the cluster's", image('covey/peer:latest'), /an image of the cluster itself/],
-    ['the same by its full name', image('docker.io/covey/peer:latest'), /an image of the cluster itself/],
+    ["an image of the cluster's", image('covey/peer:latest'), /an image name reserved for covey/],
+    ['the same by its full name', image('docker.io/covey/peer:latest'), /an image name reserved for covey/],
     [
       "another app's release by its full name",
       image('index.docker.io/covey-kept/shopmasterddb14:0123'),
-      /an image of the cluster itself/,
+      /an image name reserved for covey/,
     ],
     [
       "another app's image by its full name",
@@ -69,9 +73,9 @@ describe('nobody takes the place of others', () => {
       /another app has built/,
     ],
     ["another app's image", image('shopmasterddb14-web'), /another app has built/],
-    ["another app's release", image('covey-kept/shopmasterddb14:0123'), /an image of the cluster itself/],
-    ['an image by its id', image('"4bcff63911fc"'), /may be the id of an image/],
-    ['an image that is here', web('pull_policy: never # <-'), /pull_policy never/],
+    ["another app's release", image('covey-kept/shopmasterddb14:0123'), /an image name reserved for covey/],
+    ['an image by its id', image('"4bcff63911fc"'), /could be an image ID/],
+    ['an image that is here', web('pull_policy: never # <-'), /pull_policy: never/],
     ['a registry of the node', image('localhost:5000/shop'), /a registry on the node/],
     [
       'labels for Docker',
@@ -83,9 +87,13 @@ describe('nobody takes the place of others', () => {
     [
       'logs for others',
       web('logging: {driver: syslog, options: {syslog-address: "tcp://10.0.0.1"}} # <-'),
-      /driver syslog/,
+      /driver: syslog/,
     ],
-    ['logs without an end', web('logging: {driver: json-file} # <-'), /would fill the disk/],
-    ["covey's own words", beside(web(), 'x-covey-source: {images: {}} # <-'), /written by covey alone/],
+    ['logs without an end', web('logging: {driver: json-file} # <-'), /could fill the disk/],
+    [
+      "covey's own words",
+      beside(web(), 'x-covey-source: {images: {}} # <-'),
+      /this key is reserved for covey/,
+    ],
   ])('%s', (_, files, what, options) => expectRefused(files, what, options));
 });

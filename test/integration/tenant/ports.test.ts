@@ -14,9 +14,9 @@ describe('ports, domains and checks are those of the tenant', () => {
       'networks: {cluster_default: {external: true}}',
     );
   it.each<Row>([
-    ['a port', web('ports: ["8080:80"] # <-'), /port 8080 .*Yours are 20000 to 20009/, mine],
+    ['a port', web('ports: ["8080:80"] # <-'), /port 8080\. Use a port from 20000 to 20009/, mine],
     ['a port of many', web('ports:', '  - "20000:80"', '  - "20009-20010:81-82" # <-'), /port 20010/, mine],
-    ['any port', web('ports: ["80"] # <-'), /Docker would choose/, mine],
+    ['any port', web('ports: ["80"] # <-'), /on a random node port/, mine],
     [
       'a domain',
       joined(
@@ -28,7 +28,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         '    reverse_proxy $CONTAINER:80',
         '  }',
       ),
-      /bank.example is no domain of yours. Yours are shop.example.com/,
+      /bank.example is not an allowed domain. Use one of your domains: shop.example.com/,
       mine,
     ],
     [
@@ -71,7 +71,7 @@ describe('ports, domains and checks are those of the tenant', () => {
     [
       'the domain above',
       joined('CADDYFILE: "http://shop.example { respond ok }" # <-'),
-      /shop.example is no domain/,
+      /shop.example is not an allowed domain/,
       mine,
     ],
     [
@@ -82,7 +82,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         '    frontend: {mode: tcp, bind: ["*:2222"]} # <-',
         '    backends: [{port: 22, peer_port: 20001}]',
       ),
-      /port 2222 of the node/,
+      /not allowed to use node port 2222/,
       mine,
     ],
     [
@@ -92,7 +92,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         '  http-in: # <-',
         '    backends: [{name: a, port: 80, peer_port: 20001, use_backend_option: "if { path /x }"}]',
       ),
-      /http-in is the frontend of all sites.*CADDYFILE/,
+      /http-in is the frontend that all sites share.*CADDYFILE/,
       mine,
     ],
     ...[
@@ -131,14 +131,14 @@ describe('ports, domains and checks are those of the tenant', () => {
           '    frontend: {mode: tcp, bind: ["*:20001"]}',
           `    backends: [{port: 22, peer_port: 20001, options: ["${line}"]}] # <-`,
         ),
-        /is not among the lines that tenants may write/,
+        /the line ".*" is not allowed for tenants/,
         mine,
       ],
     ),
     [
       "a check of the node's",
       joined('CONSUL_CHECK_URLS: "http://127.0.0.1:8500/v1/kv/" # <-'),
-      /127.0.0.1 is no domain/,
+      /127.0.0.1 is not an allowed domain/,
       mine,
     ],
   ])('%s', (_, files, what, options) => expectRefused(files, what, options));
@@ -147,9 +147,7 @@ describe('ports, domains and checks are those of the tenant', () => {
     const limits = { cpus: 2, memory: 1024 ** 3 };
     const { problems } = await checked(web('deploy: {replicas: 3}'), limits);
     expect(problems).toEqual([
-      expect.stringMatching(
-        /3 processors, and 2 are allowed; 1536 MiB of memory, and 1024 are allowed.*"mem_limit"/,
-      ),
+      expect.stringMatching(/3 CPUs \(limit: 2\) and 1536 MiB of memory \(limit: 1024 MiB\).*`mem_limit`/),
     ]);
     expect((await checked(web('cpus: 0.5', 'mem_limit: 300m', 'scale: 3'), limits)).problems).toEqual([]);
   });

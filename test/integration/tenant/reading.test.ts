@@ -22,12 +22,12 @@ describe('compose reads nothing outside of the repository', () => {
     [
       'env_file by a variable',
       { 'compose.yaml': web(`env_file: "\${WHERE}" # <-`), '.env': 'WHERE=../secret.env\n' },
-      /has a variable/,
+      /contains a variable/,
     ],
     [
       'env_file by a link',
       { 'compose.yaml': web('env_file: own.env # <-'), 'own.env': '->../secret.env' },
-      /links out/,
+      /links to a path outside/,
     ],
     [
       'env_file by an anchor',
@@ -53,20 +53,24 @@ describe('compose reads nothing outside of the repository', () => {
         'compose.yaml': 'services:\n  web:\n    extends: {file: own.yaml, service: base} # <-\n',
         'own.yaml': '->../secret.yaml',
       },
-      /own.yaml links out/,
+      /own.yaml links to a path outside/,
     ],
     ['include', { 'compose.yaml': `include: [../secret.yaml] # <-\n${web()}` }, /include: ..\/secret.yaml/],
     [
       'include from a server',
       { 'compose.yaml': `include:\n  - https://git.example.com/x.git # <-\n${web()}` },
-      /is no path/,
+      /is not a local path/,
     ],
     [
       'include from a registry',
       { 'compose.yaml': `include: ["oci://example.com/x"] # <-\n${web()}` },
-      /is no path/,
+      /is not a local path/,
     ],
-    ['include from GitHub', { 'compose.yaml': `include: [github.com/a/b] # <-\n${web()}` }, /is no path/],
+    [
+      'include from GitHub',
+      { 'compose.yaml': `include: [github.com/a/b] # <-\n${web()}` },
+      /is not a local path/,
+    ],
     [
       'include with variables of others',
       {
@@ -82,14 +86,18 @@ describe('compose reads nothing outside of the repository', () => {
         'a/compose.yaml': `services: {a: {image: "x:\${SECRET}"}}\n`,
         'a/.env': '->../../secret.env',
       },
-      /a\/.env links out/,
+      /a\/.env links to a path outside/,
     ],
     [
       'the compose file itself',
       { 'compose.yaml': '->../secret.yaml' },
-      /^compose.yaml: compose.yaml links out/,
+      /^compose.yaml: compose.yaml links to a path outside/,
     ],
-    ['an override', { 'compose.yaml': web(), 'compose.override.yml': '->../secret.yaml' }, /links out/],
+    [
+      'an override',
+      { 'compose.yaml': web(), 'compose.override.yml': '->../secret.yaml' },
+      /links to a path outside/,
+    ],
     [
       'COMPOSE_FILE',
       { 'compose.yaml': web(), '.env': 'A=b\nCOMPOSE_FILE=../secret.yaml # <-\n' },
@@ -98,18 +106,22 @@ describe('compose reads nothing outside of the repository', () => {
     [
       'a library for docker compose',
       { 'compose.yaml': web(), '.env': "A='b' LD_PRELOAD=./x.so # <-\n" },
-      /LD_PRELOAD would be a setting of docker compose itself/,
+      /`LD_PRELOAD` would configure docker compose itself/,
     ],
     [
       'another Docker',
       { 'compose.yaml': web(), '.env': 'DOCKER_HOST=tcp://192.0.2.1:2375 # <-\n' },
       /DOCKER_HOST/,
     ],
-    ['.env by a link', { 'compose.yaml': web(), '.env': '->../secret.env' }, /^.env: .env links out/],
+    [
+      '.env by a link',
+      { 'compose.yaml': web(), '.env': '->../secret.env' },
+      /^.env: .env links to a path outside/,
+    ],
     [
       'a line that only compose sees',
       { 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env # <-') },
-      /a line end of another kind/,
+      /an unsupported line break/,
     ],
     [
       'a key that only compose reads',
@@ -119,7 +131,7 @@ describe('compose reads nothing outside of the repository', () => {
     [
       'a key that nobody knows',
       { 'compose.yaml': web('reads: /etc/passwd # <-') },
-      /service web: reads is not known/,
+      /service web: reads: this setting is unknown/,
     ],
     [
       'a file that includes itself, ever deeper',

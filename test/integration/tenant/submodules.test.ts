@@ -73,7 +73,7 @@ describe('a submodule is refused with file and line, and nothing stays', () => {
     await expect(checkout(urlOf())).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringMatching(/the submodule vendor\/lib from .+ \(\.gitmodules:2\)/),
-      hint: expect.stringContaining('into the repository'),
+      hint: expect.stringContaining('to an allowed repository'),
     });
     expect(await readdir(path.dirname(dir))).toEqual([]);
     expect(await readdir(folder)).not.toContain('owned');
@@ -106,7 +106,7 @@ it("no server of Git LFS is asked that is not the tenant's", async () => {
   await inWork('commit', '-qm', 'lfs');
   await expect(pushed()).rejects.toMatchObject({
     code: 'denied',
-    message: expect.stringMatching(/Git LFS from ssh:\S+bank\/library \(\.lfsconfig:2\)/),
+    message: expect.stringMatching(/Git LFS files from ssh:\S+bank\/library \(\.lfsconfig:2\)/),
   });
 });
 

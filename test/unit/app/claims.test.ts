@@ -110,7 +110,9 @@ describe('is free', () => {
 });
 
 it('refuses to share a volume that is no external one', () => {
-  expect(() => app(MINE, { ...own('shop'), 'x-covey': { shared: ['data'] } })).toThrow(/shared: data is no/);
+  expect(() => app(MINE, { ...own('shop'), 'x-covey': { shared: ['data'] } })).toThrow(
+    /shared: data must be/,
+  );
 });
 
 it('tells of a folder of the machine that both write to', () => {

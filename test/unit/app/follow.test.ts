@@ -5,7 +5,7 @@ it('the API of GitHub has a host of its own', () => {
   const api = 'https://api.github.com';
   expect(parseApi(api, 'git@github.com:house/shop.git')).toBe(api);
   expect(() => parseApi(api, 'https://git.example.com/house/shop')).toThrow(
-    '"https://api.github.com" is no API of git.example.com.',
+    '"https://api.github.com" is not a valid API URL for git.example.com.',
   );
 });
 
@@ -13,7 +13,7 @@ it('opens what a later version has added to, and refuses what is none', () => {
   const first = parseFollow('shop', '{"by": "alice", "role": "admin", "more": 1}');
   expect(first).toMatchObject({ by: 'alice', asked: 0, passed: [], more: 1 });
   expect(() => parseFollow('shop', '{"role": "admin"}')).toThrow(
-    'The key covey/follow/shop in Consul is not what covey writes there.',
+    'The Consul key covey/follow/shop has an invalid value.',
   );
 });
 
@@ -40,5 +40,5 @@ it.each([
   ['https://git.example.com/admin?', 'https://git.example.com/team/shop.git'],
   ['https://:password@git.example.com/api/v4', 'https://git.example.com/team/shop.git'],
 ])('rejects the API %s for %s', (api, repo) => {
-  expect(() => parseApi(api, repo)).toThrow('is no API of');
+  expect(() => parseApi(api, repo)).toThrow('is not a valid API URL for');
 });

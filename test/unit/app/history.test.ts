@@ -86,7 +86,7 @@ describe('the history of an app', () => {
     expect(() => parseOperations('covey/history/shop', value)).toThrow(
       expect.objectContaining({
         code: 'invalid',
-        message: 'The history in covey/history/shop cannot be read.',
+        message: 'Cannot parse the history in the Consul key covey/history/shop.',
       }),
     );
   });
@@ -99,7 +99,7 @@ describe('what another node undid or finished', () => {
   };
 
   it('is put down with what the journal said, where the coordinator was lost', () => {
-    const message = 'Its coordinator n1 was lost before it had ended.';
+    const message = 'The coordinator n1 was lost before the operation finished.';
     const common = { ...draft, id: 'r', coordinator: 'n1', ended: 9, pending: false, endedBy: 'n3' };
     expect(withSettled([], settled)).toEqual([
       { ...common, outcome: 'failed', error: { code: 'unavailable', message } },

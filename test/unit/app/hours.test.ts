@@ -20,14 +20,14 @@ describe('hours of the day', () => {
   it.each(['', '8:00-18:00', '08:00', '08:00-24:00', '08:00-08:00', '08:60-10:00', 'never'])(
     'are not "%s"',
     (text) => {
-      expect(() => parseHours(text, '')).toThrow('names no hours of the day.');
+      expect(() => parseHours(text, '')).toThrow('is not a valid time range.');
     },
   );
 
   it('are in UTC unless a time zone is named that there is', () => {
     expect(parseHours('08:00-18:00', '').zone).toBe('UTC');
     expect(() => parseHours('08:00-18:00', 'Europe/Nowhere')).toThrow(
-      'There is no time zone "Europe/Nowhere".',
+      '"Europe/Nowhere" is not a valid time zone.',
     );
   });
 });

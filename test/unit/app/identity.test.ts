@@ -40,7 +40,7 @@ describe('identify', () => {
 
   it.each([
     ['', 'master', /No repository URL/],
-    ['https://h/x', '  ', /No branch given for/],
+    ['https://h/x', '  ', /No branch was specified for/],
     ['https://h/', 'master', /The repository URL \S+ has no path/],
   ])('refuses %j %j', (repo, branch, message) => {
     expect(() => identify(repo, branch)).toThrow(message);
@@ -49,7 +49,7 @@ describe('identify', () => {
   it('refuses a recorded name that has nothing for a compose project', () => {
     const known = [{ name: '---', repoUrl: 'https://h/x', branch: 'master' }];
     expect(() => findIdentity('https://h/x', 'master', known)).toThrow(
-      'The name --- of https://h/x gives none for its compose project.',
+      'Cannot derive a compose project name from the app name --- of https://h/x.',
     );
   });
 
@@ -78,7 +78,7 @@ describe('findIdentity', () => {
 
   it('refuses the same path on another host, naming both', () => {
     expect(() => findIdentity('https://other.example.com/hosting/foobar', 'master', known)).toThrow(
-      /other\.example\.com\S* \(master\) would be named foobar_master\.ddb14, which is .*gitlab\.example\.com/,
+      /other\.example\.com\S* \(master\) would be named foobar_master\.ddb14, but that name already belongs to .*gitlab\.example\.com/,
     );
   });
 

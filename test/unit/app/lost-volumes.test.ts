@@ -15,17 +15,17 @@ describe('assertNoVolumeLost', () => {
   it.each([
     [
       'n2',
-      /^Stop covey-peer and covey-consul on n1 and let n2 take over.*, or put a snapshot.* docker volume create --opt empty=true\.$/,
+      /^Stop covey-peer and covey-consul on n1 and fail over to n2 .*, or restore a snapshot.* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
     ],
     [
       null,
-      /^Put a snapshot of n1 in its place with covey restore; .* docker volume create --opt empty=true\.$/,
+      /^Restore a snapshot on n1 with `covey restore`\. .* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
     ],
   ])('names what is lost, and the way out: slave %s', (slave, hint) => {
     expect(() => assertNoVolumeLost({ ...record, slave }, ['db', 'files'], ['files'])).toThrow(
       expect.objectContaining({
         code: 'refused',
-        message: 'n1 is the master and has lost db.',
+        message: 'The master n1 has lost volume db.',
         hint: expect.stringMatching(hint),
       }),
     );

@@ -46,7 +46,12 @@ it.each([
   '10:00',
   '99999999s',
 ])('refuses "%s"', (text) => {
-  expect(() => parseMoment(text, NOW)).toThrow(/ is no time: a time such as/);
+  expect(() => parseMoment(text, NOW)).toThrow(
+    expect.objectContaining({
+      message: `${JSON.stringify(text)} is not a valid time.`,
+      hint: expect.stringContaining('Use a time such as'),
+    }),
+  );
 });
 
 it('reads any time that is written out', () => {

@@ -28,7 +28,7 @@ const pushed = { commit: 'a'.repeat(40), at: 1_000, by: 'alice', nodes: ['n3', '
 it('is read as it was written, and what is not is named', () => {
   expect(parsePushed('shop', formatPushed(pushed))).toEqual(pushed);
   expect(() => parsePushed('shop', '{"commit": "--all"}')).toThrow(
-    'The key covey/pushed/shop in Consul is not what covey writes there.',
+    'The Consul key covey/pushed/shop has an invalid value.',
   );
 });
 

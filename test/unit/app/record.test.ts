@@ -37,7 +37,7 @@ describe('parseRecord', () => {
 
   it.each([
     ['not json', '{', /app\/x is not valid JSON/],
-    ['a list', '[]', /app\/x is not usable/],
+    ['a list', '[]', /app\/x is invalid/],
     ['no master', JSON.stringify({ ...minimal, master: undefined }), /master: /],
     ['bad domains', JSON.stringify({ ...minimal, domains: 'a' }), /domains: /],
   ])('refuses %s, naming the record', (_, value, message) => {

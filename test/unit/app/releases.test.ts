@@ -90,7 +90,7 @@ describe('what is kept of releases', () => {
     expect(() => parseReleases('covey/releases/shop', value)).toThrow(
       expect.objectContaining({
         code: 'invalid',
-        message: 'The releases in covey/releases/shop cannot be read.',
+        message: 'Cannot parse the list of releases in the Consul key covey/releases/shop.',
       }),
     );
   });
@@ -108,9 +108,9 @@ describe('the release to go back to', () => {
   });
 
   it.each([
-    ['x', 'not-found', 'No release of shop has a deploy id that begins with "x".'],
-    ['aa', 'invalid', 'Several releases of shop have a deploy id that begins with "aa".'],
-    ['bb1', 'refused', 'bb1 is the release of shop that runs.'],
+    ['x', 'not-found', 'No release of shop has a deploy ID that starts with "x".'],
+    ['aa', 'invalid', 'Several releases of shop have a deploy ID that starts with "aa".'],
+    ['bb1', 'refused', 'Release bb1 is already the current release of shop.'],
   ])('%s: %s', (to, code, message) => {
     expect(() => find(to)).toThrow(expect.objectContaining({ code, message }));
   });
@@ -144,7 +144,7 @@ describe('the release to go back to', () => {
     it('is none where there was but a move, which can still be named', () => {
       const moved = history('v1@n1', 'v1@n2', 'v1@n1');
       expect(() => findRelease('shop', moved, { current: '2', to: '' })).toThrow(
-        'No release of shop is known before the one that runs.',
+        'shop has no previous release.',
       );
       expect(findRelease('shop', moved, { current: '2', to: '0' }).record.deploy_id).toBe('0');
     });
@@ -200,7 +200,7 @@ describe('the release to go back to', () => {
 
   it('is none where only the present one is known', () => {
     expect(() => findRelease('shop', releases.slice(-1), { current: 'bb1', to: '' })).toThrow(
-      'No release of shop is known before the one that runs.',
+      'shop has no previous release.',
     );
   });
 });

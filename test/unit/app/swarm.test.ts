@@ -31,8 +31,8 @@ describe('a swarm key', () => {
   it.each<[string, string, string]>([
     ['no JSON', '{', 'swarm/k is not valid JSON'],
     ['empty', '', 'swarm/k is not valid JSON'],
-    ['a list', '[]', 'swarm/k is not usable: the whole'],
-    ['of domains that are a string', '{"domains": "a.example.com"}', 'swarm/k is not usable: domains'],
+    ['a list', '[]', 'swarm/k is invalid: value'],
+    ['of domains that are a string', '{"domains": "a.example.com"}', 'swarm/k is invalid: domains'],
     [
       'of a domain that is none',
       '{"domains": ["http://a.example.com"]}',

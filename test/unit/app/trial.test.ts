@@ -29,38 +29,42 @@ describe('a try-out', () => {
     [
       'a try-out',
       [{ ...shop, record: recorded({ trial }) }, target, { label: '', until: 0 }, now],
-      'is a try-out itself',
+      'is itself a preview',
     ],
     [
       'its own branch',
       [shop, { ...target, branch: 'master' }, { label: '', until: 0 }, now],
-      'shop_cart is no other branch of shop_master.',
+      'shop_cart is not another branch of the repository of shop_master.',
     ],
     [
       'another repository',
       [shop, { ...target, repoUrl: 'x' }, { label: '', until: 0 }, now],
-      'shop_cart is no other branch of shop_master.',
+      'shop_cart is not another branch of the repository of shop_master.',
     ],
     [
       'a branch with an app',
       [shop, { ...target, record: recorded() }, { label: '', until: 0 }, now],
-      'an app of its own',
+      'already exists and is not a preview',
     ],
     [
       'members that decide by majority',
       [{ ...shop, record: recorded({ balanced }) }, target, { label: '', until: 0 }, now],
-      "can't be tried out beside itself",
+      'the quorum members of',
     ],
-    ['a name that is none', [shop, target, { label: 'a.b', until: 0 }, now], "can't stand before a host"],
+    [
+      'a name that is none',
+      [shop, target, { label: 'a.b', until: 0 }, now],
+      'is not a valid host name prefix',
+    ],
     [
       'a branch without letters',
       [shop, { ...target, branch: '_' }, { label: '', until: 0 }, now],
-      "can't stand",
+      'is not a valid host name prefix',
     ],
     [
       'a time that has passed',
       [shop, target, { label: '', until: 999 }, now],
-      'The try-out would be over already.',
+      'The expiry time of the preview is in the past.',
     ],
   ])('is none of %s', (_, about, message) => {
     expect(() => trialOf(...about)).toThrow(message);

@@ -84,7 +84,7 @@ it('tells a command whose connection was lost', async () => {
   });
   await expect(engine.exec('c1', ['pg_dump'])).rejects.toMatchObject({
     code: 'failed',
-    message: 'pg_dump in container c1 lost its connection before its end',
+    message: 'The connection to pg_dump in container c1 was lost before the command exited.',
   });
 });
 
@@ -116,7 +116,7 @@ it('tells a stream of events that has ended, and asks for another', async () => 
   };
   for await (const list of engine.watchContainers({ signal: controller.signal, onError }))
     expect(list).toEqual([]);
-  const ended = `Docker on ${socket} ended the stream of its events`;
+  const ended = `Docker on ${socket} closed its event stream.`;
   expect(errors.map(({ message }) => message)).toEqual([ended, ended]);
 });
 
@@ -134,7 +134,7 @@ it('gives up what Docker takes too long for', async () => {
   const asking = callDocker('list containers', { socket: '/none', signal: undefined, timeoutMs: 10 }, never);
   await expect(asking).rejects.toMatchObject({
     code: 'timeout',
-    message: 'Docker did not list containers within 0.01 s',
+    message: 'Docker did not list containers within 0.01 s.',
   });
 });
 
@@ -287,7 +287,7 @@ describe('splitImageName', () => {
     expect(() => splitImageName(`a@sha256:${'0'.repeat(64)}`)).toThrow(
       expect.objectContaining({
         code: 'invalid',
-        message: expect.stringContaining(' names an image by its digest; it cannot be given'),
+        message: expect.stringContaining(' as an image tag, because it contains a digest.'),
       }),
     );
   });
@@ -320,7 +320,7 @@ describe('dockerError', () => {
     ],
     [{ statusCode: 409, json: { message: 'volume is in use' } }, 'conflict', 'volume is in use'],
     [{ statusCode: 500, message: 'boom' }, 'failed', 'boom'],
-    [{ code: 'ECONNREFUSED' }, 'unavailable', 'does not answer'],
+    [{ code: 'ECONNREFUSED' }, 'unavailable', 'Cannot connect to Docker'],
     [{ message: 'odd' }, 'failed', 'odd'],
   ])('%j is %s', (thrown, code, message) => {
     expect(dockerError('do it', '/s', thrown)).toMatchObject({

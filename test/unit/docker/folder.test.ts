@@ -126,7 +126,7 @@ describe('deployments', () => {
       path.join(root, 'foo-2', '..'),
     ]) {
       await expect(removeDeployment(root, dir)).rejects.toThrow(
-        `${dir} is not a deployment's folder below ${root}`,
+        `${dir} is not a release directory in ${root}.`,
       );
     }
     expect(await readdir(root)).toEqual(['foo-2']);

@@ -98,7 +98,7 @@ describe('pull', () => {
         `services:\n  a: {image: "${here}"}\n  b: {image: "${here}", build: .}\n`,
       );
       await compose.pull(dir, project, { onLine });
-      expect(lines).toContain(`${here} cannot be pulled; the one that is here is used`);
+      expect(lines).toContain(`Cannot pull ${here}, using the local image instead`);
       lines.length = 0;
       await compose.pull(dir, project, { onLine, missing: true });
       expect(lines).toEqual([]);

@@ -91,6 +91,6 @@ it('refuses build.ssh with a key file, which compose cannot print', async () => 
   await write('compose.yaml', composeFile({ web: 'build: {context: ., ssh: [deploy=./key]}' }));
   await expect(compose.config(dir, project)).rejects.toMatchObject({
     code: 'invalid',
-    message: 'build.ssh with a key file is not supported.',
+    message: '`build.ssh` with a key file is not supported.',
   });
 });

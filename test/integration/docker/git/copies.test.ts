@@ -75,7 +75,7 @@ it('keeps what comes, of which the next push and another node get what is new al
   expect(stdout).toBe('');
 
   await expect(sizeOf(copies.give(APP, 'a'.repeat(40), '', signal))).rejects.toThrow(
-    `This node has not the commit ${'a'.repeat(40)} of ${APP}.`,
+    `This node does not have commit ${'a'.repeat(40)} of ${APP}.`,
   );
   await copies.remove(APP);
   expect(await copies.newest(APP, signal)).toBeUndefined();
@@ -90,7 +90,7 @@ it('takes another history only where that is said, and keeps nothing of the one 
   const other = await commit('other');
   await expect(copies.take(APP, pack(other), { commit: other, after: first }, signal)).rejects.toMatchObject({
     code: 'refused',
-    message: `The commit ${first}, which was pushed before, is not in this history.`,
+    message: `The branch does not contain the previously pushed commit ${first}.`,
   });
   expect(await copies.newest(APP, signal)).toBe(first);
   await copies.take(APP, pack(other), { commit: other }, signal);
@@ -114,19 +114,19 @@ it('refuses what is too large as soon as it is, and what is not whole, and is as
   }
   await expect(copies.take(APP, counted(), { commit: large }, signal)).rejects.toMatchObject({
     code: 'refused',
-    message: 'A pushed branch may have 0.1 MB with its history, and this has more.',
+    message: 'The pushed branch and its history exceed the limit of 0.1 MB.',
   });
   expect(sent).toBeLessThan(400_000);
   await inWork('reset', '-q', '--hard', first);
   const [second, third] = [await commit('two'), await commit('three')];
   await expect(copies.take(APP, pack(third, second), { commit: third }, signal)).rejects.toThrow(
-    /git index-pack exited with 128|What came has not all of the commit/,
+    /git index-pack exited with 128|The received pack is missing objects of commit/,
   );
   // Nothing is packed against another file here, so it is the history that lacks.
   const lone = await inWork('commit-tree', '-p', second, '-m', 'lone', `${first}^{tree}`);
   await expect(copies.take(APP, pack(lone, second), { commit: lone }, signal)).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringContaining(`What came has not all of the commit ${lone}`),
+    message: expect.stringContaining(`The received pack is missing objects of commit ${lone}`),
   });
   expect(await readdir(copies.of(APP), { recursive: true })).toEqual(before);
 });
@@ -135,8 +135,8 @@ it.each(['../shop', '.git', 'a/b', '', '--help'])('writes nowhere else, as for %
   const copies = createCopies(root);
   const first = await commit('one');
   await expect(copies.take(name, pack(first), { commit: first }, signal)).rejects.toThrow(
-    `${JSON.stringify(name)} is no name of an app that could be pushed.`,
+    `${JSON.stringify(name)} is not a valid name for a pushed app.`,
   );
-  await expect(copies.has(APP, '--all', signal)).rejects.toThrow('"--all" is not a commit');
+  await expect(copies.has(APP, '--all', signal)).rejects.toThrow('"--all" is not a full commit hash');
   expect(await readdir(folder)).not.toContain('deploy');
 });

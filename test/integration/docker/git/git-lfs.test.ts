@@ -58,7 +58,7 @@ it('what Git LFS keeps comes with its content, also what .lfsconfig leaves out, 
   expect((await run('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe(' D plain.bin');
 });
 
-it('what Git LFS does not give is refused, and named', async () => {
+it('what Git LFS cannot fetch is refused, and named', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
   await keep('logo.bin');
   await commit('one');
@@ -66,13 +66,13 @@ it('what Git LFS does not give is refused, and named', async () => {
   const without = await serve(new Map());
   await expect(checkout(without)).rejects.toMatchObject({
     code: 'not-found',
-    message: expect.stringContaining(`Git LFS does not give logo.bin of the repository ${without}: `),
+    message: expect.stringContaining(`Git LFS cannot fetch logo.bin of the repository ${without}: `),
   });
   const ignorant = await serveGit(folder);
   cleanup.add(ignorant.close);
   await expect(checkout(`${ignorant.url}/bare.git`)).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining('Git LFS does not give logo.bin of '),
+    message: expect.stringContaining('Git LFS cannot fetch logo.bin of '),
   });
   // A machine with all programs of this one but git-lfs.
   const bin = path.join(folder, 'bin');
@@ -82,7 +82,7 @@ it('what Git LFS does not give is refused, and named', async () => {
   const url = await serve();
   await expect(checkout(url, { env: { PATH: bin } })).rejects.toMatchObject({
     code: 'unavailable',
-    message: `Git LFS has logo.bin of the repository ${url}, and git-lfs is missing on this node`,
+    message: `Cannot fetch logo.bin of the repository ${url}: git-lfs is not installed on this node.`,
   });
   // As a merge that went wrong leaves it.
   await writeFile(path.join(work, 'logo.bin'), 'version https://git-lfs.github.com/spec/v1\n<<<<<<< HEAD\n');
@@ -94,7 +94,7 @@ it('what Git LFS does not give is refused, and named', async () => {
   await commit('with attributes');
   await expect(checkout(url)).rejects.toMatchObject({
     code: 'invalid',
-    message: `Git LFS left logo.bin of the repository ${url} without its content`,
+    message: `Git LFS did not fetch the content of logo.bin in the repository ${url}: the pointer file is invalid.`,
   });
   expect(await readdir(path.dirname(dir))).toEqual([]);
 });
@@ -128,6 +128,6 @@ it('a submodule has them too', async () => {
   await makeGit().restore(path.join(dir, '.git'), { branch: 'master', commit: at }, `${dir}-again`);
   expect(content.equals(await readFile(path.join(`${dir}-again`, 'lib', 'logo.bin')))).toBe(true);
   await expect(makeGit().checkout(url, 'master', null, `${dir}x`)).rejects.toThrow(
-    /^Git LFS does not give logo.bin of the (repository|submodule lib)/,
+    /^Git LFS cannot fetch logo.bin of the (repository|submodule lib)/,
   );
 });

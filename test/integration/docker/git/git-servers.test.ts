@@ -79,7 +79,7 @@ describe.each([
     const gone = '0123456789012345678901234567890123456789';
     await expect(server.git.checkout(server.url, 'master', gone, `${dir}x`)).rejects.toMatchObject({
       code: 'not-found',
-      message: `${server.url} no longer has the commit ${gone} of master`,
+      message: `${server.url} no longer has commit ${gone} of master.`,
     });
     expect(await readdir(path.dirname(dir))).toEqual(['app-1']);
   });

@@ -77,7 +77,7 @@ it('one whose commit was not pushed is named, one that has no URL too', async ()
   await inWork('commit', '-qm', 'app');
   await inWork('push', '-q', '--all', 'origin');
   const name = `the submodule lib (file://${library}) of the repository ${repo}`;
-  await refused({ code: 'not-found', message: `${name} does not have the commit ${missing}` });
+  await refused({ code: 'not-found', message: `Commit ${missing} does not exist in ${name}.` });
 
   await writeFile(path.join(work, '.gitmodules'), '');
   await inWork('add', '.gitmodules');
@@ -86,7 +86,7 @@ it('one whose commit was not pushed is named, one that has no URL too', async ()
   await refused({
     code: 'invalid',
     message: expect.stringMatching(
-      /^\.gitmodules of the repository .* does not tell of all submodules: .*'lib'/s,
+      /^The \.gitmodules file of the repository .* does not list all submodules: .*'lib'/s,
     ),
   });
 });

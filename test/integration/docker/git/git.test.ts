@@ -14,7 +14,7 @@ describe('commitOf', () => {
   it('is for checkouts alone', async () => {
     await expect(git.commitOf(folder)).rejects.toMatchObject({
       code: 'not-found',
-      message: `${folder} is not a git checkout`,
+      message: `${folder} is not a git checkout.`,
     });
     await mkdir(path.join(work, 'below'));
     await expect(git.commitOf(path.join(work, 'below'))).rejects.toMatchObject({ code: 'not-found' });
@@ -39,18 +39,18 @@ it('says which commit, folder of keys or checkout is none', async () => {
   const dir = path.join(folder, 'checkout');
   await expect(git.checkout(repo, 'master', 'HEAD', dir)).rejects.toMatchObject({
     code: 'invalid',
-    message: '"HEAD" is not a commit: 40 hexadecimal digits',
+    message: '"HEAD" is not a full commit hash.',
   });
   const odd = makeGit({ sshFolder: '/etc/my keys' });
   await expect(odd.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringContaining('The folder of SSH keys /etc/my keys has other characters in its name'),
+    message: expect.stringContaining('The path of the SSH key directory /etc/my keys must contain only'),
   });
   await mkdir(dir);
   await run('git', ['init', '--quiet'], { cwd: dir });
   await expect(git.commitOf(dir)).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Can't tell the commit of ${dir}: `),
+    message: expect.stringContaining(`Cannot determine the commit of ${dir}: `),
   });
 });
 

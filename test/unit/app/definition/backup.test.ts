@@ -37,25 +37,41 @@ it('says nothing where the compose file does not', () => {
 
 it.each<[string, object, string]>([
   ['an interval that is none', { every: 'often' }, 'every: "often" is no interval'],
-  ['one that is too short', { every: '5m' }, 'every: 5m is too short: 10 min at least, or "off"'],
+  [
+    'one that is too short',
+    { every: '5m' },
+    'every: The interval 5m is too short: use at least 10 min, or "off"',
+  ],
   ['a pattern that is none', { keep: '1d' }, 'keep: "1d" is no retention pattern'],
-  ['no command', { before: { service: 'db' } }, 'before.command: is needed: a line for sh, or a list'],
+  ['no command', { before: { service: 'db' } }, 'before.command: must be a shell command or a list'],
   ['what nobody knows', { evry: '1d' }, 'Unrecognized key: "evry"'],
 ])('refuses %s', (_, backup, problem) => {
   expect(takeoverOf({ backup }).problems).toEqual([expect.stringContaining(problem)]);
 });
 
 it.each<[string, object, string]>([
-  ['a strange volume', { exclude: ['cahce'] }, 'exclude: cahce: the compose file has no volume cahce of its'],
-  ['a way out of it', { exclude: ['db/../x'] }, 'exclude: db/../x is no path in a volume'],
-  ['no path at all', { exclude: ['db/'] }, 'exclude: db/ is no path in a volume, such as db/cache/tmp'],
+  [
+    'a strange volume',
+    { exclude: ['cahce'] },
+    'exclude: cahce: the compose file has no non-external volume cahce',
+  ],
+  ['a way out of it', { exclude: ['db/../x'] }, 'exclude: db/../x is not a valid path in a volume'],
+  [
+    'no path at all',
+    { exclude: ['db/'] },
+    'exclude: db/ is not a valid path in a volume (example: db/cache/tmp)',
+  ],
   ['a strange service', { before: { ...dump, service: 'd' } }, 'before: the compose file has no service d'],
-  ['any of several', { before: { command: 'x' } }, 'before: service is needed: web, db'],
-  ['an end alone', { after: dump }, 'after ends what before began, and there is no before'],
+  [
+    'any of several',
+    { before: { command: 'x' } },
+    'before: `service` is required and must be one of web, db',
+  ],
+  ['an end alone', { after: dump }, 'after: requires a `before` command'],
   [
     'a dump that goes nowhere',
     { exclude: ['db', 'cache'], before: dump },
-    'before: no volume of the app is in its backups, so what it writes is not',
+    'before: the backups include no volume of the app, so the files that the command writes would not be backed up',
   ],
 ])('refuses %s', (_, backup, problem) => {
   expect(read(backup).problems).toEqual([expect.stringContaining(`x-covey: backup.${problem}`)]);

@@ -78,8 +78,8 @@ describe('covey.nodes', () => {
       web: { labels: { 'covey.quorum': 'on' } },
     });
     expect(examineRelease(wrong).problems).toEqual([
-      'service db: covey.quorum is "on" or "off", not "three"',
-      'service web: covey.quorum needs covey.nodes, which says where its members are',
+      'service db: `covey.quorum` must be "on" or "off", not "three"',
+      'service web: `covey.quorum` requires `covey.nodes`, which lists the nodes of the members',
     ]);
   });
 
@@ -88,7 +88,7 @@ describe('covey.nodes', () => {
     const asked = { services: ['db'], hosts: [], quorum: ['db'] };
     expect(placeBalanced({ ...asked, nodes: 'all' }, 'n2', members)?.nodes).toEqual(['n2', 'n1', 'n3']);
     expect(() => placeBalanced({ ...asked, nodes: ['n1', 'n2'] }, 'n1', members)).toThrow(
-      /covey.quorum of db needs 3 nodes, and there is n1 and n2/,
+      /`covey.quorum` of db requires at least 3 nodes, but the app would run only on n1 and n2/,
     );
   });
 
@@ -111,32 +111,36 @@ describe('covey.nodes', () => {
   });
 
   it.each<[string, object, string]>([
-    ['an empty label', { web: web('') }, 'covey.nodes is "all" or names of nodes with commas, not ""'],
-    ['words', { web: web('all nodes') }, 'is "all" or names of nodes with commas, not "all nodes"'],
+    [
+      'an empty label',
+      { web: web('') },
+      '`covey.nodes` must be "all" or a comma-separated list of nodes, not ""',
+    ],
+    ['words', { web: web('all nodes') }, 'must be "all" or a comma-separated list of nodes, not "all nodes"'],
     [
       'a replicated volume',
       { web: web('all', { volumes: [{ source: 'data' }] }) },
-      'service web: covey.nodes and the replicated volume data do not go together: one node alone writes to it',
+      'service web: `covey.nodes` cannot be used with the replicated volume data, because only one node can write to it',
     ],
     [
       'a port that no other node reaches',
       { db: member({ network_mode: undefined, ports: [{ published: '5432' }], volumes: [] }) },
-      'covey.nodes without a site needs peer_port 5433 of its HAPROXY open on each node: publish it (ports), or say network_mode: host',
+      '`covey.nodes` without a site requires `peer_port` 5433 from HAPROXY to be open on each node: publish it under `ports`, or set `network_mode: host`',
     ],
     [
       'a site of something else',
       { web: web('all', { environment: { CADDYFILE: 'http://a.example.com {\n\trespond hi\n}' } }) },
-      'needs a site that sends requests to its own container, and by plain HTTP',
+      'requires a site that sends requests to the container of this service over plain HTTP',
     ],
     [
       'a site that speaks TLS to its container',
       { web: web('all', { environment: { CADDYFILE: site('a.example.com').replace('$', 'https://$') } }) },
-      'needs a site that sends requests to its own container, and by plain HTTP',
+      'requires a site that sends requests to the container of this service over plain HTTP',
     ],
     [
       'a service that it depends on',
       { web: web('all', { depends_on: { db: {} } }), db: {} },
-      'covey.nodes and depends_on db do not go together: db runs on the master alone',
+      '`covey.nodes` cannot be used with `depends_on` db, because db runs only on the master',
     ],
     [
       'a host that it shares',
@@ -147,12 +151,12 @@ describe('covey.nodes', () => {
           environment: { CADDYFILE: 'https://shop.example.com {\n\treverse_proxy $CONTAINER:80\n}' },
         }),
       },
-      'covey.nodes and shop.example.com do not go together: it is a site of a service too that runs on the master alone',
+      '`covey.nodes` cannot be used with the site shop.example.com, because a service that runs only on the master also serves it',
     ],
     [
       'another label',
       { web: web('all'), api: web('node1', { environment: { CADDYFILE: site('api.example.com') } }) },
-      'covey.nodes is another one in api than in web: all of an app say the same',
+      '`covey.nodes` of api differs from that of web: use the same value in all services that have the label',
     ],
   ])('is refused with %s', (_what, services, problem) => {
     const { release, problems } = examineRelease(source(services));
@@ -184,7 +188,7 @@ describe('the nodes of a record', () => {
 
   it('have to be there', () => {
     expect(() => placeBalanced(asked(['node1', 'node4', 'x']), 'node3', members)).toThrow(
-      'covey.nodes of the release names node4, x: there is no such node.',
+      'The label `covey.nodes` lists nodes that are not in the cluster: node4, x.',
     );
   });
 

@@ -13,18 +13,18 @@ const examined = (web: object, rest: object = {}, isOld = false) =>
   });
 
 it.each<[string, object, object?]>([
-  ['service web: provider is not supported', { provider: { type: 'x' } }],
-  ['service web: models is not supported', { models: { m: null } }],
-  ['service web: use_api_socket is not supported', { use_api_socket: true }],
+  ['service web: `provider` is not supported', { provider: { type: 'x' } }],
+  ['service web: `models` is not supported', { models: { m: null } }],
+  ['service web: `use_api_socket` is not supported', { use_api_socket: true }],
   ['service web: a mount of type image is not supported', { volumes: [{ type: 'image', target: '/x' }] }],
   ['service web: a mount of type cluster is not supported', { volumes: [{ type: 'cluster', target: '/x' }] }],
-  ['config a: external is not supported', {}, { configs: { a: { external: true } } }],
-  ['config a: template_driver is not supported', {}, { configs: { a: { template_driver: 'golang' } } }],
-  ['secret a: driver is not supported', {}, { secrets: { a: { driver: 'vault' } } }],
-  ['service web: pre_start is unknown to docker compose 2.40', { pre_start: [{ command: ['a'] }] }],
-  ['service web: build.no_cache_filter is unknown', { build: { no_cache_filter: ['a'] } }],
-  ['service web: post_start.image is unknown', { post_start: [{ command: ['a'], image: 'b' }] }],
-  ['jobs is unknown', {}, { jobs: { a: {} } }],
+  ['config a: `external` is not supported', {}, { configs: { a: { external: true } } }],
+  ['config a: `template_driver` is not supported', {}, { configs: { a: { template_driver: 'golang' } } }],
+  ['secret a: `driver` is not supported', {}, { secrets: { a: { driver: 'vault' } } }],
+  ['service web: `pre_start` is unknown to docker compose 2.40', { pre_start: [{ command: ['a'] }] }],
+  ['service web: `build.no_cache_filter` is unknown', { build: { no_cache_filter: ['a'] } }],
+  ['service web: `post_start.image` is unknown', { post_start: [{ command: ['a'], image: 'b' }] }],
+  ['`jobs` is unknown', {}, { jobs: { a: {} } }],
 ])('refuses: %s', (problem, web, rest) => {
   expect(examined(web, rest).problems).toEqual([expect.stringContaining(problem)]);
 });
@@ -34,7 +34,7 @@ it('only warns about a refused key in a commit that has already run, so that it 
   const idle = { scale: 0, configs: [{ source: 'a' }] };
   const { release, problems } = examined(idle, { configs: { a: { external: true } } }, true);
   expect(problems).toEqual([]);
-  expect(release?.warnings).toContainEqual(expect.stringContaining('config a: external is not supported'));
+  expect(release?.warnings).toContainEqual(expect.stringContaining('config a: `external` is not supported'));
 });
 
 it('accepts extensions, and refused keys that are switched off', () => {
@@ -59,16 +59,16 @@ it.each<[string, number, object]>([
   ['networks.gw_priority', 28, { networks: { a: { gw_priority: 1 }, b: null } }],
 ])('%s needs Docker Engine %i', (key, engine, web) => {
   expect(engineRequirements({ services: { web } })).toEqual([
-    { api: expect.any(Number), message: `service web: ${key} needs Docker Engine ${engine} or later` },
+    { api: expect.any(Number), message: `service web: \`${key}\` needs Docker Engine ${engine} or later` },
   ]);
 });
 
 it.each([
   [
     'service:vpn',
-    'put CADDYFILE on the service vpn, whose network it shares, and join vpn to cluster_default',
+    'put CADDYFILE on service vpn, whose network it shares, and connect vpn to cluster_default',
   ],
-  ['host', 'remove network_mode, and join the service to cluster_default'],
+  ['host', 'remove `network_mode`, and connect the service to cluster_default'],
 ])('with network_mode %s, the CADDYFILE error advises what compose allows', (mode, advice) => {
   const environment = { CADDYFILE: 'http://a.example {\n\treverse_proxy $CONTAINER:80\n}' };
   expect(examined({ network_mode: mode, environment }).problems).toEqual([expect.stringContaining(advice)]);

@@ -20,7 +20,7 @@ it('takes a line for the shell, or words, and the only service', () => {
 it('needs to know which of several services', () => {
   const services = ['web', 'db'];
   expect(cronOf(declaredByItself({ cron: { mail: about } }).cron, services).problems).toEqual([
-    'x-covey: cron.mail: service is needed: web, db',
+    'x-covey: cron.mail: `service` is required and must be one of web, db',
   ]);
   expect(
     cronOf(declaredByItself({ cron: { mail: { ...about, service: 'wb' } } }).cron, services).problems,
@@ -28,14 +28,38 @@ it('needs to know which of several services', () => {
 });
 
 it.each<[string, object, string]>([
-  ['no schedule', { schedule: undefined }, 'cron.mail.schedule: is needed, such as "*/15 * * * *"'],
-  ['words', { schedule: 'often' }, 'cron.mail.schedule: "often" is no schedule: minute'],
-  ['seconds', { schedule: '* * * * * *' }, 'cron.mail.schedule: "* * * * * *" is no schedule'],
-  ['a minute beyond the hour', { schedule: '61 * * * *' }, 'cron.mail.schedule: "61 * * * *" is no schedule'],
-  ['the 30th of February', { schedule: '0 0 30 2 *' }, 'cron.mail.schedule: "0 0 30 2 *" never comes'],
-  ['a strange time zone', { timezone: 'Mars/Base' }, 'cron.mail.timezone: "Mars/Base" is no time zone'],
-  ['no command', { command: undefined }, 'cron.mail.command: is needed: a line for sh, or a list of words'],
-  ['an empty command', { command: [] }, 'cron.mail.command: is needed'],
+  [
+    'no schedule',
+    { schedule: undefined },
+    'cron.mail.schedule: must be a cron expression, such as "*/15 * * * *"',
+  ],
+  [
+    'words',
+    { schedule: 'often' },
+    'cron.mail.schedule: "often" is not a valid cron expression: use five fields',
+  ],
+  [
+    'seconds',
+    { schedule: '* * * * * *' },
+    'cron.mail.schedule: "* * * * * *" is not a valid cron expression',
+  ],
+  [
+    'a minute beyond the hour',
+    { schedule: '61 * * * *' },
+    'cron.mail.schedule: "61 * * * *" is not a valid cron expression',
+  ],
+  [
+    'the 30th of February',
+    { schedule: '0 0 30 2 *' },
+    'cron.mail.schedule: The schedule "0 0 30 2 *" never matches a date',
+  ],
+  [
+    'a strange time zone',
+    { timezone: 'Mars/Base' },
+    'cron.mail.timezone: "Mars/Base" is not a valid time zone',
+  ],
+  ['no command', { command: undefined }, 'cron.mail.command: must be a shell command or a list of arguments'],
+  ['an empty command', { command: [] }, 'cron.mail.command: must be a shell command'],
 ])('refuses %s', (_, more, problem) => {
   const { problems } = takeoverOf({ cron: { mail: { ...about, ...more } } });
   expect(problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
@@ -43,13 +67,15 @@ it.each<[string, object, string]>([
 
 it('refuses a name that no command line takes', () => {
   const { problems } = cronOf(declaredByItself({ cron: { 'a mail': about } }).cron, ['web']);
-  expect(problems).toEqual(['x-covey: cron.a mail: a name has up to 40 letters, digits, ".", "_" and "-"']);
+  expect(problems).toEqual([
+    'x-covey: cron.a mail: the name must consist of at most 40 letters, digits, ".", "_" and "-"',
+  ]);
 });
 
 it('has a bound, since all that are due begin at once', () => {
   const many = Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`c${at}`, about]));
   expect(cronOf(declaredByItself({ cron: many }).cron, ['web']).problems).toEqual([
-    'x-covey: cron: an app has at most 20 commands',
+    'x-covey: cron: an app can have at most 20 cron jobs',
   ]);
 });
 

@@ -123,19 +123,24 @@ describe('CADDYFILE', () => {
   });
 
   it.each<[string, Service, object, RegExp]>([
-    ['is on no network', {}, { networks }, /web: CADDYFILE needs .* cluster_default/],
-    ['is on another', { networks: { other: null } }, { networks }, /web: CADDYFILE needs .* cluster_default/],
+    ['is on no network', {}, { networks }, /web: CADDYFILE requires .* cluster_default/],
+    [
+      'is on another',
+      { networks: { other: null } },
+      { networks },
+      /web: CADDYFILE requires .* cluster_default/,
+    ],
     [
       'is on one that only looks like it',
       { networks: { cluster_default: null } },
       { networks: { cluster_default: { name: 'foo_cluster_default' } } },
-      /web: CADDYFILE needs .* cluster_default/,
+      /web: CADDYFILE requires .* cluster_default/,
     ],
     [
       'runs no container',
       { networks: { cluster_default: null }, scale: 0 },
       { networks },
-      /web: CADDYFILE needs a container/,
+      /web: CADDYFILE requires a container/,
     ],
   ])('with $CONTAINER is refused where the service %s', (_, service, rest, message) => {
     const environment = { CADDYFILE: site('a.example.com') };
@@ -151,15 +156,15 @@ describe('a container that no proxy finds by its name', () => {
     read({ web: web({ container_name, environment }) });
 
   it.each([
-    [long, 'the name has 64 characters, and a host at most 63'],
-    [`a.${long}.b`, 'the name has 64 characters without a dot, and a host at most 63'],
-    [`${'w'.repeat(60)}.`.repeat(5).slice(0, -1), 'the name has 304 characters, and a host at most 253'],
-    ['a..b', 'the name has a dot at its end, or two in a row'],
-    ['web-', 'the name has a hyphen at an end'],
-    ['1234', 'the name has digits alone'],
+    [long, 'has 64 characters, but the limit for a host name is 63'],
+    [`a.${long}.b`, 'has 64 characters in a row without a dot, but the limit for a host name is 63'],
+    [`${'w'.repeat(60)}.`.repeat(5).slice(0, -1), 'has 304 characters, but the limit for a host name is 253'],
+    ['a..b', 'ends with a dot or has two dots in a row'],
+    ['web-', 'has a part that starts or ends with a hyphen'],
+    ['1234', 'consists only of digits'],
   ])('is refused: %s', (name, fault) => {
     const own = { CADDYFILE: `http://a.example.com {\n\treverse_proxy ${name}:80\n}` };
-    const message = `CADDYFILE can't reach ${name}: ${fault}; give the service a shorter or simpler container_name`;
+    const message = `CADDYFILE cannot reach container ${name}, because its name ${fault}: give the service a shorter or simpler \`container_name\``;
     expect(refusal(named(name, { CADDYFILE: site('a.example.com') })).message).toContain(
       `service web: ${message}`,
     );
@@ -168,7 +173,7 @@ describe('a container that no proxy finds by its name', () => {
 
   it('is one with HAPROXY too, which asks for more names', () => {
     const environment = { HAPROXY: port(2222) };
-    expect(refusal(named(long, environment)).message).toContain("HAPROXY can't reach");
+    expect(refusal(named(long, environment)).message).toContain('HAPROXY cannot reach');
     expect(named('1234', environment)().containers).toEqual({ web: '1234' });
   });
 
@@ -207,11 +212,11 @@ describe('HAPROXY', () => {
   });
 
   it.each<[string, Service, RegExp]>([
-    ['off the network', { environment: { HAPROXY: port(2223) } }, /HAPROXY needs .* cluster_default/],
+    ['off the network', { environment: { HAPROXY: port(2223) } }, /HAPROXY requires .* cluster_default/],
     [
       'without a container',
       web({ scale: 0, environment: { HAPROXY: port(2223) } }),
-      /HAPROXY needs a container/,
+      /HAPROXY requires a container/,
     ],
     ['that is no YAML', web({ environment: { HAPROXY: '{' } }), /neither YAML nor JSON/],
   ])('is refused %s', (_, service, message) => {
@@ -257,10 +262,10 @@ it('tells every problem at once, service by service', () => {
       { volumes: { data: { driver: DRIVER, labels: { 'covey.replicate': 'often' } } } },
     ),
   );
-  expect(message).toMatch(/service one: CADDYFILE needs/);
+  expect(message).toMatch(/service one: CADDYFILE requires/);
   expect(message).toMatch(/service one: HAPROXY is neither/);
   expect(message).toMatch(/service two: .*\*\.example\.com.* is a pattern/);
-  expect(message).toMatch(/volume data: label covey\.replicate: "often" is no interval/);
+  expect(message).toMatch(/volume data: label `covey\.replicate`: "often" is no interval/);
   expect(message).not.toMatch(/service good/);
 });
 
@@ -325,7 +330,7 @@ describe('CONSUL_CHECK_URLS', () => {
   it('that cannot be read are told with their service', () => {
     const error = refusal(() => read({ web: { environment: { CONSUL_CHECK_URLS: 'foo' } } }));
     expect(error).toMatchObject({ code: 'invalid' });
-    expect(error.message).toContain('service web: CONSUL_CHECK_URLS "foo": it is no URL');
+    expect(error.message).toContain('service web: CONSUL_CHECK_URLS "foo": it is not a valid URL');
   });
 });
 

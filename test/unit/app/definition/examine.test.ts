@@ -59,15 +59,15 @@ it('names service and place of everything that is wrong, also where several thin
   );
   expect(release).toBeUndefined();
   const wanted = [
-    /^service web: CADDYFILE needs .*cluster_default/,
+    /^service web: CADDYFILE requires .*cluster_default/,
     /^service web: CADDYFILE line 1, column 1: /,
     /^service web: CADDYFILE line 2, column 2: "bind"/,
-    /^service web: HAPROXY needs .*cluster_default/,
+    /^service web: HAPROXY requires .*cluster_default/,
     /^service web: HAPROXY git\.frontend\.mode: /,
     /^service web: HAPROXY git\.backends\.0\.port: /,
     /^service other: CADDYFILE line 1, column 10: this "{" is never closed/,
-    /^service other: HAPROXY is neither YAML nor JSON: .*\(\d+:\d+\)$/,
-    /^volume data: label covey\.replicate: /,
+    /^service other: HAPROXY is neither YAML nor JSON: .*\(\d+:\d+\)\.$/,
+    /^volume data: label `covey\.replicate`: /,
   ];
   for (const pattern of wanted) expect(problems).toContainEqual(expect.stringMatching(pattern));
   expect(problems).toHaveLength(wanted.length);
@@ -85,8 +85,8 @@ it('finds what only the rendered parts show', () => {
 
 it('tells each place where a compose file is not what compose prints', () => {
   expect(read({ web: { environment: ['A=b'] }, db: { scale: 'x' } }).problems).toEqual([
-    expect.stringMatching(/not understood at services\.web\.environment: /),
-    expect.stringMatching(/not understood at services\.db\.scale: /),
+    expect.stringMatching(/invalid value at services\.web\.environment: /),
+    expect.stringMatching(/invalid value at services\.db\.scale: /),
   ]);
 });
 

@@ -20,14 +20,14 @@ it.each([
 });
 
 it.each<[object, string]>([
-  [{ follow: 'main' }, 'follow: is true, or has not-between'],
-  [{ follow: { 'not-between': 'nights' } }, 'follow: "nights" names no hours of the day.'],
-  [{ follow: { zone: 'Mars/Base' } }, 'follow: There is no time zone "Mars/Base".'],
+  [{ follow: 'main' }, 'follow: must be `true` or a mapping with the keys `not-between`'],
+  [{ follow: { 'not-between': 'nights' } }, 'follow: "nights" is not a valid time range'],
+  [{ follow: { zone: 'Mars/Base' } }, 'follow: "Mars/Base" is not a valid time zone'],
   [{ follow: { try: 'a week' } }, 'follow.try: "a week" is no interval'],
-  [{ follow: { try: 'off' } }, 'follow.try: A try-out that is made by itself has to end by itself.'],
+  [{ follow: { try: 'off' } }, 'follow.try: Previews of merge requests must have a limited lifetime'],
   [{ update: 'daily' }, 'update: Invalid input'],
-  [{ update: {} }, 'update.schedule: is needed, such as "*/15 * * * *"'],
-  [{ update: { schedule: 'daily' } }, 'update.schedule: "daily" is no schedule'],
+  [{ update: {} }, 'update.schedule: must be a cron expression, such as "*/15 * * * *"'],
+  [{ update: { schedule: 'daily' } }, 'update.schedule: "daily" is not a valid cron expression'],
 ])('refuses %j', (given, problem) => {
   expect(takeoverOf(given).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });

@@ -35,7 +35,11 @@ it.each<[string, object, RegExp | undefined]>([
   ['80 is that of HAProxy', { web: published('80') }, /^service web: port 80 .* HAProxy.* CADDYFILE/],
   ['also at one address', { web: published('1443', { host_ip: '127.0.0.1' }) }, /port 1443 .* HAProxy/],
   ["443 by UDP is nobody else's", { web: published('443', { protocol: 'udp' }) }, undefined],
-  ['two services', { a: published('81'), b: published('81') }, /^service b: port 81 .* service a too/],
+  [
+    'two services',
+    { a: published('81'), b: published('81') },
+    /^service b: port 81 is also published by service a/,
+  ],
   [
     'two addresses',
     { a: published('81', { host_ip: '127.0.0.1' }), b: published('81', { host_ip: '127.0.0.2' }) },
@@ -49,9 +53,13 @@ it.each<[string, object, RegExp | undefined]>([
   [
     'all of IPv6, and one address of it',
     { a: published('81', { host_ip: '::' }), b: published('81', { host_ip: '::1' }) },
-    /service a too/,
+    /also published by service a/,
   ],
-  ['two containers of one service', { a: { ...published('81'), scale: 2 } }, /one of its containers alone/],
+  [
+    'two containers of one service',
+    { a: { ...published('81'), scale: 2 } },
+    /only one container of the service/,
+  ],
   ['two containers with two ports', { a: { ...published('81-82'), scale: 2 } }, undefined],
 ])('says of ports that nobody can have: %s', (_, services, problem) => {
   expect(portProblems(needs(services).ports)).toEqual(problem ? [expect.stringMatching(problem)] : []);

@@ -44,17 +44,17 @@ describe('schedules', () => {
     [
       'that cannot be read',
       volume({ 'covey.replicate': 'hourly' }),
-      /^volume data: label covey\.replicate: "hourly" is no interval: .*"off"/,
+      /^volume data: label `covey\.replicate`: "hourly" is no interval: .*"off"/,
     ],
     [
       'of snapshots that cannot be read',
       volume({ 'covey.snapshot': '5x' }),
-      /^volume data: label covey\.snapshot: "5x" is no interval/,
+      /^volume data: label `covey\.snapshot`: "5x" is no interval/,
     ],
     [
       'of retention that cannot be read',
       volume({ 'covey.replicate': '5m', 'covey.retention': '1h' }),
-      /^volume data: label covey\.retention: "1h" is no retention pattern: at least two ages/,
+      /^volume data: label `covey\.retention`: "1h" is no retention pattern: at least two ages/,
     ],
   ])('have a problem with a label %s', (_, given, problem) => {
     expect(scheduleProblems(given)).toEqual(problem === null ? [] : [expect.stringMatching(problem)]);

@@ -41,25 +41,25 @@ describe('two containers of a service may run at once', () => {
 
   /** In the way, as it is told where a label asks for it all the same. */
   const obstacles: [string, object][] = [
-    ['the volume data', { volumes: [{ type: 'volume', source: 'data' }] }],
+    ['volume data', { volumes: [{ type: 'volume', source: 'data' }] }],
     // The next container gets it.
-    ['the volume /data', { volumes: [{ type: 'volume', target: '/data', read_only: true }] }],
-    ['the volume /var/run/docker.sock', { volumes: [{ type: 'bind', source: '/var/run/docker.sock' }] }],
-    [`the volume ${FOLDER}2/data`, { volumes: [{ type: 'bind', source: `${FOLDER}2/data` }] }],
-    ['volumes_from', { volumes_from: ['web'] }],
-    ['container_name', { container_name: 'api' }],
-    ['mac_address', { mac_address: '02:42:ac:11:00:02' }],
-    ['port 8080 of the machine', { ports: [{ published: '8080', target: 80 }] }],
+    ['volume /data', { volumes: [{ type: 'volume', target: '/data', read_only: true }] }],
+    ['volume /var/run/docker.sock', { volumes: [{ type: 'bind', source: '/var/run/docker.sock' }] }],
+    [`volume ${FOLDER}2/data`, { volumes: [{ type: 'bind', source: `${FOLDER}2/data` }] }],
+    ['`volumes_from`', { volumes_from: ['web'] }],
+    ['`container_name`', { container_name: 'api' }],
+    ['`mac_address`', { mac_address: '02:42:ac:11:00:02' }],
+    ['published port 8080', { ports: [{ published: '8080', target: 80 }] }],
     ['several replicas', { deploy: { replicas: 2 } }],
-    ['the mode "host"', { network_mode: 'host' }],
-    ['the mode "service:web"', { pid: 'service:web' }],
+    ['the namespace mode "host"', { network_mode: 'host' }],
+    ['the namespace mode "service:web"', { pid: 'service:web' }],
     ['a fixed address', { networks: { default: { ipv4_address: '10.0.0.7' } } }],
   ];
 
   it.each(obstacles)('not with %s', (_, service) => expect(may(service)).toBe(false));
 
   it.each(obstacles)('nor with %s where a label asks for it: that is told', (what, service) => {
-    const fault = `service api: covey.beside "true" and ${what} do not go together: two of its containers run for a moment`;
+    const fault = `service api: \`covey.beside: "true"\` cannot be used with ${what}, because start-first briefly runs two containers of the service`;
     expect(swap({ api: { ...service, ...TRUE } }).problems).toEqual([fault]);
   });
 
@@ -69,7 +69,7 @@ describe('two containers of a service may run at once', () => {
 
   it('a label that says neither is told', () => {
     const { problems } = swap({ api: { labels: { 'covey.beside': 'maybe' } } });
-    expect(problems).toEqual(['service api: covey.beside is "true" or "false", not "maybe"']);
+    expect(problems).toEqual(['service api: `covey.beside` must be "true" or "false", not "maybe"']);
   });
 
   it("where nobody knows the folder, what is mounted may be anybody's", () => {

@@ -21,17 +21,17 @@ describe('x-covey', () => {
     [
       'a bound that the lease does not allow',
       { takeover: { after: '9s', 'max-age': '1h' } },
-      'x-covey: takeover.after: 9s is too short: 10 s at least',
+      'x-covey: takeover.after: The delay 9s is too short: use at least 10 s',
     ],
     [
       'no age',
       { takeover: {} },
-      'x-covey: takeover.max-age: is needed: how old the data may be, such as "1h"',
+      'x-covey: takeover.max-age: must be the maximum age of the replicas, such as "1h"',
     ],
     [
       'an age of never',
       { takeover: { 'max-age': 'off' } },
-      'x-covey: takeover.max-age: "off" is no age: leave takeover out where no slave is to take over by itself',
+      'x-covey: takeover.max-age: "off" is not a valid age: to disable automatic failover, remove `takeover`',
     ],
     [
       'an age in words',

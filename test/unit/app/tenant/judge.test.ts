@@ -23,14 +23,16 @@ it('refuses by name what a later compose brings, wherever that stands', () => {
     secrets: { key: later },
   };
   const told = judged(config).map(({ what }) => what);
-  expect(told.filter((what) => /beams:? is not known to be harmless$/.test(what))).toHaveLength(7);
+  expect(
+    told.filter((what) => /beams: this setting is not on the allowlist for tenants$/.test(what)),
+  ).toHaveLength(7);
 });
 
 it('lets an app have secrets that are kept for it, and no config of others', () => {
   const external = { key: { name: 'key', external: true } };
   expect(judged({ secrets: external })).toEqual([]);
   expect(judged({ configs: external })).toMatchObject([
-    { what: 'config key: external is not allowed to tenants' },
+    { what: 'config key: external: this setting is not allowed for tenants' },
   ]);
 });
 
@@ -57,7 +59,9 @@ it.each([
   '#!/usr/bin/env x\n{"\\u0073yntax": "example.com/own"}',
   '\ufeff\n {"syntax"\n:\n"example.com/own"}',
 ])('lets no other program read a Dockerfile of JSON: %j', (text) => {
-  expect(dockerfileFault(text)).toMatchObject({ what: expect.stringContaining('would read the Dockerfile') });
+  expect(dockerfileFault(text)).toMatchObject({
+    what: expect.stringContaining('custom frontends are not allowed'),
+  });
 });
 
 it.each<[Record<string, string>, boolean]>([
@@ -71,7 +75,7 @@ it.each<[Record<string, string>, boolean]>([
 ])('lets a volume have so many snapshots as the store of all bears: %j', (labels, isAllowed) => {
   const told = isAllowed
     ? []
-    : [{ what: expect.stringContaining('labels would keep more than 500 snapshots') }];
+    : [{ what: expect.stringContaining('labels: the schedule would retain more than 500 snapshots') }];
   expect(judged({ volumes: { data: { name: 'own_data', labels } } })).toMatchObject(told);
 });
 
@@ -91,7 +95,7 @@ it('is done soon with as much as a file may hold, and tells how much is left', (
   expect(performance.now() - begun).toBeLessThan(5_000);
   expect(refusals).toHaveLength(101);
   expect(refusals[99]).toMatchObject({ file: 'compose.yaml', line: 101 });
-  expect(refusals[100]?.what).toBe('8900 more places are not allowed to tenants');
+  expect(refusals[100]?.what).toBe('8900 more settings are not allowed for tenants');
 });
 
 it('takes no time for texts that patterns could dwell on', () => {

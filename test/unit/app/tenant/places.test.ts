@@ -18,14 +18,14 @@ it('knows the line of each key and value, as compose reads them', () => {
 });
 
 it.each([
-  ['a: b\n c: d', /^\d: this is no YAML: /],
+  ['a: b\n c: d', /^\d: invalid YAML: /],
   ['a: 1\n%TAG ! tag:x,2000:\n---\nb: 1', /^\d: /],
-  ['%TAG ! tag:x,2000:\n---\nb: 1', /^1: %TAG is not allowed to tenants$/],
-  ['a: 1\nb: *all', /^2: \*all has no anchor before it$/],
-  ['a: &all [*all]', /^1: \*all has no anchor before it$/],
-  ['a: 1\n!!binary YQ==: 1', /^2: the tag !!binary is not allowed to tenants$/],
-  ['a: 1 # \u0085b: 2', /^1: a line end of another kind than usual stands here$/],
-  ['a: 1\n# \rb: 2', /^2: a line end of another kind/],
+  ['%TAG ! tag:x,2000:\n---\nb: 1', /^1: %TAG is not allowed for tenants$/],
+  ['a: 1\nb: *all', /^2: the alias \*all has no preceding anchor$/],
+  ['a: &all [*all]', /^1: the alias \*all has no preceding anchor$/],
+  ['a: 1\n!!binary YQ==: 1', /^2: the tag !!binary is not allowed for tenants$/],
+  ['a: 1 # \u0085b: 2', /^1: the line contains an unsupported line break or byte order mark$/],
+  ['a: 1\n# \rb: 2', /^2: the line contains an unsupported line break/],
 ])('refuses %j', (source, message) => {
   expect(() => readPlaces(source)).toThrow(
     expect.objectContaining({ code: 'invalid', message: expect.stringMatching(message) }),

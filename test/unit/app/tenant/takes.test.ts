@@ -31,7 +31,7 @@ it('all apps of a tenant count together', () => {
   expect(excess(tenant, own, [own, null, undefined])).toBeUndefined();
   expect(excess(tenant, own, [own, { cpus: 0.5, memory: 0 }])).toMatchObject({
     code: 'denied',
-    message: 'With this release your apps could take 2.5 processors, and 2 are allowed.',
+    message: 'With this release, your apps would exceed your limits: they could use 2.5 CPUs (limit: 2).',
   });
   expect(excess({ ...tenant, limits: limitsSchema.parse({}) }, own, [own])).toBeUndefined();
 });

@@ -19,9 +19,9 @@ it.each([
     'no plugin',
     'echo "docker: \'compose\' is not a docker command." >&2; exit 1',
     'unavailable',
-    'Docker on this node has no "docker compose"',
+    'The Docker Compose plugin is not installed on this node.',
   ],
-  ['no JSON', 'echo services', 'internal', 'docker compose config printed something that is not JSON'],
+  ['no JSON', 'echo services', 'internal', 'The output of `docker compose config` is not valid JSON.'],
   [
     'a complaint',
     'echo "services.web: wrong" >&2; exit 15',

@@ -79,7 +79,7 @@ describe('compose keys that a preview cannot isolate', () => {
       volumes: { data: { later: 1 } },
       secrets: { key: { file: '/root/key' } },
     };
-    for (const path of ['later is not on the list', 'volumes.data.later', 'secrets.key.file'])
+    for (const path of ['`later` is not on the list', 'volumes.data.later', 'secrets.key.file'])
       await expect(check(preview({}, {}, rest))).rejects.toMatchObject(refusal(path));
   });
 

@@ -84,8 +84,8 @@ it('what the repository declares comes out again', () => {
 });
 
 it.each([
-  [{ name: '../../etc/passwd' }, {}, 'No secret can be called "../../etc/passwd".'],
-  [{}, { uid: 'root' }, 'The secret db has the uid "root": it takes a number.'],
+  [{ name: '../../etc/passwd' }, {}, '"../../etc/passwd" is not a valid secret name.'],
+  [{}, { uid: 'root' }, 'The `uid` of secret db must be a number, not "root".'],
 ])('refuses %j %j', (declared, asked, message) => {
   const wrong = {
     services: { web: { secrets: [{ source: 'db', ...asked }] } },

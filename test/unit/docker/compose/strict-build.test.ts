@@ -71,7 +71,7 @@ it.each([{ external: true }, { content: 'x' }, { file: '' }, null])(
   'a secret that is no file is refused, as buildx would take one of the node by its name: %j',
   (declared) => {
     const build = { secrets: [{ source: 'key', target: '/etc/covey/tls/node.key' }] };
-    expect(() => of(build, { secrets: { key: declared } })).toThrow('no file of the repository');
+    expect(() => of(build, { secrets: { key: declared } })).toThrow('not a file in the repository');
   },
 );
 

@@ -89,7 +89,9 @@ it.each<[string, object, object]>([
 ])('an app of a tenant is on no network %s', (_, service, more) => {
   const read = { ...file({ web: { image: 'x', ...service } }), networks: { ...networks, ...more } };
   const about = { images: {}, logBounds };
-  expect(() => sealed(read, { ...about, tenant: { name: 'alice' } })).toThrow(/may not be on these networks/);
+  expect(() => sealed(read, { ...about, tenant: { name: 'alice' } })).toThrow(
+    /not allowed to use these networks/,
+  );
   expect(() => sealed(read, about)).not.toThrow();
 });
 
@@ -102,7 +104,9 @@ it('a compose file of a tenant that passes for a sealed one is refused', () => {
   const forged = { 'x-covey-source': { images: {}, logging: ['web'], empty: [] } };
   const read = { ...file({ web: { image: 'x', logging: { driver: 'syslog' } } }), ...forged };
   const about = { images: {}, logBounds, tenant: { name: 'alice' } };
-  expect(() => sealed(read, about)).toThrow("The compose file has x-covey-source, which is covey's own.");
+  expect(() => sealed(read, about)).toThrow(
+    'The compose file contains `x-covey-source`, which is reserved for covey.',
+  );
 });
 
 it('what the repository declares is told as it was', () => {
@@ -135,8 +139,8 @@ describe('the service in which scripts run', () => {
 
   it.each([
     [undefined, /several services: web, db/],
-    ['shop', /shop is no service that the compose file has/],
-    ['tool', /tool is no service that always runs/],
+    ['shop', /service shop, which is not in the compose file/],
+    ['tool', /service tool, which runs only with a profile/],
   ])('is asked for where %s is named', (scripts, message) => {
     expect(() => chosen(many, scripts)).toThrow(message);
   });

@@ -60,13 +60,13 @@ it('a layer has no files of other folders, and none that changed', async () => {
   await symlink(join(root, 'secret'), join(files, 'link'));
   const file = (name: string, size = 10) => write([{ type: 1, name, size, payload: 'AA==' }]);
   await expect(read(await file('out/secret'))).rejects.toThrow(
-    `A layer in ${files} has files behind a link that leads out of it`,
+    `The image layer in ${files} has files behind a symbolic link that points outside the layer.`,
   );
   await expect(read(await file('link'))).rejects.toThrow('ELOOP');
   await expect(read(await file('../../../secret'))).rejects.toThrow('ENOENT');
   await writeFile(join(files, 'short'), 'x');
   await expect(read(await file('short'))).rejects.toThrow(
-    "short in Docker's folder is shorter than the layer says",
+    'short is shorter than the size that its image layer records',
   );
 });
 
@@ -79,6 +79,6 @@ it('a layer is named by all below it', () => {
 it('an image is not read where Docker keeps it elsewhere, or in another way', async () => {
   const image = { id: diffId, layers: [diffId], architecture: 'amd64' };
   await expect(readStoredImage({ root, driver: 'overlay2', isContainerd: false }, image)).rejects.toThrow(
-    `The image ${diffId} can't be read in ${root}, where Docker keeps it by overlay2`,
+    `Cannot read image ${diffId} from Docker's data directory ${root} (storage driver overlay2).`,
   );
 });

@@ -31,9 +31,9 @@ it.each([
   [
     'says why a registry does not tell',
     'echo "failed to resolve digest for x: Error response from daemon: dial tcp: refused" >&2; exit 1',
-    'What shop:1 is by now is not known: dial tcp: refused',
+    'Cannot resolve the digest of image shop:1: dial tcp: refused.',
   ],
-  ['refuses an answer without a digest', answer('shop:1'), 'Docker does not say what shop:1 is by now.'],
+  ['refuses an answer without a digest', answer('shop:1'), 'Docker returned no digest for image shop:1.'],
 ])('%s', async (_, script, message) => {
   const { digest: ask } = await registryBy(script);
   await expect(ask('shop:1', undefined)).rejects.toMatchObject({ code: 'failed', message });
