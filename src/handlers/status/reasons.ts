@@ -1,3 +1,4 @@
+import { singleLine } from '../../output-block.ts';
 import type { Problem } from '../../problem.ts';
 
 const error = (kind: string) => ({ kind, severity: 'error' }) as const;
@@ -80,7 +81,7 @@ export const isStatusReason = (reason: string): reason is StatusReason =>
 
 /**
  * Creates a status problem or notice. The message and the fix may end with text from another
- * program: they are joined into one line and get a final period if they have none.
+ * program or with an output block: `singleLine` joins them, and a missing final period is added.
  */
 export function statusProblem(
   reason: StatusReason,
@@ -96,7 +97,6 @@ export function statusProblem(
 }
 
 function asSentence(text: string): string {
-  const lines = text.split('\n').map((line) => line.trim());
-  const joined = lines.filter((line) => line !== '').join(' ');
-  return /[.!?…]$/.test(joined) ? joined : `${joined}.`;
+  const line = singleLine(text.trim());
+  return /[.!?…]$/.test(line) ? line : `${line}.`;
 }
