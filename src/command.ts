@@ -103,14 +103,14 @@ export async function run(
   return outcome(result, tail.join('\n'));
 
   function outcome(result: Ended, said: string): RunOutcome {
-    if (result.timedOut) throw new CoveyError('timeout', `${label} did not end within ${timeoutMs / 1000} s`);
+    if (result.timedOut) throw new CoveyError('timeout', `${label} timed out after ${timeoutMs / 1000} s.`);
     if (result.isCanceled && signal) throw abortError(signal, label);
     if (result.code === 'ENOENT') {
       throw cwd === undefined
         ? notInstalled(file)
         : new CoveyError(
             'unavailable',
-            `${label}: either ${file} is not installed or the folder ${cwd} is gone`,
+            `Cannot run ${label}: either ${file} is not installed or the directory ${cwd} does not exist.`,
           );
     }
     const { exitCode } = result;
@@ -281,7 +281,7 @@ export function withUsualModes<T>(start: () => T): T {
 
 /** The error of a call of a program that is not there. */
 function notInstalled(file: string): CoveyError {
-  return new CoveyError('unavailable', `${file} is not installed on this node`);
+  return new CoveyError('unavailable', `${file} is not installed on this node.`);
 }
 
 /** The error of a call that its caller gave up: the caller's own reason if it is one of ours. */
@@ -290,8 +290,8 @@ export function abortError(signal: AbortSignal, what: string): CoveyError {
   if (reason instanceof CoveyError) return reason;
   const timedOut = reason instanceof Error && reason.name === 'TimeoutError';
   return timedOut
-    ? new CoveyError('timeout', `${what} ran out of time`)
-    : new CoveyError('cancelled', `${what} was cancelled`);
+    ? new CoveyError('timeout', `${what} timed out.`)
+    : new CoveyError('cancelled', `${what} was cancelled.`);
 }
 
 function text(value: unknown): string {

@@ -4,7 +4,7 @@ const UNITS: Record<string, number> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86
 
 /** Said wherever an interval is not understood. */
 const INTERVAL_FORMAT =
-  'a whole number and s, m, h or d, such as "30s", "5m", "2h" or "1d", or "off" for never';
+  'Use a whole number followed by s, m, h or d, such as "30s", "5m", "2h" or "1d", or "off" for never.';
 
 /** An interval in milliseconds; 0 for `off`. Errors: `invalid`, with what is allowed. */
 export function parseInterval(text: string): number {
@@ -13,7 +13,7 @@ export function parseInterval(text: string): number {
   const [, count = '0', unit = ''] = /^(\d{1,6})([smhd])$/.exec(given) ?? [];
   const interval = Number(count) * (UNITS[unit] ?? 0);
   if (interval > 0) return interval;
-  throw new CoveyError('invalid', `${JSON.stringify(text)} is no interval: ${INTERVAL_FORMAT}`);
+  throw new CoveyError('invalid', `${JSON.stringify(text)} is not a valid interval. ${INTERVAL_FORMAT}`);
 }
 
 const AGES: Record<string, number> = {
@@ -26,8 +26,8 @@ const AGES: Record<string, number> = {
 
 /** Said wherever a pattern is not understood. */
 const RETENTION_FORMAT =
-  'at least two ages with ":" between them, each a whole number and m, h, d, w or y, such as "1h:1d:1w:4w:1y", ' +
-  'or "off" to keep everything';
+  'Use at least two ages separated by ":", each a whole number followed by m, h, d, w or y, ' +
+  'such as "1h:1d:1w:4w:1y", or "off" to keep everything.';
 
 /**
  * A retention pattern such as `1h:1d:1w` in milliseconds, from the shortest age to the longest;
@@ -42,7 +42,10 @@ export function parseRetention(text: string): number[] {
     return Number(count) * (AGES[unit] ?? 0);
   });
   if (ages.length >= 2 && ages.every((age) => age > 0)) return ages.sort((a, b) => a - b);
-  throw new CoveyError('invalid', `${JSON.stringify(text)} is no retention pattern: ${RETENTION_FORMAT}`);
+  throw new CoveyError(
+    'invalid',
+    `${JSON.stringify(text)} is not a valid retention pattern. ${RETENTION_FORMAT}`,
+  );
 }
 
 const NAMES = [
@@ -80,5 +83,5 @@ const SLACK = 30_000;
 /** How old something is, for people. What is from later than now a wrong clock has dated. */
 export function formatAge(milliseconds: number): string {
   if (milliseconds >= -SLACK) return `${formatDuration(milliseconds)} old`;
-  return `of unknown age, as a clock was wrong that dated it ${formatDuration(-milliseconds)} from now`;
+  return `of unknown age, because a wrong clock dated it ${formatDuration(-milliseconds)} in the future`;
 }

@@ -43,7 +43,7 @@ export function faultsIn(state: string): Faults {
         while ((await readIfThere(reached)) !== undefined) await pause(POLL, undefined, { signal });
         return;
       }
-      throw new CoveyError('failed', `The fault point ${point} was reached`);
+      throw new CoveyError('failed', `The fault point ${point} was reached.`);
     },
   };
 }

@@ -19,7 +19,7 @@ export async function readIfThere(path: string): Promise<string | undefined> {
     return await readFile(path, 'utf8');
   } catch (cause) {
     if (hasCode(cause, 'ENOENT')) return undefined;
-    throw new CoveyError('failed', `Can't read ${path}: ${String(cause)}`, { cause });
+    throw new CoveyError('failed', `Cannot read ${path}: ${String(cause)}.`, { cause });
   }
 }
 
@@ -43,7 +43,7 @@ export async function writeIfChanged(
     if (sync) await syncFolder(dirname(path));
   } catch (cause) {
     await rm(temporary, { force: true }).catch(() => undefined); // that it could not be written tells more
-    throw new CoveyError('failed', `Can't write ${path}: ${String(cause)}`, { cause });
+    throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}.`, { cause });
   }
   return true;
 }
@@ -66,12 +66,12 @@ export async function writeNew(
     else await link(temporary, path);
   } catch (cause) {
     if (hasCode(cause, 'EEXIST')) {
-      throw new CoveyError('conflict', `${path} exists already`, {
+      throw new CoveyError('conflict', `${path} already exists.`, {
         cause,
-        hint: 'Use --force to replace it.',
+        hint: 'Use `--force` to overwrite it.',
       });
     }
-    throw new CoveyError('failed', `Can't write ${path}: ${String(cause)}`, { cause });
+    throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}.`, { cause });
   } finally {
     await rm(temporary, { force: true }).catch(() => undefined); // in nobody's way, and may not hide what else went wrong
   }

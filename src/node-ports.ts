@@ -9,9 +9,9 @@ export const nodePorts: ReadonlyMap<number, string> = new Map([
   [1443, 'https-in, behind the PROXY protocol'],
   [7700, 'covey'],
   [7702, 'covey (metrics)'],
-  [7753, 'covey (names of containers)'],
-  [7755, 'covey (requests that have waited)'],
-  [7756, 'covey (connections that have waited)'],
+  [7753, 'covey (container DNS)'],
+  [7755, 'covey (held requests)'],
+  [7756, 'covey (held connections)'],
   [8300, 'Consul'],
   [8301, 'Consul'],
   [8302, 'Consul'],
@@ -56,9 +56,9 @@ function portAsked(target: string): number | undefined {
  */
 export function faultOfAsked(target: string): string | undefined {
   const port = portAsked(target);
-  if (port === undefined) return 'it is no http://HOST/…, https://HOST/… or HOST:PORT';
+  if (port === undefined) return 'the address must be http://HOST/…, https://HOST/… or HOST:PORT';
   const owner = doorOf(port);
   return owner === undefined
     ? undefined
-    : `port ${port} is the node's own (${owner}), which no app may have asked: give yours another port`;
+    : `port ${port} is reserved on the node for ${owner}, so the app must use another port`;
 }

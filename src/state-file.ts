@@ -20,7 +20,7 @@ export interface Loss {
 
 /** Says what was lost. @param consequence what comes of it, as half a sentence */
 export const mayBeLost = (logger: Pick<Logger, 'error'>, consequence: string): Loss => ({
-  unreadable: (error) => logger.error(`${error.message}: ${consequence}`),
+  unreadable: (error) => logger.error(`${error.message} As a result, ${consequence}`),
 });
 
 /**
@@ -65,7 +65,7 @@ function parse<T>(path: string, text: string, schema: z.ZodType<T>): T {
   try {
     return schema.parse(JSON.parse(text));
   } catch (cause) {
-    throw new CoveyError('invalid', `${path} is not what covey writes there`, { cause });
+    throw new CoveyError('invalid', `${path} is corrupt or has an unexpected format.`, { cause });
   }
 }
 

@@ -61,7 +61,7 @@ export function assertUnbound(taken: readonly { name: string; value: Binding }[]
   const [binding] = taken;
   if (binding === undefined) return;
   const { name, value } = binding;
-  const hint = `If the name is yours, an admin runs: covey user bind ${name} --subject ${JSON.stringify(account.subject)}`;
+  const hint = `If the name is yours, ask an admin to run \`covey user bind ${name} --subject ${JSON.stringify(account.subject)}\`.`;
   if (value.subject === undefined)
     throw new CoveyError('denied', `Signing in through the provider is disabled for ${name}.`, { hint });
   throw new CoveyError('denied', `The name ${name} is bound to another account.`, { hint });

@@ -40,13 +40,17 @@ export function personIn(claims: Claims, naming: Naming): { name: string; role: 
   const { user, domain, groups, roles } = naming;
   const said = claims[user];
   if (typeof said !== 'string' || said === '') {
-    throw new CoveyError('denied', `The provider does not say who you are: it gives no "${user}".`, {
-      hint: `Who runs the cluster sets login.user to another claim. It gives ${Object.keys(claims).join(', ')}.`,
-    });
+    throw new CoveyError(
+      'denied',
+      `The provider did not send your user name: the claim "${user}" is missing.`,
+      {
+        hint: `Ask an admin to set \`login.user\` to another claim. The provider sent these claims: ${Object.keys(claims).join(', ')}.`,
+      },
+    );
   }
   if (user === 'email' && !naming.allowUnverifiedEmail && !isEmailVerified(claims)) {
     throw new CoveyError('denied', `The provider has not verified the address ${said}.`, {
-      hint: 'Verify it there and sign in again. If users cannot choose their address at this provider, an admin can set login.allowUnverifiedEmail.',
+      hint: 'Verify it there and sign in again. If users cannot choose their address at this provider, an admin can set `login.allowUnverifiedEmail`.',
     });
   }
   const name = nameIn(said, domain);
@@ -86,7 +90,7 @@ export function describeGroups(claims: Claims, { groups: claim }: Pick<Naming, '
     return `The provider sent these groups: ${groups.slice(0, MAX_GROUPS_SHOWN).join(', ')}${more}.`;
   }
   if (Object.hasOwn(Object(claims._claim_names), claim) || claims.hasgroups === true)
-    return `The provider left out the claim "${claim}" because the account has too many groups: have it send only the groups assigned to covey, or use app roles.`;
+    return `The provider left out the claim "${claim}" because the account has too many groups. Configure it to send only the groups assigned to covey, or use app roles.`;
   return `The provider sent no groups in the claim "${claim}".`;
 }
 
@@ -96,9 +100,13 @@ function nameIn(said: string, domain: string | undefined): string {
   const isThere = domain !== undefined && foldCase(said.slice(at + 1)) === foldCase(domain);
   const name = at > 0 && isThere ? said.slice(0, at) : said;
   if (isUserName(name) && (domain === undefined || name !== said)) return name;
-  throw new CoveyError('denied', `You are signed in as ${said}, who can't be a user of this cluster.`, {
-    hint: domain
-      ? `Its users are those of ${domain}.`
-      : 'Who runs the cluster sets login.domain to what stands behind the @, or login.user to another claim.',
-  });
+  throw new CoveyError(
+    'denied',
+    `You signed in as ${said}, which is not a valid user name for this cluster.`,
+    {
+      hint: domain
+        ? `Sign in with an account in the domain ${domain}.`
+        : 'Ask an admin to set `login.domain` to the domain after the @, or `login.user` to another claim.',
+    },
+  );
 }

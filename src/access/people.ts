@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 
 /**
  * What somebody may do: everything; everything but deciding who may do what; look at everything;
@@ -102,8 +103,8 @@ export const foldCase = (text: string): string => text.replaceAll(/[A-Z]/g, (let
 /** @throws CoveyError `invalid` */
 export function assertUserName(name: string): void {
   if (isUserName(name)) return;
-  throw new CoveyError('invalid', `"${name}" can't be the name of a user.`, {
-    hint: 'Use letters, digits, ".", "_" and "-", at most 63.',
+  throw new CoveyError('invalid', `"${name}" is not a valid user name.`, {
+    hint: 'Use at most 63 letters, digits, ".", "_" and "-".',
   });
 }
 
@@ -112,10 +113,14 @@ export function parseToken(id: string, value: string): TokenRecord {
   try {
     return tokenSchema.parse(JSON.parse(value));
   } catch (cause) {
-    throw new CoveyError('invalid', `The token ${id} can not be read: ${(cause as Error).message}`, {
-      cause,
-      hint: `Take it back with covey token remove ${id}, and make a new one.`,
-    });
+    throw new CoveyError(
+      'invalid',
+      joinSentences([`Cannot read the token ${id}: ${(cause as Error).message}`]),
+      {
+        cause,
+        hint: `Revoke it with \`covey token remove ${id}\`, and create a new one.`,
+      },
+    );
   }
 }
 
@@ -124,10 +129,14 @@ export function parseUser(name: string, value: string): User {
   try {
     return userSchema.parse(JSON.parse(value));
   } catch (cause) {
-    throw new CoveyError('invalid', `The user ${name} can not be read: ${(cause as Error).message}`, {
-      cause,
-      hint: `Correct the key covey/users/${name} in Consul, or make the user anew with covey user.`,
-    });
+    throw new CoveyError(
+      'invalid',
+      joinSentences([`Cannot read the user ${name}: ${(cause as Error).message}`]),
+      {
+        cause,
+        hint: `Correct the key \`covey/users/${name}\` in Consul, or recreate the user with \`covey user remove\` and \`covey user add\`.`,
+      },
+    );
   }
 }
 

@@ -84,15 +84,15 @@ function byToken({ users, tokens }: People, text: string, now: number): Recognis
   if (token === undefined || 'error' in token || !isSecretOf(secret, token.hash)) {
     throw new CoveyError(
       'denied',
-      `The token ${id} is not good: it was taken back, or is of another cluster.`,
+      `The token ${id} is not valid: it was revoked or belongs to another cluster.`,
       {
-        hint: 'An admin makes a new one: covey token add USER.',
+        hint: 'Ask an admin to create a new one with `covey token add USER`.',
       },
     );
   }
   if (token.until !== undefined && Date.parse(token.until) <= now) {
-    throw new CoveyError('denied', `The token ${id} has ended on ${token.until}.`, {
-      hint: `An admin makes a new one: covey token add ${token.user}.`,
+    throw new CoveyError('denied', `The token ${id} expired on ${token.until}.`, {
+      hint: `Ask an admin to create a new one with \`covey token add ${token.user}\`.`,
     });
   }
   const person = token.session
@@ -119,8 +119,8 @@ export function recogniseNamed(
 
 /** The error for a person who has signed in at the provider and has neither a user nor a role. */
 export const notAUser = (name: string): CoveyError =>
-  new CoveyError('denied', `You are signed in as ${name}, who is no user of this cluster.`, {
-    hint: `An admin makes one of that name: covey user add ${name} --role ROLE.`,
+  new CoveyError('denied', `You signed in as ${name}, but this cluster has no such user.`, {
+    hint: `Ask an admin to run \`covey user add ${name} --role ROLE\`.`,
   });
 
 const unknownPeople = () =>
@@ -144,7 +144,7 @@ function signedInAs(users: People['users'], name: string, groupRole: StaffRole |
   const match = matchUserName(names, name);
   if (match === undefined && names.length > 1) {
     throw new CoveyError('denied', `The name ${name} matches several users: ${names.join(', ')}.`, {
-      hint: 'An admin binds your account to one of them with covey user bind.',
+      hint: 'Ask an admin to bind your account to one of them with `covey user bind`.',
     });
   }
   return personOf(match ?? name, users.get(match ?? name));
@@ -153,18 +153,18 @@ function signedInAs(users: People['users'], name: string, groupRole: StaffRole |
 /** @throws CoveyError `denied` if the user is missing, unreadable, removed or blocked */
 function assertActive(name: string, user: User | Unreadable | undefined): asserts user is User {
   if (user !== undefined && 'error' in user) {
-    throw new CoveyError('denied', `${name} is refused: ${user.error}`, {
-      hint: `Correct the key covey/users/${name} in Consul, or remove the user: covey user remove ${name}, on a node.`,
+    throw new CoveyError('denied', `Access is denied for ${name}: ${user.error}`, {
+      hint: `Correct the key \`covey/users/${name}\` in Consul, or run \`covey user remove ${name}\` on a node.`,
     });
   }
   if (user === undefined || user.removed) {
-    throw new CoveyError('denied', `${name} is no user of this cluster any more.`, {
-      hint: `An admin makes one of that name: covey user add ${name}.`,
+    throw new CoveyError('denied', `${name} is no longer a user of this cluster.`, {
+      hint: `Ask an admin to run \`covey user add ${name} --role ROLE\`.`,
     });
   }
   if (user.blocked) {
     throw new CoveyError('denied', `${name} is blocked.`, {
-      hint: `An admin ends that: covey user unblock ${name}.`,
+      hint: `Ask an admin to run \`covey user unblock ${name}\`.`,
     });
   }
 }

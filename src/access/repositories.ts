@@ -81,8 +81,8 @@ export const withoutUsers = (text: string): string => text.replace(/(https?:\/\/
 /** @throws CoveyError `invalid` for a pattern that no repository can be like */
 export function assertRepositoryPattern(text: string): void {
   if (patternOf(text)) return;
-  throw new CoveyError('invalid', `"${text}" is no pattern of repositories.`, {
-    hint: 'It is like a URL, with or without its scheme: "git.example.com/agency/*". "*" stands for anything but "/", "**" for anything.',
+  throw new CoveyError('invalid', `"${text}" is not a valid repository pattern.`, {
+    hint: 'Use a URL with or without a scheme, such as "git.example.com/agency/*". "*" matches anything except "/", and "**" matches anything.',
   });
 }
 

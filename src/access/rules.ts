@@ -94,7 +94,7 @@ const copied = {
     const [app] = found;
     if (to === '' || app === undefined || to.startsWith(`${app.project}_`)) return;
     throw new CoveyError('denied', `${tenant.name} may not write to the volume ${to}.`, {
-      hint: `Volumes of ${app.name} begin with "${app.project}_".`,
+      hint: `Use a name that starts with "${app.project}_", like the volumes of ${app.name}.`,
     });
   },
 };
@@ -105,12 +105,12 @@ function inVolume(
   { tenant }: Asking,
 ): void {
   if (fromBackup)
-    throw new CoveyError('denied', `${tenant.name} may not look into backups.`, {
-      hint: 'Ask an operator of the cluster to do so.',
+    throw new CoveyError('denied', `${tenant.name} may not read files from backups.`, {
+      hint: 'Ask an operator of the cluster to do this.',
     });
   if (!release) return;
-  throw new CoveyError('denied', `${tenant.name} may not look into the folders of releases.`, {
-    hint: 'The files of its commit are in git.',
+  throw new CoveyError('denied', `${tenant.name} may not read files from release directories.`, {
+    hint: "Use git to read the files of the release's commit.",
   });
 }
 
@@ -120,20 +120,21 @@ const restored = {
   within: (request: { to: string; fromBackup: boolean }, who: Asking): void => {
     if (request.fromBackup)
       throw new CoveyError('denied', `${who.tenant.name} may not restore from backups.`, {
-        hint: 'Ask an operator of the cluster to do so.',
+        hint: 'Ask an operator of the cluster to do this.',
       });
     copied.within(request, who);
   },
 };
 
-const change = (name: string, flag: string) => `An admin can change that: covey user set ${name} ${flag}.`;
+const change = (name: string, flag: string) =>
+  `To change this, an admin can run \`covey user set ${name} ${flag}\`.`;
 
 /** @throws CoveyError `denied` for a repository that the tenant may not deploy from */
 function fromOwnRepository({ repo }: { repo: string }, { tenant: { name, limits } }: Asking): void {
   const { repositories } = limits;
   if (!isRepositoryAllowed(repo, repositories)) {
     const allowed = repositories.length === 0 ? 'none' : repositories.join(', ');
-    throw new CoveyError('denied', `${name} may not deploy from ${repo}: its repositories are ${allowed}.`, {
+    throw new CoveyError('denied', `${name} may not deploy from ${repo}. Allowed repositories: ${allowed}.`, {
       hint: change(name, '--repo PATTERN'),
     });
   }
@@ -150,7 +151,7 @@ function withinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>,
   if (stranger !== undefined) {
     throw new CoveyError(
       'denied',
-      `${name} may not use the node ${stranger}: its nodes are ${nodes.join(', ')}.`,
+      `${name} may not use the node ${stranger}. Allowed nodes: ${nodes.join(', ')}.`,
       {
         hint: change(name, '--node NAME'),
       },
@@ -162,7 +163,7 @@ function withinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>,
 /** @throws CoveyError `denied` where a tenant has as many apps as it may */
 export function assertRoom({ name, limits: { apps: most } }: Tenant, apps: number): void {
   if (most === undefined || apps < most) return;
-  throw new CoveyError('denied', `${name} may not have another app: it has ${apps} of ${most}.`, {
+  throw new CoveyError('denied', `${name} has reached the app limit: ${apps} of ${most} in use.`, {
     hint: `Destroy an app that you no longer need (this deletes its volumes). ${change(name, '--apps NUMBER')}`,
   });
 }
@@ -208,10 +209,10 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
   Deploy: { does: 'deploy apps', staff: CHANGES, tenant: { about: deployed, within: withinLimits } },
   Push: { does: 'push commits', staff: CHANGES, tenant: sent },
   Destroy: { does: 'destroy apps', staff: CHANGES, tenant: { about: placed } },
-  Rollback: { does: 'bring back releases', staff: CHANGES, tenant: ownApp },
-  Maintenance: { does: 'put apps into maintenance', staff: CHANGES, tenant: ownApp },
-  Follow: { does: 'have apps follow their branch', staff: CHANGES, tenant: ownApp },
-  Snapshot: { does: 'make snapshots', staff: CHANGES, tenant: ownApp },
+  Rollback: { does: 'roll back apps', staff: CHANGES, tenant: ownApp },
+  Maintenance: { does: 'change the maintenance mode of apps', staff: CHANGES, tenant: ownApp },
+  Follow: { does: 'configure automatic deploys', staff: CHANGES, tenant: ownApp },
+  Snapshot: { does: 'create snapshots', staff: CHANGES, tenant: ownApp },
   Restore: { does: 'restore volumes', staff: CHANGES, tenant: restored },
   Clone: { does: 'copy volumes', staff: CHANGES, tenant: copied },
   Migrate: { does: 'migrate data', staff: CHANGES, tenant: { about: both } },
@@ -230,23 +231,23 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
   },
 
   // Data of an app has passwords of its users, which a log should not.
-  Files: { does: 'look into volumes', staff: CHANGES, tenant: { about: named, within: inVolume } },
+  Files: { does: 'read files from volumes', staff: CHANGES, tenant: { about: named, within: inVolume } },
 
   Apps: { does: 'list apps', staff: READS, tenant: { ...nobody, cut: cutApps } },
-  App: { does: 'look at apps', staff: READS, tenant: ownApp },
+  App: { does: 'inspect apps', staff: READS, tenant: ownApp },
   Releases: { does: 'list releases', staff: READS, tenant: { about: namedOrAll, cut: cutReleases } },
   Outdated: {
-    does: 'see which images are outdated',
+    does: 'list outdated images',
     staff: READS,
     tenant: { about: namedOrAll, cut: cutOutdated },
   },
   Snapshots: { does: 'list snapshots', staff: READS, tenant: ownApp },
-  Steps: { does: 'follow operations', staff: READS, tenant: ownApp },
+  Steps: { does: 'view the progress of operations', staff: READS, tenant: ownApp },
   Logs: { does: 'read logs', staff: READS, tenant: ownApp },
   Volumes: { does: 'list volumes', staff: READS, tenant: { about: namedOrAll, cut: cutVolumes } },
   Nodes: { does: 'list nodes', staff: READS, tenant: { ...nobody, cut: cutNodes } },
-  Traffic: { does: 'see what sites were asked', staff: READS, tenant: ownApp },
-  Loads: { does: 'see how busy nodes were', staff: READS },
+  Traffic: { does: 'view traffic statistics', staff: READS, tenant: ownApp },
+  Loads: { does: 'view the load of nodes', staff: READS },
   Watch: { does: 'watch the cluster', staff: READS, tenant: { about: namedOrAll, cut: cutOccurrence } },
   History: {
     does: 'read the history',
@@ -266,36 +267,36 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
       cut: cutEvents,
     },
   },
-  Status: { does: 'ask for the status', staff: EVERYBODY, tenant: { ...nobody, cut: cutStatus } },
-  RootCertificate: { does: 'ask for the root certificate', staff: READS, tenant: nobody },
-  WhoAmI: { does: 'ask who it is', staff: EVERYBODY, tenant: nobody },
+  Status: { does: 'view the status', staff: EVERYBODY, tenant: { ...nobody, cut: cutStatus } },
+  RootCertificate: { does: 'download the root certificate', staff: READS, tenant: nobody },
+  WhoAmI: { does: 'view their own identity', staff: EVERYBODY, tenant: nobody },
 
   Secrets: { does: 'list secrets', staff: CHANGES, tenant: ownSecret },
   SetSecret: { does: 'set secrets', staff: CHANGES, tenant: ownSecret },
   RemoveSecret: { does: 'remove secrets', staff: CHANGES, tenant: ownSecret },
-  RotateSecrets: { does: 'change the key of all secrets', staff: CHANGES },
+  RotateSecrets: { does: 'rotate the encryption key of secrets', staff: CHANGES },
 
   // A backup has the secrets of whoever had an app of that name.
-  Backup: { does: 'make backups', staff: CHANGES },
-  BackupCluster: { does: 'make backups of the cluster', staff: CHANGES },
+  Backup: { does: 'create backups', staff: CHANGES },
+  BackupCluster: { does: "back up Consul's data", staff: CHANGES },
   // It says who may do what.
-  RestoreCluster: { does: 'bring back users and tokens', staff: ADMINS },
-  ProveBackup: { does: 'prove backups', staff: CHANGES },
+  RestoreCluster: { does: 'restore users and tokens', staff: ADMINS },
+  ProveBackup: { does: 'verify backups', staff: CHANGES },
   Backups: { does: 'list backups', staff: READS },
-  BackupStore: { does: 'see where backups go', staff: READS },
-  SetBackupStore: { does: 'say where backups go', staff: CHANGES },
+  BackupStore: { does: 'view the backup store', staff: READS },
+  SetBackupStore: { does: 'configure the backup store', staff: CHANGES },
 
   // What apps have in their CADDYFILE may be a secret.
   Render: {
-    does: "see the proxies' configuration",
+    does: 'view the proxy configuration',
     staff: CHANGES,
     tenant: { about: named, cut: cutRender },
   },
   Records: { does: 'compare records', staff: READS },
-  Doctor: { does: 'examine nodes', staff: READS },
+  Doctor: { does: 'run diagnostics on nodes', staff: READS },
   Event: { does: 'fire events', staff: CHANGES },
-  SettleRecords: { does: 'settle records', staff: CHANGES },
-  Leave: { does: 'let nodes leave', staff: CHANGES },
+  SettleRecords: { does: 'resolve record conflicts', staff: CHANGES },
+  Leave: { does: 'make nodes leave the cluster', staff: CHANGES },
   RemoveNode: { does: 'remove nodes', staff: CHANGES },
 
   Users: { does: 'list users', staff: ADMINS },
@@ -303,8 +304,8 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
   RemoveUser: { does: 'remove users', staff: ADMINS },
   BindUser: { does: 'bind users to accounts', staff: ADMINS },
   Tokens: { does: 'list tokens', staff: ADMINS },
-  MakeToken: { does: 'make tokens', staff: ADMINS },
-  RemoveToken: { does: 'take back tokens', staff: ADMINS },
+  MakeToken: { does: 'create tokens', staff: ADMINS },
+  RemoveToken: { does: 'revoke tokens', staff: ADMINS },
 };
 
 /** What is no limit the call itself refuses. */
@@ -328,9 +329,9 @@ export function assertRole(
   const enough = staff.length === 0 ? 'admin' : `${staff.join(', ')} or admin`;
   throw new CoveyError(
     'denied',
-    `${name} has the role ${role} and may not ${does}: that takes the role ${enough}.`,
+    `${name} has the role ${role} and may not ${does}. This requires the role ${enough}.`,
     {
-      hint: `An admin can change that: covey user set ${name} --role ROLE.`,
+      hint: change(name, '--role ROLE'),
     },
   );
 }

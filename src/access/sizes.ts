@@ -7,7 +7,9 @@ export function parseSize(text: string): number {
   const [, count = '', unit = ''] = /^(\d{1,9}(?:[.]\d{1,3})?)([KMGTP]?)(?:i?B)?$/i.exec(text.trim()) ?? [];
   const bytes = Math.round(Number(count) * 1024 ** UNITS.indexOf(unit.toUpperCase()));
   if (count !== '' && bytes > 0 && Number.isSafeInteger(bytes)) return bytes;
-  throw new CoveyError('invalid', `"${text}" is no size.`, { hint: 'Sizes are such as 512M, 4G or 1.5T.' });
+  throw new CoveyError('invalid', `"${text}" is not a valid size.`, {
+    hint: 'Use a size such as 512M, 4G or 1.5T.',
+  });
 }
 
 /** The shortest that `parseSize` reads as about so much. */

@@ -33,8 +33,8 @@ export function makeToken(authorityPem: string): { id: string; text: string; has
 export function readToken(text: string): Token {
   const [, told = '', id = '', secret = '', pin = '', sum] = FORM.exec(text.trim()) ?? [];
   if (sum !== undefined && sum === sumOf(told)) return { id, secret, pin };
-  throw new CoveyError('invalid', 'This is no token of covey, or not the whole of one', {
-    hint: 'Copy it once more: it is one word, from "covey_" to its last letter.',
+  throw new CoveyError('invalid', 'The token is incomplete or is not a covey token.', {
+    hint: 'Copy the complete token again. It is a single word that starts with "covey_".',
   });
 }
 
@@ -60,7 +60,7 @@ export function pinOf(authorityPem: string): string {
       .update(publicKey.export({ type: 'spki', format: 'der' }))
       .digest('hex');
   } catch (cause) {
-    throw new CoveyError('invalid', "The authority's certificate (ca.pem) can not be read", { cause });
+    throw new CoveyError('invalid', 'Cannot read the CA certificate (ca.pem).', { cause });
   }
 }
 

@@ -1,6 +1,7 @@
 import { parseMoment } from '../app/moment.ts';
 import { parseRetention } from '../durations.ts';
 import { CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { surplus } from '../volumes/retention.ts';
 import { FROM_BACKUP, formatSnapshotName } from '../volumes/snapshot-name.ts';
 import type { Kept } from './restic.ts';
@@ -57,9 +58,13 @@ export function tooOld(
   const isProtected = (id: string) => all.some((each) => each.id === id && each.at === proven);
   const ids = surplus(candidates, { ages: parseRetention(keep), now: Date.now(), isProtected });
   if (ids.length === 0 || doubt === null) return ids;
-  throw new CoveyError('refused', `This node can't tell how old they are: ${doubt}.`, {
-    hint: 'See docs/guides/retention.md, "Clocks".',
-  });
+  throw new CoveyError(
+    'refused',
+    joinSentences([`This node cannot determine the age of the backups: ${doubt}`]),
+    {
+      hint: 'See docs/guides/retention.md, "Clocks".',
+    },
+  );
 }
 
 /** What its volumes are called on a node to which it has come back. */

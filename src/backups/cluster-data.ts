@@ -113,7 +113,7 @@ export function createClusterBackups(deps: {
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code !== 'invalid') throw thrown;
-        warnings.push(`The secret ${place.name} of ${place.app} is not in it: ${message}`);
+        warnings.push(`The secret ${place.name} of ${place.app} is not in the backup: ${message}`);
       }
     }
     return warnings;

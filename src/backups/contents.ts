@@ -192,7 +192,9 @@ export function createContents(deps: ContentsDeps): Contents {
   const save: Contents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined)
-      throw new CoveyError('not-found', `There is no app ${app}.`, { hint: 'covey apps lists them.' });
+      throw new CoveyError('not-found', `There is no app ${app}.`, {
+        hint: 'Run `covey apps` to list the apps.',
+      });
     const record = parseRecord(app, entry.value);
     const release = deployFolder(deployRoot, app, record);
     return onDisk(`${GOING}${app}`, async (volumes) => {
@@ -203,7 +205,7 @@ export function createContents(deps: ContentsDeps): Contents {
           readonly: true,
           signal,
         });
-      report(-1, 'waits for its turn');
+      report(-1, 'waiting for other backups on this node');
       const work = () =>
         inMemory({ node, memory, name: app }, async (folder) => {
           const { settings, repository } = await where.open(signal);
@@ -235,7 +237,7 @@ export function createContents(deps: ContentsDeps): Contents {
           const { limit } = settings;
           const what = { folder, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, what, { signal, report });
-          report(100, `${(sent / MEGABYTE).toFixed(1)} MB were new`);
+          report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
           const message = `${node} does not have the files of the release, so a restore fetches them from git.`;
           const warnings = [
             ...(hasRelease ? [] : [createWarning('backup-lacks-release', { node, message })]),
@@ -331,8 +333,8 @@ export function createContents(deps: ContentsDeps): Contents {
         const { settings, repository } = await where.open(signal);
         const backup = (await ownBackups(repository, settings, app, signal)).find((each) => each.id === id);
         if (backup === undefined)
-          throw new CoveyError('not-found', `There is no backup ${id} of ${app} any more.`, {
-            hint: `covey backups ${app}`,
+          throw new CoveyError('not-found', `The backup ${id} of ${app} no longer exists.`, {
+            hint: `Run \`covey backups ${app}\` to list its backups.`,
           });
         const wanted = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
         await loadVolumes(repository, wanted, options);

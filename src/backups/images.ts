@@ -114,7 +114,7 @@ export function createBackupImages(deps: {
       await writeFile(join(folder, 'image.json'), JSON.stringify(about));
       await mkdir(join(folder, 'layers'));
       for (const layer of image.layers) {
-        report(-1, `reads the image ${hexOf(id).slice(0, 12)}`);
+        report(-1, `reading image ${hexOf(id).slice(0, 12)}`);
         await writeLayer(join(folder, 'layers', hexOf(layer.diffId)), layer, signal);
       }
       const what = { folder, paths: ['image.json', 'layers'], host: node, at: Date.now() };
@@ -143,7 +143,8 @@ export function createBackupImages(deps: {
           const found =
             (await engine.image(keptName(projectOf(app), id), { signal })) ??
             (await engine.image(id, { signal }));
-          if (found === undefined) throw new CoveyError('not-found', `${node} has no image ${id}`);
+          if (found === undefined)
+            throw new CoveyError('not-found', `${node} does not have the image ${id}.`);
           await send(store, id, await readStoredImage(await engine.storage({ signal }), found), options);
         }
         tags.push(imageTag(id));
@@ -208,7 +209,10 @@ export function createBackupImages(deps: {
       await loading.finish();
       if (isDeepStrictEqual((await engine.image(name, { signal }))?.layers, layers)) return;
       await engine.untagImage(name, { signal });
-      throw new CoveyError('failed', `${name} is not what the backup has, after Docker took it`);
+      throw new CoveyError(
+        'failed',
+        `Docker loaded the image ${name}, but its layers do not match the backup.`,
+      );
     });
   }
 
@@ -224,7 +228,7 @@ export function createBackupImages(deps: {
       const snapshot = kept.findLast(({ tags }) => tags.includes(imageTag(id)))?.id;
       try {
         if (snapshot !== undefined) await bring(store, snapshot, name, options);
-        else if (from === undefined) throw new CoveyError('not-found', 'it is not in the backup');
+        else if (from === undefined) throw new CoveyError('not-found', 'The image is not in the backup.');
         else {
           await registry.pull(from, owner, signal);
           await engine.tagImage(from, name, { signal });
@@ -259,7 +263,7 @@ async function writeLayer(
   });
   if (`sha256:${hash.digest('hex')}` === diffId) return;
   throw new CoveyError('failed', `The layer ${diffId} is damaged on this node's disk.`, {
-    hint: 'Deploy the app again, with --update where its images are pulled.',
+    hint: 'Deploy the app again, or run `covey update APP` if its images are pulled from a registry.',
   });
 }
 

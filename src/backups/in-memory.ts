@@ -18,9 +18,13 @@ export async function inMemory<T>(
   await mkdir(folder, { recursive: true, mode: 0o700 });
   try {
     if (IN_MEMORY.includes((await statfs(folder)).type)) return await work(folder);
-    throw new CoveyError('refused', `${memory} of ${node} is on a disk, and secrets would pass through it.`, {
-      hint: `mount -t tmpfs tmpfs ${memory}`,
-    });
+    throw new CoveyError(
+      'refused',
+      `${memory} on ${node} is not an in-memory file system, so secrets would be written to disk.`,
+      {
+        hint: `Run \`mount -t tmpfs tmpfs ${memory}\` on ${node}.`,
+      },
+    );
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

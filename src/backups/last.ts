@@ -80,7 +80,7 @@ export function knownBackups(entries: readonly KvEntry[]): KnownBackups {
 }
 
 const parseLast = (key: string, value: string): LastBackups =>
-  readKey(key, value, lastSchema, `consul kv delete ${key}: the next backup writes it anew.`);
+  readKey(key, value, lastSchema, `Run \`consul kv delete ${key}\`. The next backup recreates the key.`);
 
 /** Notes how a backup of the app went, or of Consul's data, whose name is `OWN`. */
 export async function noteBackup(

@@ -53,9 +53,9 @@ export function assertUrl(url: string): void {
   if (KINDS.some((kind) => kind.test(url)) && !url.split('/').includes('..')) return;
   throw new CoveyError(
     'invalid',
-    `Backups can't go to ${JSON.stringify(url.replace(/:[^:/@]+@/, ':***@'))}.`,
+    `${JSON.stringify(url.replace(/:[^:/@]+@/, ':***@'))} is not a valid backup store URL.`,
     {
-      hint: 'A folder (/mnt/backups), sftp:USER@HOST:/PATH, rest:https://HOST/PATH or s3:https://HOST/BUCKET, without a password in it.',
+      hint: 'Use a directory such as /mnt/backups, sftp:USER@HOST:/PATH, rest:https://HOST/PATH or s3:https://HOST/BUCKET. Do not include a password.',
     },
   );
 }

@@ -21,8 +21,8 @@ export type Answered = z.output<typeof answeredSchema>;
 /** What is done one after the other; the last one only where all went well. */
 export const PARTS = {
   load: 'restore the backup into a copy',
-  start: 'start the copy, where nobody reaches it',
-  ask: 'wait until it answers',
+  start: 'start the copy in isolation',
+  ask: 'wait until the copy responds',
   clear: 'remove the copy',
 } as const;
 
@@ -60,7 +60,7 @@ export const parseProofs = (app: string, value: string): Proofs =>
     `${PROOF_PREFIX}${app}`,
     value,
     proofsSchema,
-    `consul kv delete ${PROOF_PREFIX}${app}, then covey verify ${app}`,
+    `Run \`consul kv delete ${PROOF_PREFIX}${app}\`, then \`covey verify ${app}\`.`,
   );
 
 /**

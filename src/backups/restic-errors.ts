@@ -101,18 +101,18 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
   switch (kind) {
     case 'no-repository':
       return new CoveyError('not-found', `There is no repository at ${url}.`, {
-        hint: 'A folder may not be mounted on this node. covey backup-store URL makes a new repository.',
+        hint: 'If the store is a directory, check that it is mounted on this node. To create a new repository, run `covey backup-store URL`.',
       });
     case 'locked':
       return new CoveyError('locked', `Another restic process has locked the repository ${url}.`, {
         hint: 'Try again later. The lock of a process that died expires after 30 minutes.',
       });
     case 'wrong-password':
-      return new CoveyError('refused', `The password does not open the repository ${url}.`, {
-        hint: 'Give the one that it was made with, or name another place: covey backup-store URL',
+      return new CoveyError('refused', `The password is wrong for the repository ${url}.`, {
+        hint: 'Run `covey backup-store URL` with the password that the repository was created with, or with another URL.',
       });
     case 'full':
-      return new CoveyError('unavailable', withOutput(`The store of backups ${url} has no room.`, detail), {
+      return new CoveyError('unavailable', withOutput(`The backup store ${url} is full.`, detail), {
         hint: 'Enlarge the store, or shorten the retention, which deletes older backups: see docs/guides/backup-repository.md, "A full store".',
       });
     case 'local-full':
@@ -127,25 +127,21 @@ function describe({ kind, detail }: ResticFailure, url: string): CoveyError {
       return new CoveyError(
         'denied',
         withOutput(`The TLS certificate of the backup store ${url} is not trusted.`, detail),
-        { hint: 'For a private CA, set RESTIC_CACERT: see docs/guides/backups.md, "A private CA".' },
+        { hint: 'For a private CA, set `RESTIC_CACERT`: see docs/guides/backups.md, "A private CA".' },
       );
     case 'denied':
       return new CoveyError(
         'denied',
-        withOutput(`The store of backups ${url} does not let this node in.`, detail),
+        withOutput(`The backup store ${url} denied access to this node.`, detail),
         {
-          hint: 'docs/guides/backups.md lists the required credentials. Set new ones with covey backup-store URL.',
+          hint: 'Set new credentials with `covey backup-store URL`. See docs/guides/backups.md, "Store types and credentials".',
         },
       );
     case 'unreachable':
     case 'timeout':
-      return new CoveyError(
-        'unavailable',
-        withOutput(`The store of backups ${url} does not answer.`, detail),
-        {
-          hint: 'Check that the store is up and reachable from this node. The next backup resumes the upload.',
-        },
-      );
+      return new CoveyError('unavailable', withOutput(`The backup store ${url} is unreachable.`, detail), {
+        hint: 'Check that the store is up and reachable from this node. The next backup resumes the upload.',
+      });
     case 'other':
       return new CoveyError('failed', withOutput(`restic failed on the backup store ${url}.`, detail));
   }

@@ -159,7 +159,7 @@ export function createResticProcess(deps: { place: string; ssh: () => Promise<st
       const messages = new Set(lines.map((line) => line.replace(RETRY, ': ')));
       if (timedOut) messages.add(`restic ${verb} timed out after ${timeoutMs / 1000} s`);
       else if (code === undefined || messages.size === 0)
-        messages.add(`restic ${verb} ended with ${code ?? result.signal ?? result.code}`);
+        messages.add(`restic ${verb} exited with ${code ?? result.signal ?? result.code}`);
       const redact = (message: string) => redactSecrets(repository, message);
       const outcome = { url, scratch: place, exitCode: code, timedOut, lines: [...messages], redact };
       throw resticError(classifyFailure(outcome), url);

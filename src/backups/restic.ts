@@ -228,7 +228,7 @@ export function createRestic({
     const left = await read(repository, ['list', 'snapshots'], signal, 4 * QUERY_TIMEOUT_MS);
     if (!ids.some((id) => left.includes(id))) return;
     throw new CoveyError('denied', `The backup store ${repository.url} does not allow deleting backups.`, {
-      hint: 'If the store is append-only, turn retention off: covey backup-store --keep off',
+      hint: 'If the store is append-only, turn retention off with `covey backup-store --keep off`.',
     });
   };
 
@@ -322,12 +322,15 @@ export function createRestic({
         restic.follow(repository, ['backup', ...flags, ...args], settings),
       );
       if (done === undefined)
-        throw new CoveyError('failed', `restic did not say what it has kept at ${repository.url}.`);
+        throw new CoveyError(
+          'failed',
+          `restic did not report the ID of the backup that it saved to ${repository.url}.`,
+        );
       const { snapshot_id: id, total_bytes_processed: bytes, data_added: sent } = done;
       if (exitCode === 0) return { id, bytes, sent };
       await forget(repository, [id], signal, lockWaitMs);
-      throw new CoveyError('failed', 'Some files could not be read, so nothing was kept as a backup.', {
-        hint: 'Look at the disk of this node: dmesg, and btrfs scrub start on the store.',
+      throw new CoveyError('failed', 'Some files could not be read, so the backup was discarded.', {
+        hint: 'Check the disk of this node: run `dmesg`, and run `btrfs scrub start` on the volume store.',
       });
     },
 
@@ -344,7 +347,7 @@ export function createRestic({
         // Apart from the lock, a restore only writes to this node.
         const kind = resticFailureOf(thrown)?.kind;
         if (kind !== 'full' && kind !== 'local-full') throw thrown;
-        throw new CoveyError('refused', `There is no room for the backup in ${into}.`, {
+        throw new CoveyError('refused', `There is not enough free space in ${into} to restore the backup.`, {
           cause: thrown,
           hint: 'Free space in the volume store (docs/guides/disk-space.md), or choose another node.',
         });
@@ -357,13 +360,13 @@ export function createRestic({
       const all = stdout.split('\n').flatMap((line) => readJson(line, node) ?? []);
       const own = all.find((each) => each.path === what.path);
       if (own === undefined)
-        throw new CoveyError('not-found', `The backup has no ${what.path}.`, {
-          hint: 'Look into the folder above it.',
+        throw new CoveyError('not-found', `The backup does not contain ${what.path}.`, {
+          hint: 'List the parent directory to check the name.',
         });
       if (own.type === 'file') return yield* orNone(dump(repository, what, signal));
       if (own.type !== 'dir')
-        throw new CoveyError('refused', `${what.path} is neither a file nor a folder.`, {
-          hint: 'Links are not followed here; look at what they name.',
+        throw new CoveyError('refused', `${what.path} is neither a file nor a directory.`, {
+          hint: 'Symbolic links are not followed. Use the path of the target instead.',
         });
       for (const each of all) {
         if (path.posix.dirname(each.path) !== what.path || each === own) continue;

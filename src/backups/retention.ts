@@ -130,7 +130,7 @@ export function createRetention(deps: {
         return await backUp();
       } catch (full) {
         if (!isStoreFull(full)) throw full;
-        report?.(-1, 'the store is full: removing expired backups');
+        report?.(-1, 'the backup store is full: removing expired backups');
         const isFreed = await freeSpace(app, signal).catch((thrown: unknown) => {
           signal.throwIfAborted();
           throw withCleanupError(asCoveyError(full), asCoveyError(thrown));

@@ -87,7 +87,17 @@ export interface BackupStore {
 
 /** @throws CoveyError `invalid` */
 export const parseSettings = (value: string): StoreSettings =>
-  readKey(BACKUP_STORE_KEY, value, settingsSchema, 'Set it anew: covey backup-store URL');
+  readKey(
+    BACKUP_STORE_KEY,
+    value,
+    settingsSchema,
+    'Correct the key. Or delete it, which discards the backup settings, and run `covey backup-store URL --adopt`.',
+  );
+
+export const noBackupStore = (): CoveyError =>
+  new CoveyError('refused', 'No backup store is configured.', {
+    hint: 'Run `covey backup-store URL` to configure one.',
+  });
 
 /** @param place a folder for what is sent to try it */
 export function createBackupStore(deps: {
@@ -108,14 +118,14 @@ export function createBackupStore(deps: {
     const at = { app: OWN, name: settings.secret };
     try {
       const kept = await vault.find(at, signal);
-      if (kept === undefined) throw new CoveyError('not-found', 'it is gone');
+      if (kept === undefined) throw new CoveyError('not-found', 'The secret is missing.');
       const value = await vault.open(at, kept, signal);
       return { url: settings.url, ...secretSchema.parse(JSON.parse(value.toString())) };
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'invalid' && code !== 'not-found') throw thrown;
-      throw new CoveyError(code, `The password of the backups can't be read in Consul: ${message}`, {
-        hint: `Set it anew: covey backup-store ${settings.url}`,
+      throw new CoveyError(code, `Cannot read the password of the backup store from Consul: ${message}`, {
+        hint: `Set it again with \`covey backup-store ${settings.url}\`.`,
       });
     }
   }
@@ -142,8 +152,8 @@ export function createBackupStore(deps: {
   ): Promise<{ cluster: string; warnings: string[] }> {
     // Restic would make one, which may be on no disk that lasts: the peer runs in a container.
     if (repository.url.startsWith('/') && !(await isFolder(repository.url)))
-      throw new CoveyError('not-found', `The peer of ${node} sees no folder ${repository.url}.`, {
-        hint: 'Make it, and mount it into the peer on each node: docs/guides/backups.md says how.',
+      throw new CoveyError('not-found', `The peer on ${node} cannot find the directory ${repository.url}.`, {
+        hint: `Create it and mount it into the peer's container on every node. See docs/guides/backups.md, "Store types and credentials".`,
       });
     const isThere = await restic.exists(repository, signal);
     if (!isThere) await restic.create(repository, signal);
@@ -156,9 +166,9 @@ export function createBackupStore(deps: {
       const when = new Date(last.at).toISOString().slice(0, 10);
       throw new CoveyError(
         'refused',
-        `${repository.url} has backups of another cluster, the last of ${when} by its node ${last.host}.`,
+        `${repository.url} contains backups of another cluster. The newest one was created on ${when} by its node ${last.host}.`,
         {
-          hint: 'Name another place. If that cluster is gone, or this one is to restore its apps, --adopt goes on with its backups.',
+          hint: 'Use another URL. If that cluster no longer exists, or to restore its apps in this cluster, use `--adopt` to take over its backups.',
         },
       );
     }
@@ -181,9 +191,7 @@ export function createBackupStore(deps: {
     open: async (signal) => {
       const { settings } = await read(signal);
       if (settings) return { settings, repository: await openAs(settings, signal) };
-      throw new CoveyError('refused', 'Nobody has said where backups go.', {
-        hint: 'covey backup-store URL',
-      });
+      throw noBackupStore();
     },
 
     set: async (change, by, signal) => {
@@ -191,10 +199,7 @@ export function createBackupStore(deps: {
       for (const interval of [every, prove]) if (interval !== '') parseInterval(interval);
       if (keep !== '') parseRetention(keep);
       const { settings: old, index } = await read(signal);
-      if (url === '' && old === undefined)
-        throw new CoveyError('refused', 'Nobody has said where backups go.', {
-          hint: 'covey backup-store URL',
-        });
+      if (url === '' && old === undefined) throw noBackupStore();
       const warnings: string[] = [];
       let place = old && { url: old.url, cluster: old.cluster, secret: old.secret };
       if (url !== '') {
@@ -221,8 +226,8 @@ export function createBackupStore(deps: {
       const unused = isSet === undefined ? next.secret : old?.secret;
       if (unused !== undefined && url !== '') await vault.remove({ app: OWN, name: unused }, signal);
       if (isSet !== undefined) return { ...next, warnings };
-      throw new CoveyError('conflict', 'Somebody else has just changed where backups go.', {
-        hint: 'Look at it (covey backup-store), then give the command again.',
+      throw new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
+        hint: 'Run `covey backup-store` to see the current settings, then try again.',
       });
     },
   };
@@ -237,18 +242,22 @@ const isFolder = (path: string): Promise<boolean> =>
 /** @throws CoveyError `invalid` */
 function assertCredentials(password: string, credentials: Readonly<Record<string, string>>): void {
   if (password.length < 8)
-    throw new CoveyError('invalid', 'The password of the backups has less than 8 characters.', {
-      hint: 'openssl rand -hex 32 makes one. Keep it outside of the cluster: without it no backup can be read.',
+    throw new CoveyError('invalid', 'The password of the backup store must have at least 8 characters.', {
+      hint: 'Generate one with `openssl rand -hex 32`. Store it outside the cluster, because no backup can be read without it.',
     });
   const { RESTIC_CACERT: ca } = credentials;
   if (ca !== undefined && !/^\/[^,]+$/.test(ca))
-    throw new CoveyError('invalid', 'RESTIC_CACERT is not the absolute path of one file.', {
-      hint: 'Copy the PEM file to /etc/covey on every node, and give its path there.',
+    throw new CoveyError('invalid', '`RESTIC_CACERT` must be the absolute path of one file.', {
+      hint: 'Copy the PEM file to /etc/covey on every node, and use that path.',
     });
   const names: readonly string[] = CREDENTIALS;
   const unknown = Object.keys(credentials).find((name) => !names.includes(name));
   if (unknown === undefined) return;
-  throw new CoveyError('invalid', `No store of backups asks for ${JSON.stringify(unknown.slice(0, 100))}.`, {
-    hint: `What is known: RESTIC_PASSWORD, ${names.join(', ')}.`,
-  });
+  throw new CoveyError(
+    'invalid',
+    `${JSON.stringify(unknown.slice(0, 100))} is not a supported backup store credential.`,
+    {
+      hint: `Use only these variables: RESTIC_PASSWORD, ${names.join(', ')}.`,
+    },
+  );
 }

@@ -81,8 +81,8 @@ async function guarded(
     caller = visit.caller;
     if (caller === undefined || !surroundings.roles.includes(caller.role)) {
       const who = caller === undefined ? 'A caller without a role' : `${caller.name} (${caller.role})`;
-      throw new CoveyError('denied', `${who} may not call ${call.getPath()}`, {
-        hint: `It takes the role ${surroundings.roles.join(' or ')}.`,
+      throw new CoveyError('denied', `${who} may not call ${call.getPath()}.`, {
+        hint: `The call requires the role ${surroundings.roles.join(' or ')}.`,
       });
     }
     const ends = [controller.signal, surroundings.stopping, visit.expelled];
@@ -101,8 +101,8 @@ async function guarded(
 
 function reasonOf(call: SurfaceCall): CoveyError {
   return Number(call.getDeadline()) <= Date.now()
-    ? new CoveyError('timeout', `The caller's deadline for ${call.getPath()} passed`)
-    : new CoveyError('cancelled', `The caller cancelled ${call.getPath()}`);
+    ? new CoveyError('timeout', `The caller's deadline for ${call.getPath()} expired.`)
+    : new CoveyError('cancelled', `The caller cancelled ${call.getPath()}.`);
 }
 
 function throwIfAborted(signal: AbortSignal): void {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { pinOf } from '../access/token.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { defaultTimes, formatTarget, type Target } from './dial.ts';
 
 /**
@@ -26,16 +27,16 @@ export async function authorityOf(target: Target, pin: string): Promise<string> 
     const found = shownBy(socket.getPeerCertificate(true)).find((each) => isPinned(each, pin));
     if (found) return found.toString();
   } catch (cause) {
-    const why = asCoveyError(cause).code === 'timeout' ? 'it does not answer' : String(cause);
-    throw new CoveyError('unavailable', `Can't connect to ${where}: ${why}`, {
+    const why = asCoveyError(cause).code === 'timeout' ? 'the connection timed out' : String(cause);
+    throw new CoveyError('unavailable', joinSentences([`Cannot connect to ${where}: ${why}`]), {
       cause,
-      hint: 'Is the node up and its peer running? Is the address right?',
+      hint: 'Check that the address is correct, and that the node and its peer are running.',
     });
   } finally {
     socket.destroy();
   }
-  throw new CoveyError('unavailable', `${where} is no peer of the cluster that the token is for`, {
-    hint: 'Ask who gave you the token for the address of a node.',
+  throw new CoveyError('unavailable', `${where} is not a node of the cluster that issued the token.`, {
+    hint: 'Ask the admin who created the token for the address of a node.',
   });
 }
 

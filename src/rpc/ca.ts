@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
 import { CoveyError } from '../errors.ts';
 import { readIfThere, writeNew } from '../files.ts';
+import { joinSentences } from '../output-block.ts';
 import type { Role } from './handler.ts';
 import { identity } from './tls.ts';
 
@@ -72,8 +73,8 @@ export async function issue(options: IssueOptions): Promise<Written> {
   const { name, role, dir, out, san = [], force = false, now = new Date() } = options;
   for (const each of [name, ...san.filter((entry) => isIP(entry) === 0)]) {
     if (!nodeName.test(each)) {
-      throw new CoveyError('invalid', `"${each}" can't be the name in a certificate`, {
-        hint: 'Use letters, digits, ".", "_" and "-", at most 63.',
+      throw new CoveyError('invalid', `"${each}" is not a valid name for a certificate.`, {
+        hint: 'Use at most 63 letters, digits, ".", "_" and "-".',
       });
     }
   }
@@ -126,8 +127,8 @@ export async function readCa(
   ]);
   if (certText === undefined || keyText === undefined) {
     const missing = certText === undefined ? 'ca.pem' : 'ca.key';
-    throw new CoveyError('not-found', `No certificate authority in ${dir}: ${missing} is missing`, {
-      hint: `Make one with: covey ca init --dir ${dir}`,
+    throw new CoveyError('not-found', `There is no CA in ${dir}: ${missing} is missing.`, {
+      hint: `Check the directory, or run \`covey ca init --dir ${dir}\` to create a CA.`,
     });
   }
   let cert: x509.X509Certificate;
@@ -142,22 +143,18 @@ export async function readCa(
     const signature = await webcrypto.subtle.sign(algorithm, key, proof);
     matches = await webcrypto.subtle.verify(algorithm, await cert.publicKey.export(), signature, proof);
   } catch (cause) {
-    throw new CoveyError('invalid', `Can't read the certificate authority in ${dir}: ${String(cause)}`, {
+    throw new CoveyError('invalid', joinSentences([`Cannot read the CA in ${dir}: ${String(cause)}`]), {
       cause,
     });
   }
   if (!matches)
-    throw new CoveyError('invalid', `ca.key is not the key of ca.pem in ${dir}`, {
-      hint: 'Put both back from one backup, or create a new CA in another directory (covey ca init --dir DIR) and reissue all certificates.',
+    throw new CoveyError('invalid', `ca.key does not match ca.pem in ${dir}.`, {
+      hint: 'Restore both files from the same backup, or create a new CA in another directory with `covey ca init --dir DIR` and reissue all certificates.',
     });
   if (cert.notAfter <= now) {
     const hint =
-      'Create a new CA in another directory (covey ca init --dir DIR), then reissue the certificates of all nodes and operators.';
-    throw new CoveyError(
-      'invalid',
-      `The certificate authority in ${dir} expired on ${cert.notAfter.toISOString()}`,
-      { hint },
-    );
+      'Create a new CA in another directory with `covey ca init --dir DIR`, then reissue the certificates of all nodes and operators.';
+    throw new CoveyError('invalid', `The CA in ${dir} expired on ${cert.notAfter.toISOString()}.`, { hint });
   }
   return { cert, key };
 }
@@ -167,8 +164,8 @@ async function copyCa(path: string, text: string, force: boolean): Promise<void>
   const present = await readIfThere(path);
   if (present === text) return;
   if (present !== undefined && !force) {
-    throw new CoveyError('conflict', `${path} is the certificate of another authority`, {
-      hint: 'Use --force to replace it, or write to another folder with --out.',
+    throw new CoveyError('conflict', `${path} is the certificate of another CA.`, {
+      hint: 'Use `--force` to overwrite it, or `--out` to write to another directory.',
     });
   }
   await writeNew(path, text, { mode: 0o644, overwrite: force });
@@ -178,7 +175,7 @@ async function refuseExisting(paths: string[], force: boolean): Promise<void> {
   if (force) return;
   for (const path of paths) {
     if ((await readIfThere(path)) === undefined) continue;
-    throw new CoveyError('conflict', `${path} exists already`, { hint: 'Use --force to replace it.' });
+    throw new CoveyError('conflict', `${path} already exists.`, { hint: 'Use `--force` to overwrite it.' });
   }
 }
 

@@ -80,9 +80,9 @@ export function connect(
   }
 
   const unanswered = (cause?: unknown) =>
-    new CoveyError('unavailable', `${where} does not answer (waited ${Math.round(waited / 100) / 10} s)`, {
+    new CoveyError('unavailable', `${where} did not respond within ${Math.round(waited / 100) / 10} s.`, {
       cause,
-      hint: 'Is the node up and its peer running? Is the address right?',
+      hint: 'Check that the address is correct, and that the node and its peer are running.',
     });
 
   /**
@@ -96,7 +96,7 @@ export function connect(
     const begun = Date.now();
     let patience = 0;
     for (;;) {
-      if (closed) throw new CoveyError('unavailable', `The connection to ${where} is closed`);
+      if (closed) throw new CoveyError('unavailable', `The connection to ${where} is closed.`);
       if (signal?.aborted) throw asCoveyError(signal.reason);
       // It failed before: a new channel tries at once, where the old one would wait out its
       // back-off.
@@ -131,9 +131,9 @@ export function connect(
     if (isNeverStarted(thrown)) return unanswered(thrown);
     const error = fromServiceError(thrown, where);
     if (options.tls?.token !== undefined && error.message.includes('certificate required'))
-      return new CoveyError('unavailable', `${where} takes no tokens`, {
+      return new CoveyError('unavailable', `${where} does not accept tokens.`, {
         cause: thrown,
-        hint: 'There may be none any more, or it runs an older covey. Ask who runs the cluster.',
+        hint: 'Ask an admin of the cluster. All tokens may have been revoked, or the node may run an older version of covey.',
       });
     if (error.code === 'timeout') retire(client);
     return error;
@@ -192,9 +192,9 @@ export function connect(
     } catch (thrown) {
       if (!silent || signal?.aborted) throw failure(thrown, client, signal);
       retire(client);
-      throw new CoveyError('timeout', `${where} said nothing for ${Number(idle) / 1000} s`, {
+      throw new CoveyError('timeout', `${where} sent no data for ${Number(idle) / 1000} s.`, {
         cause: thrown,
-        hint: 'See whether it is up and the nodes reach each other, then try again.',
+        hint: 'Check that the node is running and that the nodes can reach each other, then try again.',
       });
     } finally {
       clearTimeout(timer);

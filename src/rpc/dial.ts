@@ -47,8 +47,8 @@ export function parseTarget(text: string): Target {
   const host = match?.groups?.v6 ?? match?.groups?.host;
   const port = Number(match?.groups?.port ?? defaultPort);
   if (host === undefined || port < 1 || port > 65535) {
-    throw new CoveyError('invalid', `"${text}" is not the address of a peer`, {
-      hint: 'Write host:port, or [address]:port for IPv6.',
+    throw new CoveyError('invalid', `"${text}" is not a valid peer address.`, {
+      hint: 'Use HOST:PORT, or [ADDRESS]:PORT for IPv6.',
     });
   }
   return { host, port };
@@ -107,12 +107,12 @@ function credentialsFor(target: Target, tls: Keys | undefined): ChannelCredentia
 export function checkPeer(target: Target, certificate: PeerCertificate): Error | undefined {
   const who = identity(certificate);
   if (who?.role !== 'peer') {
-    return new Error(`the certificate of ${formatTarget(target)} is not that of a peer`);
+    return new Error(`the certificate of ${formatTarget(target)} is not a node certificate`);
   }
   if (target.name === undefined) return checkServerIdentity(target.host, certificate);
   if (who.name === target.name) return undefined;
   return new Error(
-    `${formatTarget(target)} is the node "${who.name}" by its certificate, not "${target.name}"`,
+    `the certificate of ${formatTarget(target)} is for the node "${who.name}", not "${target.name}"`,
   );
 }
 

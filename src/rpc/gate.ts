@@ -51,9 +51,9 @@ const WHO: StatusObject = {
   ...toStatus(
     new CoveyError(
       'denied',
-      'This call shows neither a certificate of the cluster nor a token that is good',
+      'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
       {
-        hint: 'Ask who runs the cluster for a token, and give it to covey login.',
+        hint: 'Ask an admin of the cluster for a token, then run `covey login`.',
       },
     ),
   ),
@@ -74,7 +74,7 @@ export function guard(
   const patience = { ...defaultPatience, ...options.patience };
   const visitors = new Map<ServerHttp2Session, Visitor>();
   const strangers = createStrangers<ServerHttp2Session>(patience, (session, why) => {
-    warn('Refused a connection', { why }, visitors.get(session)?.from);
+    warn('Rejected a connection', { why }, visitors.get(session)?.from);
     session.destroy();
   });
   const admitted = new Map<string, Admitted>();
@@ -105,10 +105,10 @@ export function guard(
     let { caller } = visitor;
     try {
       if (shown !== undefined && !plaintext) caller = recognise(shown);
-      else if (!visitor.hasCertificate) throw new CoveyError('denied', 'No token was shown');
+      else if (!visitor.hasCertificate) throw new CoveyError('denied', 'The request has no token.');
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      warn('Refused a call', { why: error.message, code: error.code }, visitor.from);
+      warn('Rejected a gRPC call', { why: error.message, code: error.code }, visitor.from);
       // Where this peer does not know anybody yet, another one may.
       const isTold = shown !== undefined && (token === undefined || error.code === 'unavailable');
       refuse(stream, isTold ? toStatus(error) : WHO);
@@ -148,7 +148,10 @@ export function guard(
   const http2 = http2ServerOf(server);
   const [take, ...others] = http2?.listeners('stream') ?? [];
   if (http2 === undefined || take === undefined || others.length > 0)
-    throw new CoveyError('internal', 'This version of grpc-js takes its calls in another way');
+    throw new CoveyError(
+      'internal',
+      'This version of grpc-js is not supported: covey cannot intercept its HTTP/2 streams.',
+    );
   http2.on('session', greet);
   http2.off('stream', take as () => void);
   http2.on('stream', (stream, headers, ...rest) => {
@@ -158,7 +161,8 @@ export function guard(
 
   return (metadata) => {
     const visit = admitted.get(String(metadata.get(VISIT)[0]));
-    if (visit === undefined) throw new CoveyError('cancelled', 'The caller was gone before his call began');
+    if (visit === undefined)
+      throw new CoveyError('cancelled', 'The client disconnected before the call started.');
     visit.isTaken = true;
     return visit;
   };
@@ -178,12 +182,12 @@ function admit(stream: ServerHttp2Stream, caller: Caller | undefined, shown: Sho
 }
 
 const changed = ({ name }: Caller) =>
-  new CoveyError('denied', `What ${name} may do has changed during this call`, { hint: 'Call again.' });
+  new CoveyError('denied', `The permissions of ${name} changed during the call.`, { hint: 'Try again.' });
 
 /** Who has a certificate of the authority is whom it names, and no token is good. */
 const asShown: Recognise = (shown) => {
   if ('certificate' in shown) return shown.certificate;
-  throw new CoveyError('denied', 'This peer takes no tokens');
+  throw new CoveyError('denied', 'This peer does not accept tokens.');
 };
 
 const isSame = (one: Caller, other: Caller): boolean =>

@@ -42,7 +42,7 @@ export function openDoor(
       onRefused(why, from);
       socket.destroy();
     };
-    const limit = setTimeout(() => refuse(`nothing came within ${LIMIT / 1000} s`), LIMIT);
+    const limit = setTimeout(() => refuse(`no handshake received within ${LIMIT / 1000} s`), LIMIT);
     const ignore = () => undefined; // it is closed then, and was nobody's yet
     const look = () => {
       const more: Buffer | null = socket.read();
@@ -54,7 +54,7 @@ export function openDoor(
       clearTimeout(limit);
       socket.off('readable', look);
       const take = mayBeLine ? guests.get(LINE.exec(words)?.[1] ?? '') : onTls;
-      if (!take) return refuse('its ticket is not known');
+      if (!take) return refuse('unknown ticket');
       socket.off('error', ignore);
       if (!mayBeLine) socket.unshift(head);
       take(socket);

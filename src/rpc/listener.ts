@@ -83,7 +83,7 @@ export async function listen(options: {
     const [strict, open] = [serverFor(true), serverFor(false)];
     const { greet, invite } = openDoor(
       (socket) => (takesTokens() ? open : strict).emit('connection', socket),
-      (why, from) => warn('Refused a connection', { why }, from),
+      (why, from) => warn('Rejected a connection', { why }, from),
     );
     return greet;
   }
@@ -101,8 +101,10 @@ export async function listen(options: {
     } else if (take !== undefined && caller !== undefined && !isWrong) {
       take(socket, caller, invite);
     } else {
-      const why = isWrong ? String(socket.authorizationError) : `no certificate for ${alpnProtocol || 'it'}`;
-      warn('Refused a connection', { why }, socket.remoteAddress);
+      const why = isWrong
+        ? String(socket.authorizationError)
+        : `no client certificate for ${alpnProtocol || 'this connection'}`;
+      warn('Rejected a connection', { why }, socket.remoteAddress);
       socket.destroy();
     }
   }
@@ -113,9 +115,9 @@ export async function listen(options: {
     server.listen({ port, ...(host === undefined ? {} : { host }) });
     await once(server, 'listening');
   } catch (cause) {
-    throw new CoveyError('failed', `Can't listen on ${where}: ${String(cause)}`, {
+    throw new CoveyError('failed', `Cannot listen on ${where}: ${String(cause)}.`, {
       cause,
-      hint: 'Another program may have the port, or the address is none of this machine.',
+      hint: 'Check that no other program uses the port and that the address belongs to this machine.',
     });
   }
   server.on('error', (error) => logger.error({ err: error }, `The listener on ${where} failed`));

@@ -68,7 +68,7 @@ export async function serve(
   });
   const failed: Surroundings['failed'] = (path, caller, error) => {
     const level = error.code === 'internal' ? 'error' : 'info';
-    logger[level]({ err: error, code: error.code, call: path, caller: caller?.name }, 'A call failed');
+    logger[level]({ err: error, code: error.code, call: path, caller: caller?.name }, 'A gRPC call failed');
   };
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const visitOf = guard(server, { ...options, plaintext, warn });
@@ -91,10 +91,10 @@ export async function serve(
   const host = tls === undefined && !config.insecure ? '127.0.0.1' : config.listen.host;
   if (tls === undefined && config.insecure) {
     logger.warn(
-      'INSECURE: gRPC is plaintext on every address. Whoever reaches the port controls the cluster.',
+      'INSECURE: gRPC is plaintext on every address. Anyone who can reach the port controls the cluster.',
     );
   } else if (tls === undefined) {
-    logger.warn('gRPC is plaintext, on loopback only: this node can have no peers');
+    logger.warn('gRPC is plaintext and listens on loopback only, so other nodes cannot connect to this node');
   }
   const { port } = config.listen;
   const sockets = new Set<Socket>();
@@ -131,9 +131,9 @@ export async function serve(
     // sent.
     server.tryShutdown(() => undefined);
     if (await emptyWithin(grace)) return;
-    stopping.abort(new CoveyError('unavailable', 'The peer is stopping', { hint: 'Ask another peer.' }));
+    stopping.abort(new CoveyError('unavailable', 'The peer is stopping.', { hint: 'Try another peer.' }));
     if (await emptyWithin(lastWords)) return;
-    logger.warn('Some calls did not end in time and were cut off');
+    logger.warn('Aborting the gRPC calls that did not finish before the shutdown timeout');
     server.forceShutdown();
     for (const socket of sockets) socket.destroy();
   }
@@ -151,7 +151,7 @@ function adaptAll(
   return Object.fromEntries(
     Object.entries(methods).map(([name, { path, requestStream, responseStream }]) => {
       const handler = (handlers as unknown as Record<string, AnyHandler>)[name];
-      if (handler === undefined) throw new CoveyError('internal', `No handler for ${path}`);
+      if (handler === undefined) throw new CoveyError('internal', `No handler is registered for ${path}.`);
       const adapt = requestStream || responseStream ? adaptStream : adaptUnary<unknown, unknown>;
       return [name, adapt(handler, surroundings)];
     }),

@@ -1,6 +1,6 @@
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../errors.ts';
-import { shortenOutput } from '../output-block.ts';
+import { joinSentences, shortenOutput } from '../output-block.ts';
 import { redactText } from '../redact.ts';
 
 export const statuses: Record<ErrorCode, status> = {
@@ -66,10 +66,13 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
   const fallback = codes[thrown.code] ?? 'internal';
   const options =
     thrown.code === status.UNIMPLEMENTED
-      ? { cause: thrown, hint: 'It may run another version of covey.' }
+      ? {
+          cause: thrown,
+          hint: 'Run `covey version` to check whether the peer runs another version of covey.',
+        }
       : { cause: thrown };
   // What the connection to a peer ended with, or a server that is not covey's.
-  return new CoveyError(fallback, `${where}: ${transportReason(thrown.details)}`, options);
+  return new CoveyError(fallback, transportMessage(where, thrown.details), options);
 }
 
 /** Its channel was closed while it waited; grpc-js has these words for it alone. */
@@ -77,11 +80,13 @@ export function isNeverStarted(thrown: unknown): boolean {
   return isServiceError(thrown) && thrown.details === 'Channel closed before call started';
 }
 
-/** The reason in the words of the system, without those of grpc-js around it. */
-function transportReason(details: string): string {
-  return details
-    .replace(/^No connection established\. Last error: (?:Error: )?/, "can't connect: ")
-    .replace(/\s*Resolution note: .*$/s, '');
+/** Returns the system's reason for a transport error, without the text that grpc-js adds. */
+function transportMessage(where: string, details: string): string {
+  const reason = details.replace(/\s*Resolution note: .*$/s, '');
+  const [, cause] = /^No connection established\. Last error: (?:Error: )?(.*)$/s.exec(reason) ?? [];
+  return joinSentences([
+    cause === undefined ? `The call to ${where} failed: ${reason}` : `Cannot connect to ${where}: ${cause}`,
+  ]);
 }
 
 /** True for the status of a call, whose fields are not those of a plain Error. */

@@ -31,14 +31,13 @@ export function createStrangers<Connection>(
   return {
     welcome,
     greet: (connection) => {
-      const why = `no good token came within ${silence / 1000} s`;
+      const why = `no valid token received within ${silence / 1000} s`;
       waiting.set(
         connection,
         setTimeout(() => refuse(connection, why), silence),
       );
       const [oldest] = waiting.keys();
-      if (waiting.size > most && oldest !== undefined)
-        refuse(oldest, 'too many have shown no good token yet');
+      if (waiting.size > most && oldest !== undefined) refuse(oldest, 'too many unauthenticated connections');
     },
   };
 }

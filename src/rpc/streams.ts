@@ -3,6 +3,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { abortError } from '../command.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
 import type { Logger } from '../logger.ts';
+import { joinSentences } from '../output-block.ts';
 import { checkPeer, type DialTimes, defaultTimes, formatTarget, type Target } from './dial.ts';
 import type { Caller } from './handler.ts';
 import type { Invite } from './invitations.ts';
@@ -15,8 +16,8 @@ export const imageProtocol = 'covey-image/1';
 export const releaseProtocol = 'covey-release/1';
 
 function unspoken(where: string, protocol: string): CoveyError {
-  return new CoveyError('not-found', `${where} does not speak ${protocol}`, {
-    hint: 'It may run another version of covey.',
+  return new CoveyError('not-found', `${where} does not support the protocol ${protocol}.`, {
+    hint: 'Run `covey version` to check whether the peer runs another version of covey.',
   });
 }
 
@@ -37,8 +38,8 @@ export async function openStream(
   const { tls, protocol, signal, times = defaultTimes } = options;
   const where = target.name === undefined ? formatTarget(target) : `${target.name} (${formatTarget(target)})`;
   if (tls === undefined) {
-    throw new CoveyError('refused', `Without certificates there is no stream to ${where}`, {
-      hint: 'Volumes go from node to node over TLS only: see "covey ca", and set tls.enabled.',
+    throw new CoveyError('refused', `Cannot open a data stream to ${where} without TLS certificates.`, {
+      hint: 'Transfers between nodes require TLS. Issue certificates with `covey ca issue`, and set `tls.enabled`.',
     });
   }
   if (signal?.aborted) throw abortError(signal, `Connecting to ${where}`);
@@ -59,8 +60,8 @@ export async function openStream(
     clearTimeout(limit);
     limit = setTimeout(() => {
       reject(
-        new CoveyError('unavailable', `${where} does not answer (waited ${timeout / 1000} s)`, {
-          hint: 'Is the node up and its peer running?',
+        new CoveyError('unavailable', `${where} did not respond within ${timeout / 1000} s.`, {
+          hint: 'Check that the node and its peer are running.',
         }),
       );
     }, timeout);
@@ -72,7 +73,9 @@ export async function openStream(
     reject(
       `${(cause as NodeJS.ErrnoException).code}`.includes('NO_APPLICATION_PROTOCOL')
         ? unspoken(where, protocol)
-        : new CoveyError('unavailable', `Can't connect to ${where}: ${cause.message}`, { cause }),
+        : new CoveyError('unavailable', joinSentences([`Cannot connect to ${where}: ${cause.message}`]), {
+            cause,
+          }),
     );
   signal?.addEventListener('abort', onAbort, { once: true });
   socket.once('secureConnect', resolve).once('error', onError);
@@ -113,11 +116,14 @@ export function acceptStreams(options: {
   async function run(socket: TLSSocket, caller: Caller, invite: Invite): Promise<void> {
     try {
       const outcome = await take(socket, caller, closing.signal, invite);
-      logger.info({ stream: name, from: caller.name, outcome }, 'A stream ended well');
+      logger.info({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');
     } catch (thrown) {
       const error = asCoveyError(thrown);
       const level = error.code === 'internal' ? 'error' : 'warn';
-      logger[level]({ stream: name, from: caller.name, code: error.code, err: error }, 'A stream failed');
+      logger[level](
+        { stream: name, from: caller.name, code: error.code, err: error },
+        'An incoming data stream failed',
+      );
     } finally {
       socket.destroy();
     }
@@ -136,7 +142,7 @@ export function acceptStreams(options: {
     },
     close: async () => {
       closing.abort(
-        new CoveyError('unavailable', 'The peer is stopping', { hint: 'Try again when it is back.' }),
+        new CoveyError('unavailable', 'The peer is stopping.', { hint: 'Try again after it has restarted.' }),
       );
       await Promise.all(running);
     },

@@ -35,7 +35,7 @@ export interface TlsPaths {
 }
 
 const reissue =
-  'Renew those of all nodes with: covey ca renew --dir DIR; or issue a new one with: covey ca issue NAME --dir DIR --out DIR';
+  'Run `covey ca renew --dir DIR` to renew the certificates of all nodes, or `covey ca issue NAME --dir DIR --out DIR` to issue a new one.';
 
 /**
  * Loads the CA's certificate, our own and its key, and checks that they belong together and are
@@ -79,20 +79,21 @@ export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<R
   const own = parse(paths.cert, 'certificate', () => new X509Certificate(cert));
   const privateKey = parse(paths.key, 'private key', (): KeyObject => createPrivateKey(key));
 
-  if (!authority.ca) throw invalid(`${paths.ca} is not the certificate of an authority`);
+  if (!authority.ca) throw invalid(`${paths.ca} is not a CA certificate.`);
   if (!own.checkIssued(authority) || !own.verify(authority.publicKey)) {
-    throw invalid(`${paths.cert} was not issued by the authority in ${paths.ca}`);
+    throw invalid(`${paths.cert} was not issued by the CA in ${paths.ca}.`);
   }
-  if (!own.checkPrivateKey(privateKey)) throw invalid(`${paths.key} is not the key of ${paths.cert}`);
+  if (!own.checkPrivateKey(privateKey))
+    throw invalid(`${paths.key} does not match the certificate ${paths.cert}.`);
   const caller = identity(own.toLegacyObject());
   if (caller === undefined) {
-    throw invalid(`${paths.cert} says no name (CN) and role (OU "peer" or "operator")`);
+    throw invalid(`${paths.cert} must specify a name (CN) and a role (OU "peer" or "operator").`);
   }
   if (expect.role !== undefined && expect.role !== caller.role) {
-    throw invalid(`${paths.cert} is for the role "${caller.role}", but "${expect.role}" is needed`);
+    throw invalid(`${paths.cert} is for the role "${caller.role}", but "${expect.role}" is required.`);
   }
   if (expect.name !== undefined && expect.name !== caller.name) {
-    throw invalid(`${paths.cert} is for the node "${caller.name}", but this node is "${expect.name}"`);
+    throw invalid(`${paths.cert} is for the node "${caller.name}", but this node is "${expect.name}".`);
   }
   const renewed = paths.renewed === undefined ? undefined : await readIfThere(paths.renewed);
   const later = renewed === undefined ? undefined : renewalOf(own, renewed, authority);
@@ -140,7 +141,7 @@ export function identity(certificate: { subject: PeerCertificate['subject'] }): 
 
 async function mustRead(path: string): Promise<string> {
   const text = await readIfThere(path);
-  if (text === undefined) throw new CoveyError('not-found', `${path} is missing`, { hint: reissue });
+  if (text === undefined) throw new CoveyError('not-found', `${path} is missing.`, { hint: reissue });
   return text;
 }
 
@@ -148,17 +149,17 @@ function parse<T>(path: string, what: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    throw invalid(`${path} holds no readable ${what} in PEM`, cause);
+    throw invalid(`${path} does not contain a valid ${what} in PEM format.`, cause);
   }
 }
 
 function checkDates(path: string, certificate: X509Certificate, now: Date): void {
   if (certificate.validToDate <= now) {
-    throw invalid(`${path} expired on ${certificate.validToDate.toISOString()}`);
+    throw invalid(`${path} expired on ${certificate.validToDate.toISOString()}.`);
   }
   if (certificate.validFromDate > now) {
     throw invalid(
-      `${path} is valid only from ${certificate.validFromDate.toISOString()}; the clock says ${now.toISOString()}`,
+      `${path} is not valid before ${certificate.validFromDate.toISOString()}, and the system time is ${now.toISOString()}.`,
     );
   }
 }
@@ -205,9 +206,12 @@ export async function openLiveTls(options: {
       const { message, hint } = asCoveyError(thrown);
       now = message;
       if (now !== wrong)
-        logger.error({ hint }, `Other peers refuse this one, while the apps of this node go on: ${message}`);
+        logger.error(
+          { hint },
+          `Other peers will reject this peer, but the apps on this node keep running: ${message}`,
+        );
     }
-    if (now === '' && wrong !== '') logger.info('The certificate of this peer is well again');
+    if (now === '' && wrong !== '') logger.info('The certificate of this peer is valid again');
     wrong = now;
   }
 

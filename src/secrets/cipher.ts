@@ -36,7 +36,10 @@ export const newKey = (): SecretKey => keyOf(randomBytes(BYTES));
 /** @throws CoveyError `invalid` for what is no key */
 export function keyOf(bytes: Buffer): SecretKey {
   if (bytes.length === BYTES) return { fingerprint: createHash('sha256').update(bytes).digest('hex'), bytes };
-  throw new CoveyError('invalid', `A key of secrets has ${BYTES} bytes, not ${bytes.length}.`);
+  throw new CoveyError(
+    'invalid',
+    `An encryption key for secrets must have ${BYTES} bytes, not ${bytes.length}.`,
+  );
 }
 
 export function encrypt({ fingerprint, bytes }: SecretKey, place: Place, value: Buffer): Encrypted {
@@ -60,10 +63,14 @@ export function decrypt({ bytes }: SecretKey, place: Place, { iv, tag, data }: E
     return Buffer.concat([decipher.update(Buffer.from(data, 'base64')), decipher.final()]);
   } catch (cause) {
     const { app, name } = place;
-    throw new CoveyError('invalid', `What is kept of the secret ${name} of ${app} was changed by somebody.`, {
-      cause,
-      hint: `Set it anew: covey secret set ${app} ${name}`,
-    });
+    throw new CoveyError(
+      'invalid',
+      `Cannot decrypt the secret ${name} of ${app}: its stored value was modified.`,
+      {
+        cause,
+        hint: `Set it again with \`covey secret set ${app} ${name}\`.`,
+      },
+    );
   }
 }
 

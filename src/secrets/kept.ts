@@ -44,12 +44,12 @@ export function placeOf(key: string): Place {
 /** @throws CoveyError `invalid` */
 export function parseKept(key: string, value: string): Kept {
   const { app, name } = placeOf(key);
-  const hint = `Set it anew: covey secret set ${app} ${name}`;
+  const hint = `Set the secret again with \`covey secret set ${app} ${name}\`.`;
   return readKey(key, value, keptSchema, hint);
 }
 
 /** @throws CoveyError `invalid` */
 export function parseAgreed(value: string): AgreedKey {
-  const hint = `consul kv delete ${SECRET_KEY}: a node then makes another.`;
+  const hint = `Run \`consul kv delete ${SECRET_KEY}\`. A node then creates a new encryption key.`;
   return readKey(SECRET_KEY, value, agreedSchema, hint);
 }

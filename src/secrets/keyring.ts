@@ -32,8 +32,8 @@ export function openKeyring(state: string): Keyring {
       return Object.values(schema.parse(JSON.parse(text))).map((key) => keyOf(Buffer.from(key, 'base64')));
     } catch {
       // The cause may quote a key.
-      throw new CoveyError('invalid', `${path} is not what covey writes there.`, {
-        hint: 'Move it away: the peer then takes the keys from another node. If none has them, put it back from a backup.',
+      throw new CoveyError('invalid', `${path} is corrupt or has an unexpected format.`, {
+        hint: 'Move the file elsewhere, so that the peer fetches the keys from another node. If no node has them, restore the file from a backup.',
       });
     }
   }

@@ -2,6 +2,7 @@ import { hkdfSync, randomUUID } from 'node:crypto';
 import { SECRET_KEY, SECRET_PREFIX, SECRET_REST_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { decrypt, encrypt, type Holder, type Place, pathOf, type SecretKey } from './cipher.ts';
 import { type AgreedKey, type Kept, parseAgreed, parseKept, placeOf } from './kept.ts';
 
@@ -137,9 +138,13 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
       if (entry === undefined || kept !== undefined) return kept;
       // It was changed between the two looks, unless nothing is new.
       if (entry.modifyIndex === seen)
-        throw new CoveyError('invalid', `A part of the secret ${place.name} of ${place.app} is gone.`, {
-          hint: `Set it anew: covey secret set ${place.app} ${place.name}`,
-        });
+        throw new CoveyError(
+          'invalid',
+          `Part of the secret ${place.name} of ${place.app} is missing in Consul.`,
+          {
+            hint: `Set it again with \`covey secret set ${place.app} ${place.name}\`.`,
+          },
+        );
       seen = entry.modifyIndex;
     }
   };
@@ -155,9 +160,9 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
     const value = await open(place, kept, signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       const { app, name } = place;
-      throw new CoveyError(code, `The secret ${name} of ${app} can't be encrypted anew: ${message}`, {
+      throw new CoveyError(code, `Cannot re-encrypt the secret ${name} of ${app}: ${message}`, {
         cause: thrown,
-        hint: `Set it anew (covey secret set ${app} ${name}), or remove it (consul kv delete ${entry.key}). Then go on with covey secret rotate.`,
+        hint: `Set it again with \`covey secret set ${app} ${name}\`, or delete it with \`consul kv delete ${entry.key}\`. Then run \`covey secret rotate\` again.`,
       });
     });
     const { changed, by } = kept;
@@ -171,8 +176,8 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
     await keys.of(next, signal);
     const without = await keys.spread(next, signal);
     if (without.length > 0)
-      throw new CoveyError('refused', `Not all nodes have the new key yet: ${without.join('; ')}.`, {
-        hint: 'No secret is lost. Mend these nodes, or stop them; then call covey secret rotate again.',
+      throw new CoveyError('refused', joinSentences(['Not all nodes have the new key yet.', ...without]), {
+        hint: 'Repair or stop these nodes, then run `covey secret rotate` again. No secret is lost.',
       });
     if (agreed.next === undefined) {
       const { fingerprint, index } = agreed;

@@ -51,7 +51,7 @@ describe('formatDuration', () => {
 it('an age is none where the date has not come', () => {
   expect(formatAge(2 * HOUR)).toBe('2 h old');
   expect(formatAge(-SECOND)).toBe('0 s old');
-  expect(formatAge(-3 * HOUR)).toBe('of unknown age, as a clock was wrong that dated it 3 h from now');
+  expect(formatAge(-3 * HOUR)).toBe('of unknown age, because a wrong clock dated it 3 h in the future');
 });
 
 describe('parseRetention', () => {
@@ -68,7 +68,7 @@ describe('parseRetention', () => {
   it.each(['', '1h', '1h:', '1h:1s', '0h:1d', '1h:1.5d', '1h,1d', '-1h:1d', '1h:off', '1:2'])(
     'refuses %j',
     (text) => {
-      expect(() => parseRetention(text)).toThrow(/is no retention pattern: at least two ages/);
+      expect(() => parseRetention(text)).toThrow(/is not a valid retention pattern\. Use at least two ages/);
     },
   );
 });

@@ -28,7 +28,7 @@ describe('a fault point', () => {
     await faults.reach('run:start', signal);
     await expect(faults.reach('run:stop', signal)).rejects.toMatchObject({
       code: 'failed',
-      message: 'The fault point run:stop was reached',
+      message: 'The fault point run:stop was reached.',
     });
     await faults.reach('run:stop', signal);
   });

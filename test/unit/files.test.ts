@@ -15,7 +15,7 @@ const at = (name: string) => join(folder, name);
 it('names the file that cannot be read', async () => {
   await expect(readIfThere(folder)).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Can't read ${folder}: Error: EISDIR`),
+    message: expect.stringContaining(`Cannot read ${folder}: Error: EISDIR`),
   });
 });
 
@@ -24,7 +24,7 @@ it('names the file that cannot be written', async () => {
   const path = at('x'.repeat(250));
   await expect(writeIfChanged(path, 'text')).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Can't write ${path}: Error: ENAMETOOLONG`),
+    message: expect.stringContaining(`Cannot write ${path}: Error: ENAMETOOLONG`),
   });
   expect(await readdir(folder)).toEqual([]);
 });
@@ -33,7 +33,7 @@ it('leaves nothing beside what cannot be replaced', async () => {
   await mkdir(at('folder'));
   await expect(writeNew(at('folder'), 'text', { mode: 0o600, overwrite: true })).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Can't write ${at('folder')}`),
+    message: expect.stringContaining(`Cannot write ${at('folder')}`),
   });
   expect(await readdir(folder)).toEqual(['folder']);
 });
@@ -42,8 +42,8 @@ it('replaces nothing unless it is told to', async () => {
   await writeFile(at('file'), 'old');
   await expect(writeNew(at('file'), 'new', { mode: 0o600, overwrite: false })).rejects.toMatchObject({
     code: 'conflict',
-    message: `${at('file')} exists already`,
-    hint: 'Use --force to replace it.',
+    message: `${at('file')} already exists.`,
+    hint: 'Use `--force` to overwrite it.',
   });
   await writeNew(at('file'), 'new', { mode: 0o600, overwrite: true });
   expect(await readIfThere(at('file'))).toBe('new');

@@ -57,7 +57,9 @@ describe('a state file that nobody can read', () => {
     await writeFile(path, text);
     const file = await open(path);
     expect(file.value()).toEqual({});
-    expect(told).toEqual([`${path} is not what covey writes there: all is done once more`]);
+    expect(told).toEqual([
+      `${path} is corrupt or has an unexpected format. As a result, all is done once more`,
+    ]);
     await file.set({ a: 1 });
     expect((await open(path)).value()).toEqual({ a: 1 });
   });
@@ -66,6 +68,6 @@ describe('a state file that nobody can read', () => {
     const path = join(folder, 'folder');
     await mkdir(path);
     expect((await open(path)).value()).toEqual({});
-    expect(told).toEqual([expect.stringContaining(`Can't read ${path}: Error: EISDIR`)]);
+    expect(told).toEqual([expect.stringContaining(`Cannot read ${path}: Error: EISDIR`)]);
   });
 });

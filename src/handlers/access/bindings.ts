@@ -120,9 +120,9 @@ export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers[
   return async ({ name: given, subject, next, disable }, { signal, caller }) => {
     assertUserName(given);
     if ([subject !== '', next, disable].filter(Boolean).length !== 1)
-      throw new CoveyError('invalid', 'Specify exactly one of --subject, --next and --disable.');
+      throw new CoveyError('invalid', 'Specify exactly one of `--subject`, `--next` and `--disable`.');
     if (subject.length > MAX_SUBJECT_LENGTH)
-      throw new CoveyError('invalid', `A subject has at most ${MAX_SUBJECT_LENGTH} characters.`);
+      throw new CoveyError('invalid', `The subject must have at most ${MAX_SUBJECT_LENGTH} characters.`);
     const state = await loadBindings(kv, signal);
     const previous = bindingsIn(state, given);
     const name = matchUserName(state.userNames, given) ?? previous[0]?.name;
@@ -130,7 +130,7 @@ export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers[
     const other = state.bindings.find((each) => each.value.subject === subject && !previous.includes(each));
     if (other !== undefined) {
       throw new CoveyError('conflict', `This account is already bound to ${other.name}.`, {
-        hint: `Release it first: covey user bind ${other.name} --disable`,
+        hint: `Unbind it first with \`covey user bind ${other.name} --disable\`.`,
       });
     }
     const value: Binding = disable ? {} : { subject };
@@ -143,7 +143,10 @@ export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers[
         session !== undefined && bindingsOf([{ name: user }], state.userNames, name).length > 0,
       signal,
     );
-    logger.info({ user: name, subject, next, disable, sessions, by: caller.name }, 'A login was rebound');
+    logger.info(
+      { user: name, subject, next, disable, sessions, by: caller.name },
+      "Changed a user's account binding",
+    );
     return { name, login: next ? null : bindingMessage(value), sessions };
   };
 }

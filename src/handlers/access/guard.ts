@@ -46,7 +46,8 @@ type Streamed = (request: unknown, call: CallContext) => AsyncIterable<unknown>;
  */
 export function guard(handlers: Handlers['Cluster'], deps: GuardDeps): Handlers['Cluster'] {
   const guarded = Object.entries(deps.methods).map(([name, { requestStream, responseStream }]) => {
-    if (!Object.hasOwn(RULES, name)) throw new CoveyError('internal', `Nobody has said who may call ${name}`);
+    if (!Object.hasOwn(RULES, name))
+      throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
     const call = name as Call;
     const handler = handlers[call] as unknown as Once & Streamed;
     const wrap: (name: Call, handler: Once & Streamed, deps: GuardDeps) => Once | Streamed = requestStream
@@ -126,7 +127,7 @@ async function admit(
 
 function tenantOf({ name, tenant }: Caller): Tenant {
   if (tenant) return tenant;
-  throw new CoveyError('internal', `It is not known what the tenant ${name} may have`);
+  throw new CoveyError('internal', `The limits of the tenant ${name} are unknown.`);
 }
 
 async function admitTenant(
@@ -193,7 +194,9 @@ function findAll(about: readonly Meant[], records: Records, { name }: Tenant) {
   const fresh: string[] = [];
   for (const { mayBeNew = false, ...app } of about) {
     if (app.name === '' && app.repo === '' && app.branch === '') {
-      throw new CoveyError('invalid', 'No app is named.', { hint: 'covey apps lists them.' });
+      throw new CoveyError('invalid', 'No app was specified.', {
+        hint: 'Run `covey apps` to list the apps.',
+      });
     }
     const before = meant.at(-1)?.record;
     const place = { repo: app.repo || before?.repo_url || '', branch: app.branch || before?.branch || '' };
@@ -215,8 +218,8 @@ function findAll(about: readonly Meant[], records: Records, { name }: Tenant) {
 function assertFree({ readable }: Records, place: { repo: string; branch: string }): void {
   const isTaken = unlessMissing(() => findAppOf({ readable, unreadable: [] }, place)) !== undefined;
   if (!isTaken) return;
-  throw new CoveyError('conflict', `${place.repo} (${place.branch}) is taken.`, {
-    hint: 'Deploy another branch, or ask who runs the cluster.',
+  throw new CoveyError('conflict', `${place.repo} (${place.branch}) is already deployed by another user.`, {
+    hint: 'Deploy another branch, or ask an operator of the cluster.',
   });
 }
 

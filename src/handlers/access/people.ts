@@ -79,7 +79,9 @@ export async function revokeTokens(
 }
 
 export function noUser(name: string): CoveyError {
-  return new CoveyError('not-found', `There is no user ${name}.`, { hint: 'covey user list names them.' });
+  return new CoveyError('not-found', `There is no user ${name}.`, {
+    hint: 'Run `covey user list` to list the users.',
+  });
 }
 
 /** By the records that this node knows. */

@@ -67,18 +67,18 @@ export function createSessions({
         signal,
       );
       if (!written.ok) {
-        throw new CoveyError('refused', `The login of ${name} was changed during the sign-in.`, {
+        throw new CoveyError('refused', `The account binding of ${name} was changed during the sign-in.`, {
           hint: 'Sign in again.',
         });
       }
-      logger.info({ user: name, role, token: id, until, by }, 'Somebody has signed in');
+      logger.info({ user: name, role, token: id, until, by }, 'A user signed in');
       return text;
     },
     end: async (id, signal) => {
       const found = await loadToken(kv, id, signal);
       if (found === undefined || !('value' in found) || found.value.session === undefined) return;
       await kv.remove(`${TOKEN_PREFIX}${id}`, undefined, signal);
-      logger.info({ user: found.value.user, token: id }, 'Somebody has signed out');
+      logger.info({ user: found.value.user, token: id }, 'A user signed out');
     },
   };
 }

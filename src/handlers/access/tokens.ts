@@ -28,14 +28,14 @@ export function addToken({
     const found = await loadUser(kv, user, signal);
     if (found === undefined || !('value' in found) || found.value.removed) throw noUser(user);
     if (found.value.blocked) {
-      throw new CoveyError('refused', `${user} is blocked, and so would be the token.`, {
-        hint: `Unblock him first: covey user unblock ${user}.`,
+      throw new CoveyError('refused', `Cannot create a token for ${user}: the user is blocked.`, {
+        hint: `Run \`covey user unblock ${user}\` first.`,
       });
     }
     const pem = authority();
     if (pem === '') {
-      throw new CoveyError('refused', 'The peers have no certificates, so a token would prove nothing.', {
-        hint: 'docs/guides/node-certificates.md says how they get some.',
+      throw new CoveyError('refused', 'Cannot create a token: the peers have no TLS certificates.', {
+        hint: 'See docs/guides/node-certificates.md, "Issue certificates".',
       });
     }
     const { id, text, hash } = makeToken(pem);
@@ -53,11 +53,11 @@ export function addToken({
       signal,
     );
     if (!written.ok) {
-      throw new CoveyError('refused', `Somebody has changed ${user} meanwhile, so no token was made.`, {
+      throw new CoveyError('refused', `The user ${user} was changed concurrently, so no token was created.`, {
         hint: 'Try again.',
       });
     }
-    logger.info({ user, token: id, until: value.until, by: caller.name }, 'A token was made');
+    logger.info({ user, token: id, until: value.until, by: caller.name }, 'Created a token');
     return { token: toldToken({ name: id, index: 0, value }), text };
   };
 }
@@ -65,11 +65,14 @@ export function addToken({
 /** @throws CoveyError `invalid` */
 function assertAsked(note: string, seconds: number): void {
   if (note.length > LONGEST_NOTE) {
-    throw new CoveyError('invalid', `A note has at most ${LONGEST_NOTE} characters, not ${note.length}.`);
+    throw new CoveyError(
+      'invalid',
+      `The note must have at most ${LONGEST_NOTE} characters, not ${note.length}.`,
+    );
   }
   if (!Number.isSafeInteger(seconds) || seconds < 0 || seconds > LONGEST) {
-    throw new CoveyError('invalid', `A token can't count for ${seconds} seconds.`, {
-      hint: 'Give it up to 100 years, or 0 for one that does not end.',
+    throw new CoveyError('invalid', `${seconds} seconds is not a valid token lifetime.`, {
+      hint: 'Use at most 100 years, or 0 for a token that never expires.',
     });
   }
 }
@@ -79,12 +82,12 @@ export function removeToken({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handle
     const found = id === '' ? undefined : await loadToken(kv, id, signal);
     if (found === undefined) {
       throw new CoveyError('not-found', `There is no token ${id || '(no id given)'}.`, {
-        hint: 'covey token list has the ids.',
+        hint: 'Run `covey token list` to list the token IDs.',
       });
     }
     await kv.remove(`${TOKEN_PREFIX}${id}`, undefined, signal);
     const token = toldToken(found);
-    logger.info({ user: token.user, token: id, by: caller.name }, 'A token was taken back');
+    logger.info({ user: token.user, token: id, by: caller.name }, 'Revoked a token');
     return { token };
   };
 }

@@ -98,13 +98,13 @@ export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
     const before = await loadUser(kv, name, signal);
     const present = before && 'value' in before && before.value.removed ? undefined : before;
     if (generation === 0 && present) {
-      throw new CoveyError('conflict', `There is a user ${name} already.`, {
-        hint: `covey user set ${name} changes him.`,
+      throw new CoveyError('conflict', `The user ${name} already exists.`, {
+        hint: `Run \`covey user set ${name}\` to change the user.`,
       });
     }
     if (generation !== 0 && present?.index !== generation) {
-      throw new CoveyError('refused', `Somebody has changed or removed ${name} meanwhile.`, {
-        hint: `Look at him (covey user show ${name}), and try again.`,
+      throw new CoveyError('refused', `The user ${name} was changed or removed concurrently.`, {
+        hint: `Run \`covey user show ${name}\` to see the current settings, then try again.`,
       });
     }
     if (blocked && !present) await assertNoNode(name, deps);
@@ -124,9 +124,9 @@ export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
     const written = await kv.transaction(ops, signal);
     const index = written.ok ? written.indexes.get(key) : undefined;
     if (index === undefined) {
-      throw new CoveyError('refused', `Somebody else has just changed ${name}.`, { hint: 'Try again.' });
+      throw new CoveyError('refused', `The user ${name} was changed concurrently.`, { hint: 'Try again.' });
     }
-    logger.info({ user: name, role, blocked, by: caller.name }, 'A user was set');
+    logger.info({ user: name, role, blocked, by: caller.name }, 'Saved a user');
     return { user: told({ name, index, value }) };
   };
 }
@@ -134,8 +134,8 @@ export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
 /** @throws CoveyError `refused` for a lost certificate that would be good still */
 async function assertNoNode(name: string, { members }: UserDeps): Promise<void> {
   if (!(await members()).some((member) => member.name === name)) return;
-  throw new CoveyError('refused', `${name} is a node, whose certificate no user changes.`, {
-    hint: 'If it was stolen, make a new authority: docs/guides/node-certificates.md.',
+  throw new CoveyError('refused', `${name} is a node, and the certificate of a node cannot be blocked.`, {
+    hint: 'If the certificate was stolen, replace the CA. See docs/guides/node-certificates.md, "Stolen certificates".',
   });
 }
 
@@ -143,7 +143,9 @@ async function assertNoNode(name: string, { members }: UserDeps): Promise<void> 
 function roleOf(text: string): PersonRole {
   const role = ROLES.find((each) => each === text);
   if (role) return role;
-  throw new CoveyError('invalid', `"${text}" is no role.`, { hint: `The roles are ${ROLES.join(', ')}.` });
+  throw new CoveyError('invalid', `"${text}" is not a valid role.`, {
+    hint: `Use one of these roles: ${ROLES.join(', ')}.`,
+  });
 }
 
 /** @throws CoveyError `invalid` */
@@ -156,14 +158,18 @@ async function limitsOf(
   const limits = given?.limits;
   if (role !== 'tenant') {
     if (!limits) return undefined;
-    throw new CoveyError('invalid', `Only a tenant has limits, and ${given?.name} is to be ${role}.`);
+    throw new CoveyError(
+      'invalid',
+      `Only tenants have limits, and ${given?.name} would have the role ${role}.`,
+      { hint: 'Omit the limits, or use `--role tenant`.' },
+    );
   }
   const wanted = readLimits(limits ?? null);
   for (const pattern of wanted.repositories) assertRepositoryPattern(pattern);
   const wrong = wanted.domains.find((domain) => !DOMAIN.test(domain));
   if (wrong !== undefined) {
-    throw new CoveyError('invalid', `"${wrong}" is no domain.`, {
-      hint: 'Domains are such as shop.example.com, or *.example.com for all below it.',
+    throw new CoveyError('invalid', `"${wrong}" is not a valid domain.`, {
+      hint: 'Use a name such as shop.example.com, or *.example.com for all subdomains.',
     });
   }
   const had = (before && 'value' in before && before.value.limits?.nodes) || [];
@@ -172,8 +178,8 @@ async function limitsOf(
   const names = (await members()).map(({ name }) => name);
   const stranger = unknown.find((node) => !names.includes(node));
   if (stranger === undefined) return wanted;
-  throw new CoveyError('invalid', `No node is named ${stranger}.`, {
-    hint: `The nodes are: ${names.join(', ')}.`,
+  throw new CoveyError('invalid', `There is no node ${stranger}.`, {
+    hint: `Use one of these nodes: ${names.join(', ')}.`,
   });
 }
 
@@ -193,11 +199,11 @@ function readLimits(given: GivenLimits | null): Limits {
   });
   if (!read.success) {
     const problems = read.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
-    throw new CoveyError('invalid', `These are no limits of a tenant: ${problems.join('; ')}.`);
+    throw new CoveyError('invalid', `The tenant's limits are not valid: ${problems.join('; ')}.`);
   }
   if (firstPort <= lastPort) return read.data;
-  throw new CoveyError('invalid', `The ports ${firstPort} to ${lastPort} are none.`, {
-    hint: 'Name the lower one first.',
+  throw new CoveyError('invalid', `${firstPort}-${lastPort} is not a valid port range.`, {
+    hint: 'Specify the lower port first.',
   });
 }
 
@@ -215,7 +221,7 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
       };
       const index = await kv.cas(`${USER_PREFIX}${name}`, JSON.stringify(value), found.index, signal);
       if (index === undefined) {
-        throw new CoveyError('refused', `Somebody else has just changed ${name}, who was not removed.`, {
+        throw new CoveyError('refused', `The user ${name} was changed concurrently and was not removed.`, {
           hint: 'Try again.',
         });
       }
@@ -223,7 +229,7 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
     // From here on none of his tokens counts, nor can there be another one.
     const tokens = found ? await revokeTokens(kv, belongsTo(name), signal) : [];
     if (!found || (isRemoved && tokens.length === 0)) throw noUser(name || '(no name given)');
-    logger.info({ user: name, tokens, by: caller.name }, 'A user was removed');
+    logger.info({ user: name, tokens, by: caller.name }, 'Removed a user');
     return { name, tokens, apps: appsOf(memory, name) };
   };
 }

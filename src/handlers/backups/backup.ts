@@ -4,7 +4,8 @@ import { projectOf } from '../../app/identity.ts';
 import { idsOf } from '../../app/releases.ts';
 import type { Saved } from '../../backups/contents.ts';
 import { noteBackup, recordUploadStart } from '../../backups/last.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { noBackupStore } from '../../backups/store.ts';
+import { asCoveyError } from '../../errors.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
 import { joinSentences } from '../../output-block.ts';
 import { planSnapshot } from '../../plan/keep.ts';
@@ -38,8 +39,7 @@ export function backup(deps: Deps): Handlers['Cluster']['Backup'] {
  */
 export async function backUp(deps: Deps, app: string, asked: Asked): Promise<Saved> {
   const { signal, emit } = asked;
-  if ((await deps.backups.find(signal)) === undefined)
-    throw new CoveyError('refused', 'Nobody has said where backups go.', { hint: 'covey backup-store URL' });
+  if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   try {
     const { node, at, outcome } = await keep(deps, app, asked);
     const pulled = await pulledImages(deps, app, signal);
@@ -129,7 +129,7 @@ async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promi
 
 /** What follows the plan of the snapshots, in whose place it can't be: it holds no lock. */
 const sendingFrom = (node: string) => ({
-  ...{ id: `backup@${node}`, node, title: 'send it to the store of backups' },
+  ...{ id: `backup@${node}`, node, title: 'upload the backup' },
   afterCommit: true,
 });
 

@@ -74,14 +74,16 @@ export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreC
     for (const { kind, name, differs, bring } of planOnly ? [] : parts) {
       if (differs && !overwrite) continue;
       try {
-        if (!(await bring(signal))) warnings.push(`${kind} ${name} stays: it was changed meanwhile.`);
+        if (!(await bring(signal)))
+          warnings.push(`Skipped ${kind} ${name}: it was changed during the restore.`);
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (signal.aborted || code === 'unavailable') throw thrown;
-        warnings.push(`${kind} ${name} does not come: ${message}`);
+        warnings.push(`Cannot restore ${kind} ${name}: ${message}`);
       }
     }
-    if (!planOnly) deps.logger.info({ by: caller.name, of: backup.at }, "Consul's data came back");
+    if (!planOnly)
+      deps.logger.info({ by: caller.name, of: backup.at }, "Restored Consul's data from a backup");
     const told = parts.map(({ bring: _, ...part }) => part);
     return { ...backup, parts: [...told, ...(await lostApps(deps, data, signal))], warnings };
   };
@@ -99,8 +101,8 @@ async function chosen(
   const [first] = all;
   throw new CoveyError('not-found', "There is no such backup of Consul's data.", {
     hint: first
-      ? `The first one is of ${new Date(first.at).toISOString()}.`
-      : 'covey backup --consul makes one, and so does the schedule of covey backup-store --every.',
+      ? `The oldest backup is from ${new Date(first.at).toISOString()}.`
+      : 'Run `covey backup --consul` to create one, or schedule backups with `covey backup-store --every 1d`.',
   });
 }
 
@@ -209,7 +211,7 @@ async function secretParts(
       await vault.set(place, value, `${by}: restore`, signal);
       return true;
     };
-    const about = owner ? `of the tenant ${owner}` : '';
+    const about = owner ? `owned by the tenant ${owner}` : '';
     parts.push({ kind: 'secret', name: `${app} ${name}`, differs: kept !== undefined, about, bring });
   }
   return parts;
@@ -250,6 +252,6 @@ async function lostApps(
 ): Promise<ClusterPart[]> {
   const there = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
   const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !there.has(key));
-  const about = 'comes by covey restore --all --from-backup';
+  const about = 'restore it with `covey restore --all --from-backup`';
   return lost.map(({ key }) => ({ kind: 'app', name: key.slice(APP_PREFIX.length), differs: false, about }));
 }

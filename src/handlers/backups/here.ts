@@ -35,7 +35,7 @@ const reported = (work: (report: Report) => Promise<unknown>): AsyncGenerator<St
 const told = (work: (say: (event: StepEvent) => void) => Promise<unknown>): AsyncGenerator<StepEvent> =>
   streamed(async (emit) => {
     // What is empty nobody passes on.
-    let last: StepEvent = { percent: -1, detail: 'it goes on' };
+    let last: StepEvent = { percent: -1, detail: 'still in progress' };
     const result = await heard(
       () => emit(last),
       (said) =>

@@ -1,5 +1,6 @@
 import { PROOF_LOCK } from '../../app/keys.ts';
 import { type Answered, noteProof, PARTS, type Part } from '../../backups/proofs.ts';
+import { noBackupStore } from '../../backups/store.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import { joinSentences } from '../../output-block.ts';
@@ -30,19 +31,20 @@ export function proveBackup(deps: Deps): Handlers['Cluster']['ProveBackup'] {
  */
 export async function prove(deps: Deps, app: string, asked: Asked): Promise<Answered> {
   const { signal, emit, by } = asked;
-  if ((await deps.backups.find(signal)) === undefined)
-    throw new CoveyError('refused', 'Nobody has said where backups go.', { hint: 'covey backup-store URL' });
+  if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   const lock = await takeTurn(deps, app, asked);
   const until = AbortSignal.any([signal, lock.signal]);
   try {
     const existing = findApp(await loadRecords(deps.kv, until), app);
     const backup = (await deps.backups.list(app, until)).at(-1);
     if (backup === undefined)
-      throw new CoveyError('not-found', `There is no backup of ${app} yet.`, { hint: `covey backup ${app}` });
+      throw new CoveyError('not-found', `There is no backup of ${app} yet.`, {
+        hint: `Run \`covey backup ${app}\` to create one.`,
+      });
     const answered = await somewhere(deps, existing, backup.id, { ...asked, signal: until });
     for (const warning of readWarnings(answered)) emit(warningProgress(app, warning));
     await noteProof(deps.kv, app, { ...answered, at: backup.at });
-    deps.logger.info({ app, by, ...answered }, 'The newest backup was restored, and answers');
+    deps.logger.info({ app, by, ...answered }, 'Verified the newest backup with a test restore');
     emit({ outcome: { app, elapsedMs: answered.took } });
     return answered;
   } catch (thrown) {
@@ -89,8 +91,8 @@ async function somewhere(deps: Deps, existing: Existing, id: string, asked: Aske
       );
     }
   }
-  throw new CoveyError('refused', `No node is alive that could have a copy of ${existing.name}.`, {
-    hint: 'covey nodes shows them.',
+  throw new CoveyError('refused', `No live node can run the test restore of ${existing.name}.`, {
+    hint: 'Run `covey nodes` to check the nodes.',
   });
 }
 

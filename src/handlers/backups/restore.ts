@@ -94,9 +94,9 @@ export async function chosen(
   const isMeant = (backup: AppBackup) => (named === undefined ? backup.at <= until : backup.at === named);
   const found = (await backups.list(app, signal)).findLast(isMeant);
   if (found) return found;
-  const then = at === '' ? '' : ` of ${new Date(until).toISOString()} or before`;
+  const then = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
   throw new CoveyError('not-found', `There is no backup of ${app}${then}.`, {
-    hint: 'covey backups lists the newest of each app, covey backups APP all of one.',
+    hint: 'Run `covey backups` to list the newest backup of each app, or `covey backups APP` to list all backups of one app.',
   });
 }
 
@@ -120,9 +120,13 @@ function volumesOf(
   const there = asked.filter((volume) => backup.volumes.includes(volume));
   if (there.length > 0 && (volumes.length === 0 || there.length === asked.length)) return there;
   const when = new Date(backup.at).toISOString();
-  throw new CoveyError('refused', `The backup of ${when} has not what is asked for of ${existing.name}.`, {
-    hint: `It has ${backup.volumes.join(', ') || 'no volumes'}. What the app no longer declares needs --volume and --to.`,
-  });
+  throw new CoveyError(
+    'refused',
+    `The backup of ${existing.name} from ${when} does not contain the requested volumes.`,
+    {
+      hint: `It contains ${backup.volumes.join(', ') || 'no volumes'}. To restore a volume that the app no longer declares, use \`--volume\` and \`--to\`.`,
+    },
+  );
 }
 
 interface Loading {
@@ -140,7 +144,7 @@ async function load(
   emit: Emit,
 ): Promise<Loaded> {
   const begun = Date.now();
-  const step = { id: `load@${node}`, node, title: 'bring the backup here' };
+  const step = { id: `load@${node}`, node, title: 'download the backup' };
   const tell = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) =>
     emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - begun } });
   tell('RUNNING', '');
@@ -167,14 +171,14 @@ async function bringBack(
   const { request, backup, call } = about;
   const { app, planOnly, to, volumes } = request;
   if (to !== '' || volumes.length > 0)
-    throw new CoveyError('refused', `${app} is gone, so all of it comes back, or nothing.`, {
-      hint: 'Leave out --volume and --to. restic restore takes single files out of a backup.',
+    throw new CoveyError('refused', `${app} no longer exists, so it can only be restored completely.`, {
+      hint: 'Omit `--volume` and `--to`. To extract single files from a backup, use `restic restore`.',
     });
   const live = liveNames(await deps.members());
   const node = request.master || backup.node;
   if (!live.includes(node))
-    throw new CoveyError('refused', `${node} can't take ${app}: it is no live node.`, {
-      hint: 'Name another one: --master NODE',
+    throw new CoveyError('refused', `Cannot restore ${app} on ${node}: it is not a live node.`, {
+      hint: 'Choose another node with `--master NODE`.',
     });
   const coming = planOnly ? [] : backup.volumes;
   const loaded = await load(
@@ -194,12 +198,12 @@ async function bringBack(
   let isBack = false;
   try {
     if (record === undefined)
-      throw new CoveyError('internal', `The backup of ${app} came without its record.`);
+      throw new CoveyError('internal', `The backup of ${app} was loaded without the app's record.`);
     await operate(deps, { ...askedBy(call, request, emit), app, kind: 'deploy' }, (operation) =>
       bringToLife({ ...deps, nodes }, operation, ({ existing }) => {
         if (existing)
-          throw new CoveyError('conflict', `Somebody has just deployed ${app}.`, {
-            hint: 'Give the command again: then only its data goes back.',
+          throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
+            hint: 'Run the command again to replace only its data with the backup.',
           });
         return {
           ...wantedOf(deps, { app, node, record, live }),
@@ -232,9 +236,13 @@ function wantedOf(
 ) {
   const { repo_url: repoUrl, branch, commit = '', owner } = record;
   if (owner)
-    throw new CoveyError('refused', `${app} was an app of the tenant ${owner}, who alone may deploy it.`, {
-      hint: 'Once that is done, the same command brings back its data.',
-    });
+    throw new CoveyError(
+      'refused',
+      `${app} belonged to the tenant ${owner}, and only that tenant may deploy it.`,
+      {
+        hint: 'Ask the tenant to deploy the app, then run this command again to restore its data.',
+      },
+    );
   const slave = [record.slave, record.master].find((each) => each && each !== node && live.includes(each));
   const release = deployFolder(deployRoot, app, record).slice(deployRoot.length + 1);
   return {

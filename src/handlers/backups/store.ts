@@ -17,7 +17,7 @@ export function setBackupStore({
     const hours = askedHours(between, zone);
     const settings = await backups.set({ ...change, limit, hours }, caller.name, signal);
     const { url, every, prove, keep } = settings;
-    logger.info({ url, every, prove, keep, by: caller.name }, 'The store of backups was set');
+    logger.info({ url, every, prove, keep, by: caller.name }, 'Configured the backup store');
     return { ...replyOf(settings), warnings: settings.warnings };
   };
 }

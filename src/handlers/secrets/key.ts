@@ -21,6 +21,9 @@ export function secretKey({ encrypted, find, take }: SecretKeyDeps): Handlers['P
     }
     const key = await find(fingerprint);
     if (key) return { key: key.bytes };
-    throw new CoveyError('not-found', `This node has no key of secrets with the fingerprint ${fingerprint}.`);
+    throw new CoveyError(
+      'not-found',
+      `This node has no encryption key for secrets with the fingerprint ${fingerprint}.`,
+    );
   };
 }

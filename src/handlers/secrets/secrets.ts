@@ -36,16 +36,20 @@ export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
     assertName(name);
     const value = request.place === '' ? request.value : await tokenFor(deps, request, call);
     if (value.length === 0)
-      throw new CoveyError('invalid', `The value of ${name} is empty.`, {
-        hint: 'To be without it, remove it: covey secret remove',
+      throw new CoveyError('invalid', `The value of the secret ${name} is empty.`, {
+        hint: 'Provide a value, or remove the secret with `covey secret remove`.',
       });
     if (value.length > MOST_BYTES)
-      throw new CoveyError('invalid', `The value of ${name} is longer than ${MOST_BYTES / 1024} KB.`, {
-        hint: 'Keep what is longer in a volume.',
-      });
+      throw new CoveyError(
+        'invalid',
+        `The value of the secret ${name} is larger than ${MOST_BYTES / 1024} KB.`,
+        {
+          hint: 'Store larger data in a volume.',
+        },
+      );
     const { app, owner, record } = await appMeant(deps, request, call);
     await deps.vault.set({ app, owner, name }, value, caller.name, signal);
-    deps.logger.info({ app, by: caller.name }, `The value of ${name} was set`);
+    deps.logger.info({ app, by: caller.name }, `Set the secret ${name}`);
     const { repo_url: repo = '', branch = '' } = record ?? {};
     return { app, repo, branch, services: servicesFor(record, name) };
   };
@@ -60,13 +64,21 @@ async function tokenFor(
   { signal, caller }: CallContext,
 ): Promise<Buffer> {
   if (caller.tenant)
-    throw new CoveyError('denied', 'Tenants have no place in Consul: with it comes a look at all nodes.', {
-      hint: 'Ask an operator of the cluster to set this secret.',
-    });
+    throw new CoveyError(
+      'denied',
+      'Tenants may not create Consul tokens, because such a token can read information about all nodes.',
+      {
+        hint: 'Ask an operator of the cluster to set this secret.',
+      },
+    );
   if (!/^[a-z0-9][a-z0-9_-]{0,63}$/.test(place) || value.length > 0)
-    throw new CoveyError('invalid', `${JSON.stringify(place.slice(0, 100))} is no place in Consul.`, {
-      hint: 'It takes lower-case letters, digits, "_" and "-", at most 64, and the secret has no other value.',
-    });
+    throw new CoveyError(
+      'invalid',
+      `Cannot create a Consul token for ${JSON.stringify(place.slice(0, 100))}: the name is not valid, or a value was also provided.`,
+      {
+        hint: 'Use at most 64 lower-case letters, digits, "_" and "-" with `--consul`, and do not provide a value.',
+      },
+    );
   return Buffer.from((await openPlace(place, signal)) ?? NO_TOKEN);
 }
 
@@ -80,16 +92,16 @@ export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
     if (services.length > 0 && !force)
       throw new CoveyError(
         'refused',
-        `The running release of ${app} asks for ${name}: ${services.join(', ')}.`,
+        `The running release of ${app} uses the secret ${name} in these services: ${services.join(', ')}.`,
         {
-          hint: 'Deploy one that does not, or give --force: then these services start no more.',
+          hint: 'Deploy a release that does not use it. You can also remove it with `--force`, but these services then cannot start again.',
         },
       );
     if (!(await deps.vault.remove({ app, owner, name }, signal)))
       throw new CoveyError('not-found', `${app} has no secret ${name}.`, {
-        hint: `covey secret list ${app}`,
+        hint: `Run \`covey secret list ${app}\` to list its secrets.`,
       });
-    deps.logger.info({ app, by: caller.name }, `The value of ${name} was removed`);
+    deps.logger.info({ app, by: caller.name }, `Removed the secret ${name}`);
     return { app };
   };
 }
@@ -98,15 +110,15 @@ export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
 export function rotateSecrets({ vault, logger }: SecretsDeps): Cluster['RotateSecrets'] {
   return async (_, { signal, caller }) => {
     const done = await vault.rotate(signal);
-    logger.info({ by: caller.name, ...done }, 'All secrets are encrypted by a new key');
+    logger.info({ by: caller.name, ...done }, 'Re-encrypted all secrets with a new key');
     return done;
   };
 }
 
 function assertName(name: string): void {
   if (SECRET_NAME.test(name)) return;
-  throw new CoveyError('invalid', `No secret can be called ${JSON.stringify(name.slice(0, 100))}.`, {
-    hint: 'It takes letters, digits, ".", "_" and "-", at most 64.',
+  throw new CoveyError('invalid', `${JSON.stringify(name.slice(0, 100))} is not a valid secret name.`, {
+    hint: 'Use at most 64 letters, digits, ".", "_" and "-".',
   });
 }
 

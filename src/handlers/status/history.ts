@@ -16,8 +16,8 @@ type Named = PastOperation & { app: string };
 export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'] {
   return async ({ app, limit }, { signal }) => {
     if (limit < 0 || limit > MOST) {
-      throw new CoveyError('invalid', `${limit} operations are not to be had.`, {
-        hint: `Ask for 1 to ${MOST}.`,
+      throw new CoveyError('invalid', `${limit} is not a valid limit for the number of operations.`, {
+        hint: `Use a limit from 1 to ${MOST}.`,
       });
     }
     const { operations, problems } = app === '' ? await all() : { operations: await of(app), problems: [] };
@@ -31,8 +31,8 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
       const found = await operationsOf(kv, name, signal);
       if (found) return found;
       if (await kv.get(`${APP_PREFIX}${name}`, { signal })) return [];
-      throw new CoveyError('not-found', `There is no app ${name}, and no history of one.`, {
-        hint: 'covey apps lists the apps, covey history what was done to all.',
+      throw new CoveyError('not-found', `There is no app ${name}, and no history under that name.`, {
+        hint: 'Run `covey apps` to list the apps, or `covey history` to list the operations of all apps.',
       });
     }
 

@@ -28,12 +28,14 @@ async function masterOf(app: string, { kv }: Pick<Deps, 'kv'>, signal: AbortSign
   const found = readable.find(({ name }) => name === app);
   if (found !== undefined) return found.record.master;
   if (unreadable.some(({ name }) => name === app)) {
-    const hint = 'Name a node: --node.';
-    throw new CoveyError('invalid', `The record of ${app} cannot be read, so its master is not known.`, {
+    const hint = 'Specify a node with `--node`.';
+    throw new CoveyError('invalid', `The record of ${app} cannot be read, so its master is unknown.`, {
       hint,
     });
   }
-  throw new CoveyError('not-found', `There is no app ${app}.`, { hint: 'covey apps lists them.' });
+  throw new CoveyError('not-found', `There is no app ${app}.`, {
+    hint: 'Run `covey apps` to list the apps.',
+  });
 }
 
 export function renderHere(deps: {

@@ -139,8 +139,8 @@ export function assertMasterSpared(app: Existing, nodes: readonly NodeStatus[] |
   if (short === undefined) return;
   throw new CoveyError(
     'refused',
-    `This stops the member of ${short.service} on ${app.record.master}, and only ${short.well} of ${short.members} are well.`,
-    { hint: `covey app ${app.name} says which one is not. Mend that first.` },
+    `The operation would stop the member of ${short.service} on ${app.record.master}, and only ${short.well} of ${short.members} members are healthy.`,
+    { hint: `Run \`covey app ${app.name}\` to find the unhealthy member, and repair it first.` },
   );
 }
 
@@ -192,7 +192,7 @@ function soundness(record: AppRecord, service: string, containers: readonly Cont
   if (isDone && !isAsked(record, service)) return { state: 'up', runs: true };
   // Of one that has ended Docker still tells a health, which says nothing.
   const how = its[0]?.state;
-  const fault = how === undefined ? `${service} does not run` : `${service} is ${how}`;
+  const fault = how === undefined ? `${service} is not running` : `${service} is ${how}`;
   return { state: 'down', fault, runs: its.some(({ state }) => state === 'restarting') };
 }
 

@@ -49,12 +49,12 @@ async function tellAll(
 }
 
 function begun({ node, memory }: SeeingDeps): Occurrence {
-  const rest = memory.consulAnswers() ? '' : '; Consul does not answer there, so no operations are told';
+  const rest = memory.consulAnswers() ? '' : '; it cannot reach Consul, so operations are not reported';
   return {
     kind: 'watch.begun',
     at: Date.now(),
     node,
-    text: `${node} tells what happens${rest}`,
+    text: `${node} is streaming cluster events${rest}`,
     details: {},
   };
 }

@@ -20,26 +20,32 @@ export function files(
     const { app, path, release } = request;
     if (request.fromBackup) {
       if (release || request.snapshot)
-        throw new CoveyError('invalid', 'A backup is of volumes, and has no snapshots.');
-      deps.logger.info({ app, path, caller: caller.name }, 'Looks into a backup');
+        throw new CoveyError('invalid', 'Cannot read a snapshot or a release directory from a backup.', {
+          hint: 'Specify only a volume, and use `--at` to choose the backup.',
+        });
+      deps.logger.info({ app, path, caller: caller.name }, 'Reading files from a backup');
       return yield* inBackup(deps, request, signal);
     }
     const existing = findApp(await loadRecords(deps.kv, signal), app);
     if (release && (request.volume || request.snapshot))
-      throw new CoveyError(
-        'invalid',
-        'Ask for the files of a release or for those of a volume, not for both.',
-      );
+      throw new CoveyError('invalid', 'Specify either the release directory or a volume, not both.');
     const [volume = ''] = release ? [] : ownVolumes(existing, [request.volume]);
     const snapshot = fullSnapshotName(app, [volume], request.snapshot);
     if (snapshot !== '' && parseSnapshotName(snapshot)?.volume !== volume) {
-      throw new CoveyError('not-found', `${JSON.stringify(snapshot)} is no snapshot of ${volume}.`, {
-        hint: `covey snapshots ${app} lists them.`,
-      });
+      throw new CoveyError(
+        'not-found',
+        `${JSON.stringify(snapshot)} is not a snapshot of volume ${volume}.`,
+        {
+          hint: `Run \`covey snapshots ${app}\` to list the snapshots.`,
+        },
+      );
     }
     assertMasterAlive(existing, liveNames(await deps.members()));
     const about = { app, volume, snapshot, path, release };
-    deps.logger.info({ ...about, caller: caller.name }, `Looks into a ${release ? 'release' : 'volume'}`);
+    deps.logger.info(
+      { ...about, caller: caller.name },
+      `Reading files from a ${release ? 'release' : 'volume'}`,
+    );
     yield* deps.nodes.files(existing.record.master, about, signal);
   };
 }
@@ -54,8 +60,8 @@ async function* inBackup(
   const full = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
   const names = path.split('/').filter((name) => name !== '');
   if (full === undefined || names.some((name) => name === '.' || name === '..'))
-    throw new CoveyError('not-found', `The backup has no ${volume}${path && `/${path}`}.`, {
-      hint: `It has the volumes ${backup.volumes.join(', ')}.`,
+    throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
+      hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
     });
   for await (const found of deps.backups.look(backup.id, [full, ...names].join('/'), signal))
     yield told(found);

@@ -16,7 +16,7 @@ export function ownVolumes({ name, record }: Existing, asked: readonly string[])
   const all = snapshotted(record);
   if (all.length === 0) {
     throw new CoveyError('refused', `${name} has no replicated volumes.`, {
-      hint: 'Only volumes of the driver have snapshots: docs/reference/apps.md says how to declare one.',
+      hint: `Only volumes that use covey's BTRFS driver have snapshots. To declare one, see docs/reference/apps.md, "Volumes".`,
     });
   }
   if (asked.length === 0) return all;
@@ -24,7 +24,7 @@ export function ownVolumes({ name, record }: Existing, asked: readonly string[])
     const found = all.find((volume) => isNamed(name, volume, each));
     if (found !== undefined) return found;
     throw new CoveyError('refused', `${name} has no replicated volume ${JSON.stringify(each)}.`, {
-      hint: `Those that it has are ${all.join(', ')}. Others belong to their node, and have no snapshots.`,
+      hint: `Use one of its replicated volumes: ${all.join(', ')}. Other volumes are local to their node and have no snapshots.`,
     });
   });
   return [...new Set(full)];
@@ -42,13 +42,19 @@ export function replaceableVolumes(app: Existing, asked: readonly string[]): str
   if (meant === undefined) return ownVolumes(app, asked).filter((volume) => record.volumes.includes(volume));
   const quorum = record.balanced?.quorum;
   if (quorum === undefined)
-    throw new CoveyError('refused', `Each node of ${name} has a volume ${meant} of its own.`, {
-      hint: 'With --to a restore makes another volume of a snapshot, from which you can copy.',
-    });
+    throw new CoveyError(
+      'refused',
+      `Cannot replace volume ${meant} of ${name}: each node of the app has its own copy.`,
+      {
+        hint: 'Run `covey restore` with `--to` to restore a snapshot into another volume, and copy the data from there.',
+      },
+    );
   throw new CoveyError(
     'refused',
-    `The members of ${quorum.join(', ')} keep ${meant} the same by themselves: an earlier state of one of them alone is of no use.`,
-    { hint: 'Go back by the backups of the database itself: docs/guides/databases.md.' },
+    `Cannot replace volume ${meant} on a single node: the members of ${quorum.join(', ')} replicate its data themselves.`,
+    {
+      hint: `Restore from the database's own backups. See docs/guides/databases.md, "Backups and point-in-time recovery".`,
+    },
   );
 }
 
@@ -81,10 +87,10 @@ export function assertAlone(
     const volume = writtenVolumes(other.record).find((each) => volumes.includes(each));
     if (volume === undefined) continue;
     const hint =
-      'covey restore with --to puts a snapshot into a volume of another name, which the compose file can name then.';
+      'Run `covey restore` with `--to` to restore a snapshot into another volume, then use that volume in the compose file.';
     throw new CoveyError(
       'refused',
-      `${volume} is a volume of ${other.name} too, which would lose its data.`,
+      `Volume ${volume} is also used by ${other.name}, which would lose its data.`,
       { hint },
     );
   }
@@ -101,23 +107,23 @@ const DOCKER_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]+$/;
 export function assertFree(to: string, records: Records): void {
   assertVolumeName(to);
   if (!DOCKER_NAME.test(to)) {
-    throw new CoveyError('invalid', `Docker takes no volume named ${JSON.stringify(to)}.`, {
-      hint: 'Two or more letters, digits, "_", "." or "-", of which the first is a letter or a digit.',
+    throw new CoveyError('invalid', `${JSON.stringify(to)} is not a valid Docker volume name.`, {
+      hint: 'Use at least two letters, digits, "_", "." or "-", starting with a letter or a digit.',
     });
   }
   const owner = records.readable.find(({ record }) => volumesNamed(record).includes(to));
   if (owner) {
-    throw new CoveyError('refused', `${to} is a volume of ${owner.name}.`, {
-      hint: 'Name one that no app has; without --to a restore puts back the app’s own volumes.',
+    throw new CoveyError('refused', `Volume ${to} belongs to ${owner.name}.`, {
+      hint: "Choose a name that no app uses. To restore the app's own volumes, omit `--to`.",
     });
   }
   // One that can't be read may name any volume.
   const broken = records.unreadable[0];
   if (broken) {
-    const hint = `Correct the key app/${broken.name} in Consul.`;
+    const hint = `Correct the key \`app/${broken.name}\` in Consul.`;
     throw new CoveyError(
       'refused',
-      `Whose volume ${to} is can't be told: the record of ${broken.name} can't be read.`,
+      `Cannot check whether an app uses volume ${to}: the record of ${broken.name} cannot be read.`,
       { hint },
     );
   }

@@ -43,9 +43,13 @@ async function plan(deps: Deps, request: RestoreRequest__Output, found: Found): 
   }
   const [choice, second] = choices;
   if (choice === undefined || second !== undefined) {
-    throw new CoveyError('invalid', `${to} takes the state of one volume, not of ${choices.length}.`, {
-      hint: 'Name it with --volume.',
-    });
+    throw new CoveyError(
+      'invalid',
+      `Only one volume can be restored into volume ${to}, but ${choices.length} are selected.`,
+      {
+        hint: 'Select one with `--volume`.',
+      },
+    );
   }
   return planRestoreTo({ ...found, choices, choice, to, now });
 }
@@ -63,8 +67,8 @@ function choose(
     return newestOfEach(wanted, held, until, gone);
   }
   if (volumes.length > 0 || until !== null) {
-    throw new CoveyError('invalid', 'A snapshot by name says volume and time already.', {
-      hint: 'Leave out --volume and --at, or --snapshot.',
+    throw new CoveyError('invalid', '`--snapshot` cannot be used together with `--volume` or `--at`.', {
+      hint: 'Omit `--volume` and `--at`, because the name of a snapshot already specifies the volume and the time.',
     });
   }
   // What the app no longer declares it has no place for, but another volume has.
@@ -90,8 +94,8 @@ export function clone(deps: Deps): Handlers['Cluster']['Clone'] {
       assertFree(to, found.records);
       if (found.survey.volumes.includes(to)) {
         const { master } = found.existing.record;
-        throw new CoveyError('conflict', `${master} has a volume ${to} already.`, {
-          hint: 'Name another one.',
+        throw new CoveyError('conflict', `Volume ${to} already exists on ${master}.`, {
+          hint: 'Choose another name with `--to`.',
         });
       }
       return planClone({ ...found, volume: own, to });

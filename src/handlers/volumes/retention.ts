@@ -34,7 +34,7 @@ export async function retentionOfAll(
         const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
         return await nodes.retention(node, app, bounded);
       } catch (thrown) {
-        const held = `not known: ${asCoveyError(thrown).message}`;
+        const held = `the node could not be queried: ${asCoveyError(thrown).message}`;
         return records.flatMap(({ name, record }) =>
           retained(node, name, record).map(({ volume, pattern }) => ({
             app: name,

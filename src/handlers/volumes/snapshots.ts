@@ -76,7 +76,7 @@ export function snapshots(deps: Deps): Handlers['Cluster']['Snapshots'] {
       .toSorted((a, b) => bySnapshotDate(a.parsed, b.parsed) || (a.node < b.node ? -1 : 1));
     if (!isKnown && rows.length === 0 && problems.length === 0) {
       throw new CoveyError('not-found', `There is no app ${app}, and no snapshot of its volumes.`, {
-        hint: 'covey apps lists the apps. One that was destroyed is found by the name that it had.',
+        hint: 'Run `covey apps` to list the apps. For a destroyed app, use the full name that it had.',
       });
     }
     return { snapshots: rows.map(({ parsed: _, ...row }) => row), problems: problems.sort() };
@@ -98,7 +98,8 @@ async function ask(
   signal: AbortSignal,
 ): Promise<NodeSnapshotsReply> {
   // What Consul says of a node that is not alive.
-  if (state !== 'alive') throw new CoveyError('unavailable', `it is not alive: Consul says "${state}"`);
+  if (state !== 'alive')
+    throw new CoveyError('unavailable', `The node is not alive: Consul reports it as "${state}".`);
   return nodes.snapshots(name, about, AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]));
 }
 

@@ -220,7 +220,7 @@ it('is neither sent nor taken where it is not what it was', async () => {
   const { warnings } = await on(other, 'n2').load(store, { app: APP, owner: undefined, images }, options);
   expect(warnings).toEqual([
     aWarning('image-not-restored', {
-      message: expect.stringContaining(`${keptAs(id)} is not what the backup has, after Docker took it`),
+      message: expect.stringContaining(`${keptAs(id)}, but its layers do not match the backup.`),
     }),
   ]);
   expect(other.images.size).toBe(0);

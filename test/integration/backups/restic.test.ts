@@ -76,7 +76,7 @@ describe('a backup goes and comes back', () => {
       const wrong = { ...credentials, AWS_ACCESS_KEY_ID: 'nobody' };
       await expect(restic().exists(at(s3.url, { credentials: wrong }), signal)).rejects.toMatchObject({
         code: 'denied',
-        message: expect.stringContaining(`The store of backups ${s3.url} does not let this node in.\n    `),
+        message: expect.stringContaining(`The backup store ${s3.url} denied access to this node.\n    `),
       });
     } finally {
       await s3.stop();
@@ -106,8 +106,10 @@ it('what is in a backup can be looked at, and a file be taken', async () => {
   expect(await look('/volumes/shop_db/empty')).toEqual([]);
   expect(await look('/volumes/shop_db/no bytes')).toEqual([Buffer.alloc(0)]);
   expect(Buffer.concat((await look('/volumes/shop_db/a file')) as Buffer[]).equals(bytes)).toBe(true);
-  await expect(look('/volumes/shop_db/link')).rejects.toThrow('is neither a file nor a folder.');
-  await expect(look('/volumes/shop_db/gone')).rejects.toThrow('The backup has no /volumes/shop_db/gone.');
+  await expect(look('/volumes/shop_db/link')).rejects.toThrow('is neither a file nor a directory.');
+  await expect(look('/volumes/shop_db/gone')).rejects.toThrow(
+    'The backup does not contain /volumes/shop_db/gone.',
+  );
   await rm(join(folder, 'data'), { recursive: true });
 });
 
@@ -118,7 +120,7 @@ describe('what goes wrong is told', () => {
     const wrong = restic().exists({ ...repository, password: 'battery' }, signal);
     await expect(wrong).rejects.toMatchObject({
       code: 'refused',
-      message: `The password does not open the repository ${repository.url}.`,
+      message: `The password is wrong for the repository ${repository.url}.`,
     });
   });
 
@@ -129,7 +131,7 @@ describe('what goes wrong is told', () => {
       .exists(at(url, { credentials }), signal)
       .catch((thrown) => thrown);
     expect(error).toMatchObject({ code: 'unavailable' });
-    expect(error.message).toContain(`The store of backups ${url} does not answer.\n    `);
+    expect(error.message).toContain(`The backup store ${url} is unreachable.\n    `);
     expect(error.message).toContain('connection refused');
     expect(`${error.message} ${error.cause}`).not.toMatch(/very(%20| )secret/);
   });
@@ -174,13 +176,13 @@ describe('what goes wrong is told', () => {
       const saved = restic().save(repository, what(), { signal: AbortSignal.timeout(100_000) });
       await expect(saved).rejects.toMatchObject({
         code: 'unavailable',
-        message: expect.stringContaining(`The store of backups ${repository.url} has no room.\n    `),
+        message: expect.stringContaining(`The backup store ${repository.url} is full.\n    `),
       });
       const other = at(join(folder, `repo${count}`));
       await restic().create(other, signal);
       const { id } = await restic().save(other, what(), { signal });
       const back = restic().load(other, { id, include: ['/volumes'], into: place }, { signal });
-      await expect(back).rejects.toThrow(`There is no room for the backup in ${place}.`);
+      await expect(back).rejects.toThrow(`There is not enough free space in ${place} to restore the backup.`);
       await truncate(big);
       expect(await restic().list(repository, signal)).toEqual([]);
     } finally {
@@ -197,7 +199,7 @@ it('keeps nothing where a file could not be read', async () => {
   // Nobody can read a process's memory from its beginning.
   await symlink('/proc/self', join(broken, 'volumes'));
   const saved = restic().save(repository, { ...what(), folder: broken, paths: ['volumes/mem'] }, { signal });
-  await expect(saved).rejects.toThrow('Some files could not be read, so nothing was kept as a backup.');
+  await expect(saved).rejects.toThrow('Some files could not be read, so the backup was discarded.');
   expect(await restic().list(repository, signal)).toEqual([]);
 });
 

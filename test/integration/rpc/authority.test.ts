@@ -24,7 +24,7 @@ describe('the authority of a cluster', () => {
     cleanup.add(() => stop(0));
     await expect(authorityOf(at(port), pinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
-      message: `127.0.0.1:${port} is no peer of the cluster that the token is for`,
+      message: `127.0.0.1:${port} is not a node of the cluster that issued the token.`,
     });
     // Also who knows the right one already tells his token to nobody else.
     const token = createPeople().tokenFor({ name: 'bob', role: 'viewer' });
@@ -39,7 +39,7 @@ describe('the authority of a cluster', () => {
     await stop(0);
     await expect(authorityOf(at(port), pinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining(`Can't connect to 127.0.0.1:${port}: `),
+      message: expect.stringContaining(`Cannot connect to 127.0.0.1:${port}: `),
     });
   });
 
@@ -49,7 +49,7 @@ describe('the authority of a cluster', () => {
     const { port, stop } = await startServer(alice, { Cluster: { Apps: apps } }, people.admission);
     cleanup.add(() => stop(0));
     await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toThrow(
-      /unsuitable certificate purpose|not that of a peer/,
+      /unsuitable certificate purpose|is not a node certificate/,
     );
   });
 });
@@ -60,6 +60,6 @@ test('a peer that takes no tokens any more is named as such', async () => {
   await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
     // Another one may, as while a cluster is upgraded.
     code: 'unavailable',
-    message: `127.0.0.1:${port} takes no tokens`,
+    message: `127.0.0.1:${port} does not accept tokens.`,
   });
 });

@@ -44,7 +44,7 @@ describe('a token', () => {
     expect(await connection.call(healthMethods.Check, { service: '' })).toEqual({ status: 'SERVING' });
     await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({
       code: 'denied',
-      message: 'bob (viewer) may not call /covey.v1.Peer/Hello',
+      message: 'bob (viewer) may not call /covey.v1.Peer/Hello.',
     });
   });
 
@@ -95,7 +95,8 @@ describe('a token', () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     await expect(holder(port, made(token)).call(clusterMethods.Apps, {})).rejects.toMatchObject({
       code: 'denied',
-      message: 'This call shows neither a certificate of the cluster nor a token that is good',
+      message:
+        'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
       hint: expect.stringContaining('covey login'),
     });
     const stream = holder(port, made(token)).stream(clusterMethods.Watch, {});
@@ -338,7 +339,7 @@ describe('who may not go on', () => {
     people.change('bob', { name: 'bob', role: 'monitor' });
     await expect(stream.next()).rejects.toMatchObject({
       code: 'denied',
-      message: 'What bob may do has changed during this call',
+      message: 'The permissions of bob changed during the call.',
     });
     expect((await connection.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
   });
@@ -349,11 +350,11 @@ test('of what strangers do the log says little', async () => {
   const logger = { info: vi.fn(), warn } as unknown as Logger;
   const { port } = await startWithToken({ Cluster: { Apps: apps } }, { logger });
   for (const headers of [{}, bearing('wrong'), {}]) await answerOf(await rawSession(port), APPS, headers);
-  const fields = { why: 'No token was shown', code: 'denied', from: '127.0.0.1' };
-  expect(warn.mock.calls).toEqual([[fields, 'Refused a call']]);
+  const fields = { why: 'The request has no token.', code: 'denied', from: '127.0.0.1' };
+  expect(warn.mock.calls).toEqual([[fields, 'Rejected a gRPC call']]);
 });
 
 test('a version of grpc-js that would let strangers pass is noticed at the start', () => {
   const wrong = () => guard(new Server(), { plaintext: false, warn: () => undefined });
-  expect(wrong).toThrow('This version of grpc-js takes its calls in another way');
+  expect(wrong).toThrow('This version of grpc-js is not supported');
 });

@@ -24,27 +24,32 @@ test.each([
 });
 
 test.each([
-  ['no name', {}, { sub: '1', email: 'a@b.c' }, 'it gives no "preferred_username".'],
+  ['no name', {}, { sub: '1', email: 'a@b.c' }, 'the claim "preferred_username" is missing.'],
   [
     'a name that no user can have',
     {},
     { preferred_username: 'anna@example.com' },
-    "who can't be a user of this",
+    'is not a valid user name for this',
   ],
   [
     'another domain',
     { domain: 'example.com' },
     { preferred_username: 'anna@evil.com' },
-    "who can't be a user",
+    'is not a valid user name',
   ],
   [
     'one that ends like it',
     { domain: 'example.com' },
     { preferred_username: 'a@evil-example.com' },
-    "who can't",
+    'is not a valid user name',
   ],
-  ['a domain alone', { domain: 'example.com' }, { preferred_username: 'example.com' }, "who can't be a user"],
-  ['no domain at all', { domain: 'example.com' }, { preferred_username: 'anna' }, "who can't be a user"],
+  [
+    'a domain alone',
+    { domain: 'example.com' },
+    { preferred_username: 'example.com' },
+    'is not a valid user name',
+  ],
+  ['no domain at all', { domain: 'example.com' }, { preferred_username: 'anna' }, 'is not a valid user name'],
   [
     'an address that may be of somebody else',
     { user: 'email', domain: 'example.com' },
@@ -89,7 +94,7 @@ test('accepts a Google account of the organization, and a Gmail account, which h
 
 test('denies a domain that equals the configured one only after Unicode case folding', () => {
   const claims = { preferred_username: 'anna@wor\u212A.example' };
-  expect(() => personIn(claims, { ...naming, domain: 'work.example' })).toThrow("who can't be a user");
+  expect(() => personIn(claims, { ...naming, domain: 'work.example' })).toThrow('is not a valid user name');
 });
 
 test('identifies an account by issuer and subject, and denies one without them', () => {

@@ -40,8 +40,8 @@ describe('a certificate', () => {
 
   test('of who is blocked or removed, or can not be read, is refused', () => {
     expect(() => operator('bert')).toThrow('bert is blocked.');
-    expect(() => operator('gone')).toThrow('gone is no user of this cluster any more');
-    expect(() => operator('broken')).toThrow('broken is refused');
+    expect(() => operator('gone')).toThrow('gone is no longer a user of this cluster');
+    expect(() => operator('broken')).toThrow('Access is denied for broken');
   });
 
   test('of a node may do everything, whatever the users are', () => {
@@ -68,21 +68,21 @@ describe('a token', () => {
 
   test('that has ended, was taken back or has another secret is refused', () => {
     expect(() => show(made.text, now + 1_000)).toThrow(
-      `The token ${made.id} has ended on 2026-03-01T10:00:01.000Z.`,
+      `The token ${made.id} expired on 2026-03-01T10:00:01.000Z.`,
     );
-    expect(() => show(other.text)).toThrow(`The token ${other.id} is not good`);
+    expect(() => show(other.text)).toThrow(`The token ${other.id} is not valid`);
     const { secret } = readToken(other.text);
     const wrong = readPeople({
       users: { agency: '{"role": "admin"}' },
       tokens: { [made.id]: JSON.stringify({ user: 'agency', hash: hashOf(secret) }) },
     });
-    expect(() => recognise(wrong, { token: made.text }, now)).toThrow('is not good');
+    expect(() => recognise(wrong, { token: made.text }, now)).toThrow('is not valid');
   });
 
   test.each([
     ['blocked', '{"role": "tenant", "blocked": true}', 'agency is blocked'],
-    ['removed', '{"role": "tenant", "removed": true}', 'agency is no user'],
-    ['unknown', undefined, 'agency is no user'],
+    ['removed', '{"role": "tenant", "removed": true}', 'agency is no longer a user'],
+    ['unknown', undefined, 'agency is no longer a user'],
   ])('of a user who is %s is refused', (_, agency, why) => {
     const tokens = { [made.id]: JSON.stringify({ user: 'agency', hash }) };
     const known = readPeople({ users: agency === undefined ? {} : { agency }, tokens });
@@ -108,8 +108,8 @@ describe('a name that differs from a user only in case', () => {
   test.each([
     ['is blocked', { anna: blocked }, 'anna is blocked.'],
     ['is blocked, even if the exact name is a user', { anna: blocked, Anna: '{"role": "admin"}' }, 'blocked'],
-    ['was removed', { anna: '{"role": "viewer", "removed": true}' }, 'is no user of this cluster any more'],
-    ['is unreadable', { anna: '{' }, 'anna is refused'],
+    ['was removed', { anna: '{"role": "viewer", "removed": true}' }, 'is no longer a user of this cluster'],
+    ['is unreadable', { anna: '{' }, 'Access is denied for anna'],
     [
       'is ambiguous',
       { anna: '{"role": "viewer"}', ANNA: '{"role": "admin"}' },
@@ -129,6 +129,6 @@ describe('a name that differs from a user only in case', () => {
 
   test('is denied in a certificate if that user is blocked or removed', () => {
     expect(() => operator('Bert')).toThrow('bert is blocked.');
-    expect(() => operator('GONE')).toThrow('gone is no user of this cluster any more.');
+    expect(() => operator('GONE')).toThrow('gone is no longer a user of this cluster.');
   });
 });

@@ -82,5 +82,5 @@ test('no pattern allows nothing, and many stars take no time', () => {
 
 test.each(['', 'git.example.com', 'https://git.example.com/../x', 'a b/c', 'file:///x', 'x/%'])(
   '"%s" is no pattern',
-  (pattern) => expect(() => assertRepositoryPattern(pattern)).toThrow('is no pattern of repositories'),
+  (pattern) => expect(() => assertRepositoryPattern(pattern)).toThrow('is not a valid repository pattern'),
 );

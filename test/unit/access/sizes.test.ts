@@ -14,5 +14,5 @@ test.each([
 });
 
 test.each(['', '0', '4X', '-1G', '4 G 5', '99999999P'])('"%s" is none', (text) => {
-  expect(() => parseSize(text)).toThrow(`"${text}" is no size.`);
+  expect(() => parseSize(text)).toThrow(`"${text}" is not a valid size.`);
 });

@@ -47,7 +47,7 @@ describe('a token', () => {
       return [`${before}${after}`, `${before}${letter === '0' ? '1' : '0'}${after}`];
     });
     for (const each of ['', 'covey_', text.toUpperCase(), `${text} ${text}`, ...mangled]) {
-      expect(() => readToken(each)).toThrow(/^This is no token of covey, or not the whole of one$/);
+      expect(() => readToken(each)).toThrow(/^The token is incomplete or is not a covey token\.$/);
     }
   });
 });
@@ -64,5 +64,5 @@ it('makes the pin that openssl makes', () => {
 });
 
 it('says what is no authority', () => {
-  expect(() => makeToken('nothing')).toThrow("The authority's certificate (ca.pem) can not be read");
+  expect(() => makeToken('nothing')).toThrow('Cannot read the CA certificate (ca.pem).');
 });

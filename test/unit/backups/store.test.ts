@@ -90,7 +90,7 @@ describe('where backups go', () => {
     const other = world(one.kept);
     await expect(other.set()).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining('has backups of another cluster, the last of '),
+      message: expect.stringContaining('contains backups of another cluster. The newest one was created on '),
     });
     expect(await other.store.find(signal)).toBeUndefined();
     const adopted = await other.set({ adopt: true });
@@ -98,24 +98,28 @@ describe('where backups go', () => {
   });
 
   it.each<[string, Partial<StoreChange>, string]>([
-    ['a short password', { password: 'short' }, 'The password of the backups has less than 8 characters.'],
+    [
+      'a short password',
+      { password: 'short' },
+      'The password of the backup store must have at least 8 characters.',
+    ],
     [
       'a credential nobody knows',
       { credentials: { LD_PRELOAD: 'x' } },
-      'No store of backups asks for "LD_PRELOAD".',
+      '"LD_PRELOAD" is not a supported backup store credential.',
     ],
     [
       'a relative CA path',
       { credentials: { RESTIC_CACERT: 'ca.pem' } },
-      'RESTIC_CACERT is not the absolute path',
+      '`RESTIC_CACERT` must be the absolute path',
     ],
-    ['an interval that is none', { every: 'often' }, '"often" is no interval'],
-    ['a proof at no interval', { prove: 'weekly' }, '"weekly" is no interval'],
-    ['no place at all', { url: '' }, 'Nobody has said where backups go.'],
+    ['an interval that is none', { every: 'often' }, '"often" is not a valid interval'],
+    ['a proof at no interval', { prove: 'weekly' }, '"weekly" is not a valid interval'],
+    ['no place at all', { url: '' }, 'No backup store is configured.'],
     [
       'a folder that is not there',
       { url: '/nowhere/backups' },
-      'The peer of n1 sees no folder /nowhere/backups.',
+      'The peer on n1 cannot find the directory /nowhere/backups.',
     ],
   ])('is not changed by %s', async (_, change, message) => {
     await expect(one.set(change)).rejects.toThrow(message);
@@ -135,7 +139,7 @@ describe('where backups go', () => {
     });
     await one.set();
     const late = early.set({ ...CHANGE, url: '', every: '1d' }, 'bob', signal);
-    await expect(late).rejects.toThrow('Somebody else has just changed where backups go.');
+    await expect(late).rejects.toThrow('The settings of the backup store were changed concurrently.');
     expect((await store.find(signal))?.every).toBe('off');
   });
 
@@ -143,8 +147,8 @@ describe('where backups go', () => {
     await one.set();
     for (const key of one.kv.entries.keys()) if (key.startsWith('covey/secrets/')) one.kv.entries.delete(key);
     await expect(one.store.open(signal)).rejects.toMatchObject({
-      message: "The password of the backups can't be read in Consul: it is gone",
-      hint: `Set it anew: covey backup-store ${CHANGE.url}`,
+      message: 'Cannot read the password of the backup store from Consul: The secret is missing.',
+      hint: `Set it again with \`covey backup-store ${CHANGE.url}\`.`,
     });
   });
 });
@@ -163,7 +167,7 @@ it.each([
   ['backups', false],
 ])('%s may be a place for backups: %s', (url, isGood) => {
   if (isGood) expect(() => assertUrl(url)).not.toThrow();
-  else expect(() => assertUrl(url)).toThrow("Backups can't go to ");
+  else expect(() => assertUrl(url)).toThrow('is not a valid backup store URL.');
   if (!isGood) expect(() => assertUrl(url)).not.toThrow('secret');
 });
 

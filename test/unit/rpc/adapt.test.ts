@@ -16,7 +16,7 @@ test('who shows a certificate without a role gets nowhere', async () => {
     getPath: () => '/covey.v1.Cluster/Apps',
   }) as unknown as Parameters<typeof adapted>[0];
   const answer = await new Promise((resolve) => adapted(call, resolve));
-  const details = 'A caller without a role may not call /covey.v1.Cluster/Apps';
+  const details = 'A caller without a role may not call /covey.v1.Cluster/Apps.';
   expect(answer).toMatchObject({ code: status.PERMISSION_DENIED, details });
   expect(failures).toEqual([details]);
 });

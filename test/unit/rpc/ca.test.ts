@@ -97,7 +97,7 @@ describe('issue', () => {
     await initCa({ dir: at('ca') });
     await expect(issue({ name, role: 'peer', dir: at('ca'), out: at('x') })).rejects.toMatchObject({
       code: 'invalid',
-      message: `"${name}" can't be the name in a certificate`,
+      message: `"${name}" is not a valid name for a certificate.`,
     });
   });
 
@@ -112,7 +112,7 @@ describe('issue', () => {
     await writeFile(at('ca', 'ca.key'), await readFile(at('other', 'ca.key')));
     await expect(issue(request)).rejects.toMatchObject({
       code: 'invalid',
-      message: expect.stringContaining('not the key'),
+      message: expect.stringContaining('ca.key does not match ca.pem'),
     });
     await writeFile(at('ca', 'ca.key'), 'nonsense');
     await expect(issue(request)).rejects.toMatchObject({ code: 'invalid' });
@@ -120,7 +120,7 @@ describe('issue', () => {
       issue({ ...request, dir: at('other'), now: new Date(Date.now() + 11 * year) }),
     ).rejects.toMatchObject({
       code: 'invalid',
-      message: expect.stringMatching(/The certificate authority in .* expired on/),
+      message: expect.stringMatching(/The CA in .* expired on/),
     });
   });
 });
@@ -138,7 +138,7 @@ describe('loadTls', () => {
     ['another role', { expect: { role: 'operator' } }, 'node.pem is for the role "peer"'],
     ['an expired certificate', { now: new Date(Date.now() + 3 * year) }, 'node.pem expired on 20'],
     ['an expired authority', { now: new Date(Date.now() + 11 * year) }, 'ca.pem expired on'],
-    ['a clock that is behind', { now: new Date(Date.now() - year) }, 'ca.pem is valid only from'],
+    ['a clock that is behind', { now: new Date(Date.now() - year) }, 'ca.pem is not valid before'],
   ] as const)('refuses %s', async (_, options, message) => {
     await cluster();
     await expect(loadTls(files('n1'), options)).rejects.toMatchObject({
@@ -152,18 +152,22 @@ describe('loadTls', () => {
     await initCa({ dir: at('other') });
     await issue({ name: 'node1', role: 'peer', dir: at('other'), out: at('n2') });
     const mixed = (change: object) => loadTls({ ...files('n1'), ...change });
-    await expect(mixed({ ca: at('n2', 'ca.pem') })).rejects.toThrow(/not issued by the authority/);
-    await expect(mixed({ key: at('n2', 'node.key') })).rejects.toThrow(/is not the key of/);
-    await expect(mixed({ ca: at('n1', 'node.pem') })).rejects.toThrow(/not the certificate of an authority/);
+    await expect(mixed({ ca: at('n2', 'ca.pem') })).rejects.toThrow(/not issued by the CA/);
+    await expect(mixed({ key: at('n2', 'node.key') })).rejects.toThrow(/does not match the certificate/);
+    await expect(mixed({ ca: at('n1', 'node.pem') })).rejects.toThrow(/is not a CA certificate/);
     await writeFile(at('junk'), 'junk');
-    await expect(mixed({ cert: at('junk') })).rejects.toThrow(/junk holds no readable certificate in PEM/);
-    await expect(mixed({ key: at('junk') })).rejects.toThrow(/junk holds no readable private key in PEM/);
+    await expect(mixed({ cert: at('junk') })).rejects.toThrow(
+      /junk does not contain a valid certificate in PEM/,
+    );
+    await expect(mixed({ key: at('junk') })).rejects.toThrow(
+      /junk does not contain a valid private key in PEM/,
+    );
     await expect(mixed({ key: at('none') })).rejects.toMatchObject({
       code: 'not-found',
-      message: `${at('none')} is missing`,
+      message: `${at('none')} is missing.`,
     });
     await expect(mixed({ cert: at('n1', 'ca.pem'), ca: at('n1', 'ca.pem') })).rejects.toThrow(
-      /says no name \(CN\) and role|is not the key of/,
+      /must specify a name \(CN\) and a role|does not match the certificate/,
     );
   });
 });

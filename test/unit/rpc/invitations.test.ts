@@ -41,7 +41,7 @@ it('lets who knows the ticket in, once', async () => {
   taken.end('OK\n');
   expect(await text(client)).toBe('OK\n');
   expect(await text(say(`CONNECT ${ticket}\n`))).toBe('');
-  expect(refused).toEqual(['its ticket is not known']);
+  expect(refused).toEqual(['unknown ticket']);
 });
 
 it.each([Buffer.from([0x16, 3, 1, 2, 0]), Buffer.from('GET / HTTP/1.1')])(
@@ -64,7 +64,7 @@ it('cuts who says nothing', () => {
   const silent = new Socket();
   greet(silent);
   vi.advanceTimersByTime(10_000);
-  expect([silent.destroyed, refused]).toEqual([true, ['nothing came within 10 s']]);
+  expect([silent.destroyed, refused]).toEqual([true, ['no handshake received within 10 s']]);
 });
 
 it('lets a guest come as late as he likes, until he is given up', async () => {
@@ -79,6 +79,6 @@ it('lets a guest come as late as he likes, until he is given up', async () => {
   giving.abort();
   await expect(never.socket).rejects.toMatchObject({ code: 'cancelled' });
   expect(await text(say(`CONNECT ${never.ticket}\n`))).toBe('');
-  expect(refused).toEqual(['its ticket is not known']);
+  expect(refused).toEqual(['unknown ticket']);
   await expect(invite(AbortSignal.abort()).socket).rejects.toMatchObject({ code: 'cancelled' });
 });

@@ -82,7 +82,10 @@ describe("the transport's own errors", () => {
     [status.UNKNOWN, 'internal'],
   ] as const)('status %i is %s and names the peer', (code, expected) => {
     const error = received({ code, details: 'why', metadata: new Metadata() });
-    expect(fromServiceError(error, 'node2')).toMatchObject({ code: expected, message: 'node2: why' });
+    expect(fromServiceError(error, 'node2')).toMatchObject({
+      code: expected,
+      message: 'The call to node2 failed: why.',
+    });
   });
 
   test('lose the words of the library', () => {
@@ -90,7 +93,7 @@ describe("the transport's own errors", () => {
       'No connection established. Last error: Error: connect ECONNREFUSED 10.0.0.1:7700. Resolution note: ';
     const error = received({ code: status.UNAVAILABLE, details, metadata: new Metadata() });
     expect(fromServiceError(error, 'node2').message).toBe(
-      "node2: can't connect: connect ECONNREFUSED 10.0.0.1:7700.",
+      'Cannot connect to node2: connect ECONNREFUSED 10.0.0.1:7700.',
     );
   });
 });

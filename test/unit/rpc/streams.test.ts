@@ -39,7 +39,7 @@ it('is not opened without certificates', async () => {
   const target = { host: '127.0.0.1', port: 1, name: 'node2' };
   await expect(openStream(target, { tls: undefined, protocol })).rejects.toMatchObject({
     code: 'refused',
-    message: 'Without certificates there is no stream to node2 (127.0.0.1:1)',
+    message: 'Cannot open a data stream to node2 (127.0.0.1:1) without TLS certificates.',
   });
 });
 
@@ -49,11 +49,11 @@ it('is not waited for where nobody listens, or who listens says nothing', async 
     openStream(silent, { tls, protocol, times: { connect: 5_000, greeting: 50 } }),
   ).rejects.toMatchObject({
     code: 'unavailable',
-    message: `node2 (127.0.0.1:${silent.port}) does not answer (waited 0.05 s)`,
+    message: `node2 (127.0.0.1:${silent.port}) did not respond within 0.05 s.`,
   });
   await expect(openStream({ ...silent, port: 1 }, { tls, protocol })).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining("Can't connect to node2 (127.0.0.1:1): connect ECONNREFUSED"),
+    message: expect.stringContaining('Cannot connect to node2 (127.0.0.1:1): connect ECONNREFUSED'),
   });
 });
 
@@ -75,7 +75,7 @@ it('is not taken by a peer that does not know it', async () => {
   );
   await expect(openStream(other, { tls, protocol })).rejects.toMatchObject({
     code: 'not-found',
-    message: `node2 (127.0.0.1:${other.port}) does not speak covey-test/1`,
-    hint: 'It may run another version of covey.',
+    message: `node2 (127.0.0.1:${other.port}) does not support the protocol covey-test/1.`,
+    hint: 'Run `covey version` to check whether the peer runs another version of covey.',
   });
 });

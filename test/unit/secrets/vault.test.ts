@@ -71,7 +71,7 @@ it('a value that was put in the place of another one is not read', async () => {
   ]) {
     kv.write(`covey/secrets/${other.app}/${other.owner ?? '-'}/${other.name}`, kept);
     await expect(value(other)).rejects.toThrow(
-      `What is kept of the secret ${other.name} of ${other.app} was`,
+      `Cannot decrypt the secret ${other.name} of ${other.app}: its stored value was modified.`,
     );
   }
 });
@@ -86,7 +86,9 @@ it('what belongs to no value is removed, with each change and at the end', async
   await Promise.all([1, 2, 3, 4].map(() => vault.set(place, long, 'alice', signal)));
   expect([rests().length, (await value())?.equals(long)]).toEqual([1, true]);
   kv.entries.delete(rests()[0] ?? '');
-  await expect(value()).rejects.toThrow('A part of the secret db-password of shop_master.ddb14 is gone.');
+  await expect(value()).rejects.toThrow(
+    'Part of the secret db-password of shop_master.ddb14 is missing in Consul.',
+  );
   await vault.set(place, long, 'alice', signal);
   expect(await vault.remove(place, signal)).toBe(true);
   expect([rests(), await value(), await vault.remove(place, signal)]).toEqual([[], undefined, false]);
@@ -161,7 +163,7 @@ it('is as before while a node lacks the new key, and no value is encrypted by it
   without.push('node2: it is off');
   await expect(vault.rotate(signal)).rejects.toMatchObject({
     code: 'refused',
-    message: 'Not all nodes have the new key yet: node2: it is off.',
+    message: 'Not all nodes have the new key yet. node2: it is off.',
   });
   expect([agreed(), await value()]).toEqual([before, VALUE]);
 });
@@ -224,7 +226,7 @@ it('a value whose key is lost is named, and can be set anew', async () => {
   await vault.set({ ...place, name: 'other' }, VALUE, 'alice', signal);
   await expect(vault.rotate(signal)).rejects.toMatchObject({
     code: 'unavailable',
-    message: "The secret db-password of shop_master.ddb14 can't be encrypted anew: nobody gives it",
+    message: 'Cannot re-encrypt the secret db-password of shop_master.ddb14: nobody gives it',
   });
   await vault.set(place, VALUE, 'alice', signal);
   await vault.rotate(signal);

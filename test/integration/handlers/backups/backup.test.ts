@@ -48,7 +48,7 @@ describe('a backup', () => {
   it('that fails is noted with its reason, and the last good one stays known', async () => {
     await expect(cluster.backup()).rejects.toMatchObject({
       code: 'refused',
-      message: 'Nobody has said where backups go.',
+      message: 'No backup store is configured.',
     });
     await cluster.set();
     await cluster.backup();
@@ -66,7 +66,9 @@ describe('a backup', () => {
   it('is not made where secrets would touch a disk', async () => {
     const other = await backupCluster({ memory: disk.path });
     await other.set();
-    await expect(other.backup()).rejects.toThrow('is on a disk, and secrets would pass through it.');
+    await expect(other.backup()).rejects.toThrow(
+      'is not an in-memory file system, so secrets would be written to disk.',
+    );
   });
 
   it('takes the place of those that are too old, and never of the newest', async () => {
@@ -186,13 +188,13 @@ describe('a restore from a backup', () => {
     const { restore, read, did } = cluster;
     await expect(restore({ at: '2001-01-01' })).rejects.toMatchObject({
       code: 'not-found',
-      message: `There is no backup of ${APP} of 2001-01-01T23:59:59.999Z or before.`,
+      message: `There is no backup of ${APP} from 2001-01-01T23:59:59.999Z or earlier.`,
     });
     await expect(restore({ volumes: ['other'] })).rejects.toMatchObject({ code: 'refused' });
     cluster.kv.write(`app/${APP}`, JSON.stringify({ ...cluster.record(), volumes: ['shop_new'] }));
     await expect(restore()).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining(`has not what is asked for of ${APP}.`),
+      message: expect.stringMatching(`of ${APP} from \\S+ does not contain the requested volumes`),
     });
     expect([did, await read()]).toEqual([[], 'second']);
   });
@@ -216,7 +218,9 @@ describe('a restore from a backup', () => {
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), owner: 'agency' }));
     await backup();
     await lose();
-    await expect(restore({ master: 'n1' })).rejects.toThrow('was an app of the tenant agency, who alone');
+    await expect(restore({ master: 'n1' })).rejects.toThrow(
+      'belonged to the tenant agency, and only that tenant',
+    );
     expect((await vault.list({ app: APP, owner: 'agency' }, signal)).size).toBe(0);
   });
 
@@ -224,18 +228,20 @@ describe('a restore from a backup', () => {
     const { restore, lose } = cluster;
     await lose();
     await expect(restore({ master: 'n9' })).rejects.toMatchObject({
-      message: `n9 can't take ${APP}: it is no live node.`,
+      message: `Cannot restore ${APP} on n9: it is not a live node.`,
     });
     await expect(restore({ volumes: ['data'] })).rejects.toMatchObject({
-      message: `${APP} is gone, so all of it comes back, or nothing.`,
+      message: `${APP} no longer exists, so it can only be restored completely.`,
     });
     const { kv, world, contents } = cluster;
     const what = { app: APP, id: 'abc', volumes: [], whole: false };
     await expect(contents.get('n1')?.load(what, { signal, report: () => undefined })).rejects.toThrow(
-      `There is no backup abc of ${APP} any more.`,
+      `The backup abc of ${APP} no longer exists.`,
     );
     const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });
     world.meanwhile = () => kv.write(`app/${APP}`, record);
-    await expect(restore({ master: 'n1' })).rejects.toThrow(`Somebody has just deployed ${APP}.`);
+    await expect(restore({ master: 'n1' })).rejects.toThrow(
+      `Another operation deployed ${APP} during the restore.`,
+    );
   });
 });

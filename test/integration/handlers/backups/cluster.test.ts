@@ -107,7 +107,7 @@ describe("Consul's data", () => {
       ['maintenance', 'shop_master.ddb14', ''],
       ['secret', 'shop_master.ddb14 key', ''],
       ['backups', 'schedule', 'every 1d, keep 1d:1w'],
-      ['app', 'shop_master.ddb14', 'comes by covey restore --all --from-backup'],
+      ['app', 'shop_master.ddb14', 'restore it with `covey restore --all --from-backup`'],
     ]);
     expect(fresh.kv.entries.has('covey/users/anna')).toBe(false);
     await fresh.restore({ id: plan.id ?? '' });
@@ -128,7 +128,7 @@ describe("Consul's data", () => {
     onTestFinished(() => void vi.useRealTimers());
     old.clock.doubt = 'its clock is 366 d ahead of n2';
     expect((await old.backup()).warnings).toEqual([
-      "Expired backups were not removed: This node can't tell how old they are: its clock is 366 d ahead of n2.",
+      'Expired backups were not removed: This node cannot determine the age of the backups: its clock is 366 d ahead of n2.',
     ]);
     expect(await old.own.list(signal)).toHaveLength(2);
     old.clock.doubt = null;
@@ -147,7 +147,7 @@ describe("Consul's data", () => {
       return cas(key, ...more);
     };
     const { warnings } = await fresh.restore();
-    expect(warnings).toEqual(['maintenance shop_master.ddb14 does not come: not for this token']);
+    expect(warnings).toEqual(['Cannot restore maintenance shop_master.ddb14: not for this token']);
     expect([fresh.kv.entries.get('covey/follow/broken')?.value, await fresh.value(KEY)]).toEqual([
       '{',
       'secret value',
@@ -195,7 +195,7 @@ describe("Consul's data", () => {
     await old.backup();
     await expect(old.restore({ at: '2020-01-01' })).rejects.toMatchObject({
       message: none,
-      hint: expect.stringContaining('The first one is of 20'),
+      hint: expect.stringContaining('The oldest backup is from 20'),
     });
   });
 
@@ -203,7 +203,7 @@ describe("Consul's data", () => {
     const key = `covey/secrets/${KEY.app}/-/${KEY.name}`;
     old.kv.write(key, 'broken');
     expect((await old.backup()).warnings).toEqual([
-      expect.stringContaining(`The secret key of ${KEY.app} is not in it: The key ${key} in Consul`),
+      expect.stringContaining(`The secret key of ${KEY.app} is not in the backup: The key ${key} in Consul`),
     ]);
   });
 });

@@ -110,7 +110,7 @@ describe('a backup that is to prove itself', () => {
       message: `There is no backup of ${APP} yet.`,
     });
     cluster.kv.entries.delete('covey/backup-store');
-    await expect(prove()).rejects.toThrow('Nobody has said where backups go.');
+    await expect(prove()).rejects.toThrow('No backup store is configured.');
   });
 
   it('is tried by the next node where one has no room, and by none where all are away', async () => {
@@ -121,7 +121,7 @@ describe('a backup that is to prove itself', () => {
     expect(asked).toEqual(['n2', 'n1']);
     cluster.restic.size = size;
     for (const name of ['n1', 'n2']) cluster.of(name).isOff = true;
-    await expect(prove()).rejects.toThrow(`No node is alive that could have a copy of ${APP}.`);
+    await expect(prove()).rejects.toThrow(`No live node can run the test restore of ${APP}.`);
   });
 
   it('needs its release and its secrets', async () => {

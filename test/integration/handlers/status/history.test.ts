@@ -90,11 +90,11 @@ describe('what a peer tells of it', () => {
     expect(await ask(APP)).toEqual({ operations: [], problems: [] });
     await expect(ask('nope')).rejects.toMatchObject({
       code: 'not-found',
-      message: 'There is no app nope, and no history of one.',
+      message: 'There is no app nope, and no history under that name.',
     });
     await expect(ask('', 1_001)).rejects.toMatchObject({
       code: 'invalid',
-      message: '1001 operations are not to be had.',
+      message: '1001 is not a valid limit for the number of operations.',
     });
   });
 });

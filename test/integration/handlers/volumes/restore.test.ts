@@ -203,12 +203,20 @@ describe('a restore', () => {
     [
       'a name and a time',
       { snapshots: [`${DB}@2026-01-01T00:00:00.000000`], at: '1h' },
-      { code: 'invalid', message: 'A snapshot by name says volume and time already.' },
+      { code: 'invalid', message: '`--snapshot` cannot be used together with `--volume` or `--at`.' },
     ],
     ['a path', { snapshots: [`${DB}@../../etc`] }, { code: 'invalid' }],
     ['a path as target', { to: '../x' }, { code: 'invalid' }],
-    ['what Docker refuses', { to: '_x' }, { code: 'invalid', message: 'Docker takes no volume named "_x".' }],
-    ['an app’s volume as target', { to: DB }, { code: 'refused', message: `${DB} is a volume of ${APP}.` }],
+    [
+      'what Docker refuses',
+      { to: '_x' },
+      { code: 'invalid', message: '"_x" is not a valid Docker volume name.' },
+    ],
+    [
+      'an app’s volume as target',
+      { to: DB },
+      { code: 'refused', message: `Volume ${DB} belongs to ${APP}.` },
+    ],
   ])('is refused for %s', async (_, request, error) => {
     await expect(cluster().restore(request)).rejects.toMatchObject(error);
     expect([await read(), await journal()]).toEqual(['bad', undefined]);
@@ -221,12 +229,12 @@ describe('a restore', () => {
     await store.snapshot('other');
     await expect(cluster().restore({ to: 'rescue' })).rejects.toMatchObject({
       code: 'invalid',
-      message: 'rescue takes the state of one volume, not of 2.',
+      message: 'Only one volume can be restored into volume rescue, but 2 are selected.',
     });
     await kv.put('app/broken', '{');
     await expect(cluster().restore({ to: 'rescue', volumes: ['db'] })).rejects.toMatchObject({
       code: 'refused',
-      message: "Whose volume rescue is can't be told: the record of broken can't be read.",
+      message: 'Cannot check whether an app uses volume rescue: the record of broken cannot be read.',
     });
     await kv.remove('app/broken');
     await kv.put(`app/${APP}`, JSON.stringify({ ...record, volumes: [] }));

@@ -54,7 +54,7 @@ it('a clone is writable, and takes nobody’s place', async () => {
   expect(await read()).toBe('now');
   await expect(clone({ to: 'trial' })).rejects.toMatchObject({
     code: 'conflict',
-    message: 'n1 has a volume trial already.',
+    message: 'Volume trial already exists on n1.',
   });
   await expect(clone({ to: DB })).rejects.toMatchObject({ code: 'refused' });
   expect(await read('trial')).toBe('tried');

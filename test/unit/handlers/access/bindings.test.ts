@@ -115,18 +115,18 @@ test('a sign-in that overlaps a rebinding gets no session', async () => {
   await rebind('bob', { subject: '2' });
   const session = { name: 'bob', role: undefined, by: 'id', milliseconds: 1_000, binding };
   await expect(sessions.begin(session, signal)).rejects.toThrow(
-    'The login of bob was changed during the sign-in.',
+    'The account binding of bob was changed during the sign-in.',
   );
   expect(await kv.list('covey/tokens/')).toEqual([]);
 });
 
 test.each([
-  ['bob', {}, 'Specify exactly one of --subject, --next and --disable.'],
+  ['bob', {}, 'Specify exactly one of `--subject`, `--next` and `--disable`.'],
   ['bob', { next: true, subject: '2' }, 'Specify exactly one'],
-  ['bob', { subject: 'x'.repeat(256) }, 'A subject has at most 255 characters.'],
+  ['bob', { subject: 'x'.repeat(256) }, 'The subject must have at most 255 characters.'],
   ['bob', { subject: '1' }, 'This account is already bound to eve.'],
   ['carl', { next: true }, 'There is no user carl.'],
-  ['../x', { next: true }, "can't be the name of a user"],
+  ['../x', { next: true }, 'is not a valid user name'],
 ])('rejects binding %s with %j', async (name, how, message) => {
   const { nameOf, rebind } = cluster('bob');
   await nameOf('1', 'eve', 'viewer');

@@ -57,7 +57,7 @@ test('each call of the proto file has a rule, and one without stops the peer', (
   const methods = { ...clusterMethods, Invented: { requestStream: false, responseStream: false } };
   const { cluster } = guarded();
   expect(() => guard(cluster, { methods } as unknown as Parameters<typeof guard>[1])).toThrow(
-    'Nobody has said who may call Invented',
+    'No access rule is defined for the call Invented.',
   );
 });
 
@@ -74,7 +74,7 @@ describe.each(calls)('%s', (call) => {
       await expect(asked).rejects.toMatchObject({
         code: 'denied',
         message: expect.stringMatching(
-          new RegExp(`^${role} has the role ${role} and may not .+ takes the role `),
+          new RegExp(`^${role} has the role ${role} and may not .+ This requires the role `),
         ),
         hint: expect.stringContaining(`covey user set ${role} --role`),
       });

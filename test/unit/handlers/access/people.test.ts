@@ -82,24 +82,27 @@ describe('a user', () => {
   test('is changed only as he was seen', async () => {
     const { set, list } = cluster();
     const { generation = 0 } = await set({ name: 'anna', role: 'viewer' });
-    await expect(set({ name: 'anna', role: 'admin' })).rejects.toThrow('There is a user anna already.');
+    await expect(set({ name: 'anna', role: 'admin' })).rejects.toThrow('The user anna already exists.');
     await set({ name: 'anna', role: 'operator', generation });
     await expect(set({ name: 'anna', role: 'admin', generation })).rejects.toThrow(
-      'Somebody has changed or removed anna meanwhile.',
+      'The user anna was changed or removed concurrently.',
     );
     expect(await list()).toMatchObject([{ role: 'operator' }]);
   });
 
   test.each([
-    [{ name: 'a b', role: 'viewer' }, `"a b" can't be the name of a user.`],
-    [{ name: 'anna', role: 'king' }, '"king" is no role.'],
-    [{ name: 'anna', role: 'viewer', limits: {} }, 'Only a tenant has limits, and anna is to be viewer.'],
-    [tenant({ repositories: ['x'] }), '"x" is no pattern of repositories.'],
-    [tenant({ domains: ['http://x'] }), '"http://x" is no domain.'],
-    [tenant({ nodes: ['n1', 'n3'] }), 'No node is named n3.'],
-    [tenant({ apps: -1 }), 'These are no limits of a tenant: apps: '],
-    [tenant({ firstPort: 0, lastPort: 5 }), 'These are no limits of a tenant: ports.0: '],
-    [tenant({ firstPort: 9, lastPort: 5 }), 'The ports 9 to 5 are none.'],
+    [{ name: 'a b', role: 'viewer' }, '"a b" is not a valid user name.'],
+    [{ name: 'anna', role: 'king' }, '"king" is not a valid role.'],
+    [
+      { name: 'anna', role: 'viewer', limits: {} },
+      'Only tenants have limits, and anna would have the role viewer.',
+    ],
+    [tenant({ repositories: ['x'] }), '"x" is not a valid repository pattern.'],
+    [tenant({ domains: ['http://x'] }), '"http://x" is not a valid domain.'],
+    [tenant({ nodes: ['n1', 'n3'] }), 'There is no node n3.'],
+    [tenant({ apps: -1 }), "The tenant's limits are not valid: apps: "],
+    [tenant({ firstPort: 0, lastPort: 5 }), "The tenant's limits are not valid: ports.0: "],
+    [tenant({ firstPort: 9, lastPort: 5 }), '9-5 is not a valid port range.'],
   ])('%o is refused, and changes nothing', async (user, message) => {
     const { set, kv } = cluster();
     await expect(set(user)).rejects.toMatchObject({
@@ -113,7 +116,7 @@ describe('a user', () => {
     const { set, kv } = cluster();
     const lost = { name: 'n1', role: 'admin', blocked: true };
     await expect(set(lost)).rejects.toMatchObject({
-      ...{ code: 'refused', message: 'n1 is a node, whose certificate no user changes.' },
+      ...{ code: 'refused', message: 'n1 is a node, and the certificate of a node cannot be blocked.' },
     });
     expect(kv.entries.size).toBe(0);
     // Somebody may be called like one.
@@ -127,7 +130,7 @@ describe('a user', () => {
     const [anna] = await list();
     expect(anna).toMatchObject({
       name: 'anna',
-      error: expect.stringContaining('The user anna can not be read: '),
+      error: expect.stringContaining('Cannot read the user anna: '),
     });
     await set({ name: 'anna', role: 'viewer', generation: anna?.generation });
     expect(await list()).toMatchObject([{ name: 'anna', role: 'viewer' }]);
@@ -180,9 +183,7 @@ describe('a token', () => {
   test('that can not be read is shown, and can be taken back', async () => {
     const { tokens: all, takeBack, kv } = cluster();
     kv.write('covey/tokens/abc', '{}');
-    expect(await all()).toMatchObject([
-      { error: expect.stringContaining('The token abc can not be read: ') },
-    ]);
+    expect(await all()).toMatchObject([{ error: expect.stringContaining('Cannot read the token abc: ') }]);
     await takeBack('abc');
     expect(await all()).toEqual([]);
   });
@@ -196,15 +197,17 @@ describe('a token', () => {
       );
     expect(await refused(add('ci'))).toBe('not-found: There is no user ci.');
     await set({ name: 'ci', role: 'viewer', blocked: true });
-    expect(await refused(add('ci'))).toBe('refused: ci is blocked, and so would be the token.');
+    expect(await refused(add('ci'))).toBe('refused: Cannot create a token for ci: the user is blocked.');
     expect(await refused(add('ci', { note: 'x'.repeat(201) }))).toBe(
-      'invalid: A note has at most 200 characters, not 201.',
+      'invalid: The note must have at most 200 characters, not 201.',
     );
-    expect(await refused(add('ci', { seconds: -1 }))).toBe("invalid: A token can't count for -1 seconds.");
+    expect(await refused(add('ci', { seconds: -1 }))).toBe(
+      'invalid: -1 seconds is not a valid token lifetime.',
+    );
     const plain = cluster({ ca: '' });
     await plain.set({ name: 'ci', role: 'viewer' });
     expect(await refused(plain.add('ci'))).toContain(
-      'The peers have no certificates, so a token would prove nothing.',
+      'Cannot create a token: the peers have no TLS certificates.',
     );
   });
 });

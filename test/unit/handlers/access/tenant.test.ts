@@ -72,7 +72,7 @@ describe('a tenant sees', () => {
 
   test('as it happens what becomes of its apps and of nodes', async () => {
     const happened = [
-      { kind: 'watch.begun', node: 'n1', text: 'n1 tells what happens' },
+      { kind: 'watch.begun', node: 'n1', text: 'n1 is streaming cluster events' },
       {
         kind: 'container.died',
         app: own,
@@ -132,11 +132,11 @@ describe('before anything begins it is refused', () => {
   test.each([
     [
       { repo: 'https://git.example.com/rival/x' },
-      'agency may not deploy from https://git.example.com/rival/x: its repositories are git.example.com/agency/*.',
+      'agency may not deploy from https://git.example.com/rival/x. Allowed repositories: git.example.com/agency/*.',
       '--repo',
     ],
-    [{ master: 'n3' }, 'agency may not use the node n3: its nodes are n1, n2.', '--node'],
-    [{ slave: 'n3' }, 'agency may not use the node n3: its nodes are n1, n2.', '--node'],
+    [{ master: 'n3' }, 'agency may not use the node n3. Allowed nodes: n1, n2.', '--node'],
+    [{ slave: 'n3' }, 'agency may not use the node n3. Allowed nodes: n1, n2.', '--node'],
   ])('to deploy with %o', async (more, message, flag) => {
     for (const [name, request] of [
       ['Deploy', deploy(more)],
@@ -156,7 +156,7 @@ describe('before anything begins it is refused', () => {
   test('to look into the folder of a release, which has more than its repository', async () => {
     const peer = guarded();
     await expect(callBy('agency', peer, 'Files', { app: own, release: true })).rejects.toMatchObject({
-      ...{ code: 'denied', message: 'agency may not look into the folders of releases.' },
+      ...{ code: 'denied', message: 'agency may not read files from release directories.' },
     });
     expect(peer.called).toEqual([]);
   });
@@ -164,7 +164,7 @@ describe('before anything begins it is refused', () => {
   test('to have more apps than it may, and not to deploy one again', async () => {
     const peer = guarded({}, { more: 1 });
     await expect(callBy('agency', peer, 'Deploy', deploy())).rejects.toThrow(
-      'agency may not have another app: it has 2 of 2.',
+      'agency has reached the app limit: 2 of 2 in use.',
     );
     await callBy('agency', peer, 'Deploy', deploy({ repo: 'https://git.example.com/agency/shop' }));
     expect(peer.called).toHaveLength(1);
@@ -236,9 +236,12 @@ test('what somebody else has deployed is taken, and no more is told', async () =
   const peer = guarded();
   const request = deploy({ repo: 'https://git.example.com/rival/bank' });
   await expect(callBy('agency', peer, 'Deploy', request)).rejects.toMatchObject({
-    ...{ code: 'conflict', message: 'https://git.example.com/rival/bank (master) is taken.' },
+    ...{
+      code: 'conflict',
+      message: 'https://git.example.com/rival/bank (master) is already deployed by another user.',
+    },
   });
-  await expect(callBy('agency', peer, 'App', { app: '' })).rejects.toThrow('No app is named.');
+  await expect(callBy('agency', peer, 'App', { app: '' })).rejects.toThrow('No app was specified.');
 });
 
 test.each([

@@ -55,7 +55,7 @@ it('lists who asks for what, what is missing, and no value', async () => {
     { name: 'key', changed: 0, by: '', services: ['web'] },
     { name: 'spare', changed: expect.any(Number), by: 'alice', services: [] },
   ]);
-  expect(said.join('')).toContain('The value of db-password was set');
+  expect(said.join('')).toContain('Set the secret db-password');
   expect(said.join('') + JSON.stringify(await list())).not.toContain('horse');
 });
 
@@ -85,9 +85,9 @@ it('what was kept for an app stays with whose it was, whoever has the name next'
 });
 
 it.each([
-  [{ name: '../x' }, 'No secret can be called "../x".'],
-  [{ value: Buffer.alloc(0) }, 'The value of a is empty.'],
-  [{ value: Buffer.alloc(512_001) }, 'The value of a is longer than 500 KB.'],
+  [{ name: '../x' }, '"../x" is not a valid secret name.'],
+  [{ value: Buffer.alloc(0) }, 'The value of the secret a is empty.'],
+  [{ value: Buffer.alloc(512_001) }, 'The value of the secret a is larger than 500 KB.'],
   [{ repo: '-x', branch }, 'Repository "-x": it starts with a dash'],
 ])('refuses %j', async (wrong, message) => {
   const { set, list } = cluster({ deployed: false });
@@ -101,7 +101,7 @@ it('what the running release asks for is removed by force alone', async () => {
   await set({ ...about, ...given }, call);
   await expect(remove({ ...about, force: false }, call)).rejects.toMatchObject({
     code: 'refused',
-    message: `The running release of ${app} asks for db-password: web, db.`,
+    message: `The running release of ${app} uses the secret db-password in these services: web, db.`,
   });
   await remove({ ...about, force: true }, call);
   expect((await list())?.[0]).toMatchObject({ name: 'db-password', changed: 0 });

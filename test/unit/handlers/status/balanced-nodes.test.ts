@@ -65,11 +65,11 @@ describe('an app on several nodes', () => {
   });
 
   it.each<[string, ContainerStatus[], string, string[]]>([
-    ['nothing there', [], 'n3: down, web does not run', ['service-down shop n3 web']],
+    ['nothing there', [], 'n3: down, web is not running', ['service-down shop n3 web']],
     [
       'a container of another app alone',
       [{ ...web, app: 'blog' }],
-      'n3: down, web does not run',
+      'n3: down, web is not running',
       ['service-down shop n3 web'],
     ],
     [
@@ -110,7 +110,7 @@ describe('an app on several nodes', () => {
     const shop = record(['n1', 'n2'], ['web', 'db']);
     expect(await states([node('n1', [web, db]), node('n2', [db])], shop)).toEqual([
       'n1: up',
-      'n2: down, web does not run',
+      'n2: down, web is not running',
     ]);
   });
 
@@ -210,7 +210,10 @@ describe('a database whose members decide by majority', () => {
     const memory = memoryOf({ nodes, records: { shop: postgres } });
     const shop = { name: 'shop', index: 1, record: parseRecord('shop', postgres) };
     const stop = () => assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as Plan);
-    if (isRefused) expect(stop).toThrow(/^This stops the member of db on n1, and only \d of 3 are well/);
+    if (isRefused)
+      expect(stop).toThrow(
+        /^The operation would stop the member of db on n1, and only \d of 3 members are healthy/,
+      );
     else expect(stop).not.toThrow();
   });
 

@@ -96,7 +96,7 @@ test('the files of the release that runs, and not of a volume at once', async ()
   expect(JSON.parse(log.at(-1) ?? '')).toMatchObject({ app: APP, release: true, caller: 'anna' });
   await expect(ask({ ...release, path: `../${VOLUME}/orders` })).rejects.toMatchObject({ code: 'invalid' });
   for (const both of [{ volume: 'db' }, { snapshot: SNAPSHOT }])
-    await expect(ask({ ...release, ...both })).rejects.toThrow('or for those of a volume, not for both');
+    await expect(ask({ ...release, ...both })).rejects.toThrow('the release directory or a volume, not both');
 });
 
 test('nothing but its own volumes and their snapshots', async () => {
@@ -104,7 +104,7 @@ test('nothing but its own volumes and their snapshots', async () => {
   await expect(ask({ volume: 'blogmaster12345_db' })).rejects.toMatchObject({ code: 'refused' });
   await expect(ask({ volume: '' })).rejects.toMatchObject({ code: 'refused' });
   for (const snapshot of ['blogmaster12345_db@2026-03-01T09:00:00.000000', `../${SNAPSHOT}`, VOLUME])
-    await expect(ask({ snapshot })).rejects.toThrow(`is no snapshot of ${VOLUME}.`);
+    await expect(ask({ snapshot })).rejects.toThrow(`is not a snapshot of volume ${VOLUME}.`);
   await expect(cluster('failed').ask({})).rejects.toMatchObject({ code: 'refused' });
 });
 
@@ -116,10 +116,10 @@ test('those of a backup, also where the app is gone', async () => {
     { data: Buffer.from(`b1 ${VOLUME}`) },
   ]);
   expect(JSON.parse(log.at(-1) ?? '')).toMatchObject({ app: APP, caller: 'anna' });
-  await expect(ask({ ...backup, volume: 'other' })).rejects.toThrow('The backup has no other.');
-  await expect(ask({ ...backup, path: '../x' })).rejects.toThrow('The backup has no db/../x.');
+  await expect(ask({ ...backup, volume: 'other' })).rejects.toThrow('The backup does not contain other.');
+  await expect(ask({ ...backup, path: '../x' })).rejects.toThrow('The backup does not contain db/../x.');
   await expect(ask({ ...backup, app: 'gone' })).rejects.toThrow('There is no backup of gone.');
   await expect(ask({ ...backup, release: true })).rejects.toThrow(
-    'A backup is of volumes, and has no snapshots.',
+    'Cannot read a snapshot or a release directory from a backup.',
   );
 });

@@ -23,7 +23,7 @@ it.each<[string, object, boolean]>([
 ])('what a volume holds is not replaced where another app %s: %#', (_, more, isRefused) => {
   const records = { readable: [shop, app('blog', more)], unreadable: [] };
   const replace = (volume: string) => () => assertAlone(shop, [volume], records);
-  if (isRefused) expect(replace('data')).toThrow(/data is a volume of blog too/);
+  if (isRefused) expect(replace('data')).toThrow(/data is also used by blog/);
   else expect(replace('data')).not.toThrow();
   expect(replace('shop_db')).not.toThrow();
 });
@@ -59,7 +59,7 @@ it.each<[string, string[], string[]]>([
       expect.objectContaining({
         code: 'refused',
         message:
-          'The members of db keep shop_data the same by themselves: an earlier state of one of them alone is of no use.',
+          'Cannot replace volume shop_data on a single node: the members of db replicate its data themselves.',
       }),
     );
   },
@@ -72,5 +72,7 @@ it('other volumes of such an app are as any', () => {
 it('a volume that each node has for itself is snapshotted, looked into and copied, but not put back', () => {
   const agent = app('shop', { balanced: { ...balanced, quorum: undefined }, schedules });
   for (const each of [agent, existing([])]) expect(ownVolumes(each, ['data'])).toEqual(['shop_data']);
-  expect(() => replaceableVolumes(agent, [])).toThrow('Each node of shop has a volume shop_data of its own.');
+  expect(() => replaceableVolumes(agent, [])).toThrow(
+    'Cannot replace volume shop_data of shop: each node of the app has its own copy.',
+  );
 });

@@ -59,7 +59,13 @@ it('all masters and slaves are asked, and one that does not answer is told', asy
   } as unknown as Pick<Deps, 'nodes' | 'bounds'>;
   expect(await retentionOfAll(deps, [app('shop')], 'shop', signal)).toEqual([
     { app: 'shop', volume: 'db', node: 'node1', pattern, snapshots: 1, remove: [], held: '' },
-    { app: 'shop', volume: 'db', node: 'node2', pattern, held: 'not known: node2 is away' },
+    {
+      app: 'shop',
+      volume: 'db',
+      node: 'node2',
+      pattern,
+      held: 'the node could not be queried: node2 is away',
+    },
   ]);
   expect(asked).toEqual([
     ['node1', 'shop'],

@@ -65,7 +65,7 @@ describe('the snapshots of an app', () => {
       mark: 'before-restore',
       newest: false,
     });
-    expect(problems).toEqual(['n3: it is not alive: Consul says "failed"']);
+    expect(problems).toEqual(['n3: The node is not alive: Consul reports it as "failed".']);
     expect(asked[0]).toEqual({ project: 'shopmasterddb14', volumes: ['elsewhere'] });
   });
 
@@ -78,7 +78,7 @@ describe('the snapshots of an app', () => {
 
   it('of a node that hangs are not known, and it is named', async () => {
     const { problems } = await cluster({ n1: {} }, known).list(APP);
-    expect(problems).toEqual(['n2: n2 hangs', 'n3: it is not alive: Consul says "failed"']);
+    expect(problems).toEqual(['n2: n2 hangs', 'n3: The node is not alive: Consul reports it as "failed".']);
   });
 
   it('are refused where there is nothing to tell', async () => {
