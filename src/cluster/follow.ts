@@ -36,10 +36,7 @@ export function lastKnownIn(folder: string, logger: Pick<Logger, 'error'>): Last
     load: () =>
       loadState(path, {
         schema: stored,
-        loss: mayBeLost(
-          logger,
-          'the last known records are lost here; no replicated volume is mounted until Consul tells them',
-        ),
+        loss: mayBeLost(logger, 'no replicated volume can be mounted until the records are read from Consul'),
       }),
     save: async (sources) => {
       const write = async () => {
@@ -70,8 +67,10 @@ export async function followSources(
   };
   const callbacks = {
     onError: (thrown: unknown) =>
-      deps.logger.warn(`Consul does not answer; what was last known holds: ${asCoveyError(thrown).message}`),
-    onRecover: () => deps.logger.info('Consul answers again'),
+      deps.logger.warn(
+        `Using the cached records because Consul is unreachable: ${asCoveyError(thrown).message}`,
+      ),
+    onRecover: () => deps.logger.info('Consul is reachable again'),
   };
   const follow = async (
     prefix: string,

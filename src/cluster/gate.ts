@@ -121,14 +121,15 @@ export function createGate(
     if (await tell(kv, untold, signal))
       logger.error(
         { app: untold.app },
-        'Consul has no record of it, or an older one: the last known one counts (covey records)',
+        'Using the last known record of the app because its record in Consul is missing or outdated. ' +
+          'Run `covey records` to resolve the conflict.',
       );
   }
 
   async function tellMaintained(said: Maintained, known: Maintained): Promise<void> {
     const apps = await writeMaintainedBack(kv, said, known, signal);
     if (apps.length > 0)
-      logger.error({ apps }, 'Consul had forgotten their maintenance, or its end: it was written back');
+      logger.error({ apps }, 'Restored the maintenance state of apps because Consul had lost it');
   }
 
   /** Never fails. */
@@ -138,7 +139,9 @@ export function createGate(
         return await telling();
       } catch (thrown) {
         if (signal.aborted) return;
-        logger.warn(`What only this node knows is told later: ${asCoveyError(thrown).message}`);
+        logger.warn(
+          `Cannot write the cached state back to Consul, will retry: ${asCoveyError(thrown).message}`,
+        );
         await sleep(retry, signal);
       }
     }

@@ -1,3 +1,4 @@
+import { joinSentences } from '../output-block.ts';
 import { createWatched } from '../watched.ts';
 import { isEarly, type View } from './view.ts';
 
@@ -46,7 +47,7 @@ export function createServed(): Served {
         if (generation === 0 ? reached !== undefined : !(reached !== undefined && reached >= generation))
           return undefined;
         const refused = served.quarantines.filter((each) => each.app === app);
-        return refused.map(({ error }) => error).join('; ');
+        return joinSentences(refused.map(({ error }) => error));
       }, signal),
     quarantines: () => now.get()?.quarantines ?? [],
     generation: () => Math.max(0, ...(now.get()?.generations.values() ?? [])),

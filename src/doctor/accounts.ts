@@ -23,24 +23,28 @@ export interface StoreMount {
 }
 
 export function accountChecks(source: AccountSource): Check[] {
-  return checks('ls -ld /deploy /var/lib/covey /var/lib/buttervolume /etc/covey/covey.yml', {
-    accounts: async () =>
-      together([
-        judgeFolders(await source.folders()),
-        judgeSettings(await source.settings()),
-        judgeMount(await source.mount()),
-      ]),
-  });
+  return checks(
+    'Run `ls -ld /deploy /var/lib/covey /var/lib/buttervolume /etc/covey/covey.yml` to check the permissions.',
+    {
+      accounts: async () =>
+        together([
+          judgeFolders(await source.folders()),
+          judgeSettings(await source.settings()),
+          judgeMount(await source.mount()),
+        ]),
+    },
+  );
 }
 
 const isOpen = ({ mode }: Place): boolean => (mode & 0o007) !== 0;
 
 export function judgeFolders(folders: readonly Place[]): Finding {
   const open = folders.filter(isOpen).map(({ path }) => path);
-  if (open.length === 0) return ok('other accounts of this machine get into no folder of apps');
+  if (open.length === 0) return ok('other local users cannot access the directories of apps');
   return warning(
-    `every account of this machine gets into ${open.join(', ')}, with the data and passwords of apps`,
-    `chmod o= ${open.join(' ')} (containers are not touched by that; who needs it gets it by a group: chgrp)`,
+    `every local user can access the data and passwords of apps in ${open.join(', ')}`,
+    `Run \`chmod o= ${open.join(' ')}\`. This does not affect containers. If a user needs access, ` +
+      'grant it through a group with `chgrp`.',
   );
 }
 
@@ -50,7 +54,7 @@ const SECRET = /^\s*webhooks\s*:|\b(?:token|secret)["']?\s*:/m;
 export function judgeSettings(settings: (Place & { text: string }) | undefined): Finding {
   if (settings === undefined || !isOpen(settings) || !SECRET.test(settings.text)) return ok('');
   const { path } = settings;
-  return warning(`${path} holds secrets, and every account of this machine can read it`, `chmod 600 ${path}`);
+  return warning(`${path} contains secrets, and every local user can read it`, `Run \`chmod 600 ${path}\`.`);
 }
 
 export function judgeMount(mount: StoreMount | undefined): Finding {
@@ -58,11 +62,17 @@ export function judgeMount(mount: StoreMount | undefined): Finding {
   if (mount === undefined || missing.length === 0) return ok('');
   const { root, file } = mount;
   const options = missing.join(',');
+  const commands = [
+    ...(file === undefined ? [] : [`chmod 600 ${file}`]),
+    `mount -o remount,${options} ${root}`,
+    `sed -i -E 's#^(\\S+\\s+${root}\\s+\\S+\\s+\\S+)#\\1,${options}#' /etc/fstab`,
+    'docker restart covey-peer',
+  ];
   return warning(
-    `${root} is mounted without ${options}: a program that an app leaves in a volume may have root's rights on this machine`,
-    `${file === undefined ? '' : `chmod 600 ${file}; `}mount -o remount,${options} ${root}; ` +
-      `sed -i -E 's#^(\\S+\\s+${root}\\s+\\S+\\s+\\S+)#\\1,${options}#' /etc/fstab; docker restart covey-peer ` +
-      `(it holds for containers that start later; where an app needs setuid programs or devices in its volumes: mount -o remount,suid,dev ${root}, ` +
-      'and the same in /etc/fstab)',
+    `${root} is mounted without ${options}, ` +
+      'so a program that an app writes to a volume could gain root privileges on this node',
+    `Run \`${commands.join('; ')}\`. This applies to containers that start afterwards. ` +
+      'If an app needs setuid programs or devices in its volumes, ' +
+      `run \`mount -o remount,suid,dev ${root}\` and set the same options in /etc/fstab.`,
   );
 }

@@ -31,8 +31,9 @@ const NOW = 14 * DAY;
 export function certificateChecks(source: CertificateSource | undefined): Check[] {
   if (source === undefined) {
     const hint =
-      'take insecure and tls.enabled out of /etc/covey/covey.yml; see docs/guides/node-certificates.md, "Issue certificates"';
-    const finding = warning('the peer speaks plaintext: whoever reaches its port controls it', hint);
+      'Remove `insecure` and `tls.enabled` from /etc/covey/covey.yml. ' +
+      'See docs/guides/node-certificates.md, "Issue certificates".';
+    const finding = warning("TLS is disabled: anyone who can reach the peer's port controls the peer", hint);
     return checks(hint, { certificates: async () => finding });
   }
   const issue = reissue(source);
@@ -46,16 +47,18 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
 function reissue({ node, address }: CertificateSource): string {
   const san = address === undefined ? '' : ` --san ${address}`;
   return (
-    'renew those of all nodes by covey ca renew (docs/guides/node-certificates.md, "Renewal"), or reissue this one on the machine that has ca.key: ' +
-    `covey ca issue ${node} --dir DIR --out OUT${san} --force, and copy OUT to /etc/covey/tls`
+    'Run `covey ca renew` to renew the certificates of all nodes. ' +
+    'See docs/guides/node-certificates.md, "Renewal". To reissue only this one, ' +
+    `run \`covey ca issue ${node} --dir DIR --out OUT${san} --force\` on the machine that has ca.key, ` +
+    'and copy OUT to /etc/covey/tls.'
   );
 }
 
 export function judgeRunning(node: string, isLoaded: boolean): Finding {
-  if (isLoaded) return ok(`authority, certificate and key belong together, and are those of ${node}`);
+  if (isLoaded) return ok(`the CA, certificate and key match, and belong to ${node}`);
   return warning(
-    'the peer still runs with an older certificate',
-    'wait a minute: it reads them again; else docker restart covey-peer',
+    'the peer still uses an older certificate',
+    'Wait a minute for the peer to reload it, or run `docker restart covey-peer`.',
   );
 }
 
@@ -67,9 +70,9 @@ function judgeDate({ file, from, to }: Validity, now: Date, hint: string): Findi
   const day = (date: Date) => date.toISOString().slice(0, 10);
   if (to <= now) return error(`${file} expired on ${day(to)}`, hint);
   if (from > now) {
-    const clock = `set the clock if it is wrong (date), else ${hint}`;
+    const clock = `Check the clock with \`date\`, and set it if it is wrong. Otherwise, replace the certificate. ${hint}`;
     return error(
-      `${file} is valid only from ${from.toISOString()}; the clock says ${now.toISOString()}`,
+      `${file} is not valid until ${from.toISOString()}, and the current time is ${now.toISOString()}`,
       clock,
     );
   }
@@ -84,7 +87,10 @@ function judgeDate({ file, from, to }: Validity, now: Date, hint: string): Findi
 export function judgeKeyMode(file: string, mode: number): Finding {
   const digits = (mode & 0o777).toString(8).padStart(3, '0');
   if ((mode & 0o077) === 0) return ok(`${file} has mode ${digits}`);
-  return error(`${file} has mode ${digits}: others than root may read it`, `chmod 600 ${file}`);
+  return error(
+    `${file} has mode ${digits}, so users other than root can access it`,
+    `Run \`chmod 600 ${file}\`.`,
+  );
 }
 
 /** The root of a node's internal certificates, and that of the cluster, by their fingerprints. */
@@ -100,28 +106,34 @@ export interface Roots {
 /** @param look undefined: without TLS between peers each node has a root of its own */
 export function internalRootChecks(look: ((signal: AbortSignal) => Promise<Roots>) | undefined): Check[] {
   const hint =
-    'if the check "consul" fails too, fix that first; otherwise: docker exec covey-peer ls -l /data/caddy';
+    'If the check "consul" also fails, fix that first. Otherwise, ' +
+    "run `docker exec covey-peer ls -l /data/caddy` to check Caddy's storage.";
   return checks(hint, {
     'internal root': async (signal) =>
       look === undefined
-        ? ok('without certificates between peers each node has a root of its own')
+        ? ok('TLS between peers is disabled, so each node has its own root CA')
         : judgeRoots(await look(signal)),
   });
 }
 
 export function judgeRoots({ isSeen, own, agreed }: Roots): Finding {
   if (!isSeen) {
-    const upgrade = 'docker compose up -d, with the docker-compose.yml of this version';
+    const upgrade = 'Run `docker compose up -d` with the docker-compose.yml of this version.';
     return warning(
-      'the peer does not see what Caddy keeps: an app that moves gets new certificates',
+      "the peer cannot access Caddy's storage, so an app gets new certificates when it moves",
       upgrade,
     );
   }
-  if (own === undefined) return warning('Caddy has made no root yet', 'docker logs --tail 20 covey-caddy');
-  const log = 'docker logs --tail 50 covey-peer says why; it is tried again';
-  if (agreed === undefined) return warning('no node has said yet which root is that of the cluster', log);
-  if (own === agreed) return ok(`internal certificates end in the cluster's (${agreed.slice(0, 23)}…)`);
-  return warning("internal certificates end in this node's own, not in that of the cluster", log);
+  if (own === undefined)
+    return warning(
+      'Caddy has not created a root CA yet',
+      'Run `docker logs --tail 20 covey-caddy` to see the cause.',
+    );
+  const log = 'Run `docker logs --tail 50 covey-peer` to see the cause. The peer retries automatically.';
+  if (agreed === undefined) return warning("no node has published the cluster's root CA yet", log);
+  if (own === agreed)
+    return ok(`internal certificates chain to the cluster's root CA (${agreed.slice(0, 23)}…)`);
+  return warning("internal certificates chain to this node's own root CA instead of the cluster's", log);
 }
 
 export interface GitSource {
@@ -134,20 +146,20 @@ export interface GitSource {
 }
 
 export function gitChecks(source: GitSource): Check[] {
-  return checks(`ls -l ${source.folder}`, {
+  return checks(`Run \`ls -l ${source.folder}\` to check the SSH files.`, {
     git: async () => judgeGit(source.folder, await source.keyMode(), await source.knownHosts()),
   });
 }
 
 export function judgeGit(folder: string, mode: number | undefined, knownHosts: string | undefined): Finding {
-  if (mode === undefined) return ok(`no key in ${folder}: public repositories only`);
+  if (mode === undefined) return ok(`no SSH key in ${folder}: only public repositories can be read`);
   if (!knownHosts?.trim()) {
     return error(
-      `there is a key, but no host in ${folder}/known_hosts: no repository is read by SSH`,
-      `ssh-keyscan HOST >> ${folder}/known_hosts, then compare the fingerprints with the server's own`,
+      `${folder}/known_hosts lists no hosts, so the SSH key cannot be used to read repositories`,
+      `Run \`ssh-keyscan HOST >> ${folder}/known_hosts\`, then compare the fingerprints with those of the server.`,
     );
   }
   const key = judgeKeyMode(`${folder}/id`, mode);
   // ssh does not use such a key
-  return key.state === 'ok' ? ok('a key, and hosts to use it with') : key;
+  return key.state === 'ok' ? ok('an SSH key and known hosts are configured') : key;
 }

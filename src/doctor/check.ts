@@ -1,4 +1,5 @@
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences, singleLine } from '../output-block.ts';
 
 /** How it stands: a warning does no harm yet, an error does. */
 type State = 'ok' | 'warning' | 'error';
@@ -7,7 +8,7 @@ type State = 'ok' | 'warning' | 'error';
 export interface Finding {
   state: State;
   found: string;
-  /** How to mend it, with the exact command where there is one; empty where all is ok. */
+  /** The fix as complete sentences, with the exact command if there is one. Empty if `ok`. */
   hint: string;
   /** The parts of this finding that each concern one app. Gossip sends these instead. */
   apps?: readonly AppFinding[];
@@ -46,11 +47,11 @@ export function together(findings: readonly Finding[]): Finding {
   const wrong = findings.filter(({ state }) => state !== 'ok');
   const told = wrong.length > 0 ? wrong : findings;
   const states = told.map(({ state }) => state).toSorted((a, b) => gravity[b] - gravity[a]);
-  const each = (texts: readonly string[]) => [...new Set(texts.filter((text) => text !== ''))].join('; ');
+  const distinct = (texts: readonly string[]) => [...new Set(texts.filter((text) => text !== ''))];
   return {
     state: states[0] ?? 'ok',
-    found: each(told.map(({ found }) => found)),
-    hint: each(told.map(({ hint }) => hint)),
+    found: distinct(told.map(({ found }) => found.replace(/\.$/, ''))).join('; '),
+    hint: joinSentences(distinct(told.map(({ hint }) => hint))),
   };
 }
 
@@ -88,8 +89,9 @@ async function examined(check: Check, signal: AbortSignal, deadline: number): Pr
     // What does not heed its signal must not hold up the others.
     return { check: name, ...(await Promise.race([check.look(bounded), aborted(bounded)])) };
   } catch (thrown) {
-    const late = new CoveyError('timeout', `There was no answer within ${deadline / 1000} s.`);
-    return { check: name, ...error((limit.aborted ? late : asCoveyError(thrown)).message, hint) };
+    const late = new CoveyError('timeout', `The check timed out after ${deadline / 1000} s.`);
+    const { message } = limit.aborted ? late : asCoveyError(thrown);
+    return { check: name, ...error(singleLine(message), hint) };
   }
 }
 

@@ -18,7 +18,7 @@ export interface ConsulSource {
 }
 
 export function consulChecks(source: ConsulSource): Check[] {
-  return checks('docker start covey-consul, docker logs --tail 20 covey-consul', {
+  return checks('Run `docker start covey-consul`. If it fails, run `docker logs --tail 20 covey-consul`.', {
     consul: async (signal) => judgeLeader(await source.leader(signal)),
     'consul member': async (signal) => judgeSelf(source, await source.self(signal)),
     'consul members': async (signal) => judgeMembers(await source.members(signal)),
@@ -28,10 +28,12 @@ export function consulChecks(source: ConsulSource): Check[] {
 }
 
 export function judgeLeader(leader: string | undefined): Finding {
-  if (leader !== undefined) return ok(`the agent answers, the leader is ${leader}`);
+  // `covey cluster secure` parses "leader is ADDRESS:PORT".
+  if (leader !== undefined) return ok(`the agent responds, the leader is ${leader}`);
   return error(
-    'Consul has no leader: nothing can be deployed or changed',
-    'bring servers back until a majority runs (docker start covey-consul on each); docs/guides/failures.md',
+    'Consul has no leader, so nothing can be deployed or changed',
+    'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
+      'See docs/guides/failures.md.',
   );
 }
 
@@ -40,15 +42,15 @@ export function judgeSelf(
   self: Pick<Member, 'name' | 'address'>,
 ): Finding {
   const mend =
-    "in covey's folder: node/install.sh --name NAME --address IP, make /etc/covey/covey.yml say the same, then " +
-    'docker restart covey-consul covey-peer';
+    "In covey's directory, run `node/install.sh --name NAME --address IP`. " +
+    'Set the same values in /etc/covey/covey.yml, then run `docker restart covey-consul covey-peer`.';
   return together([
     self.name === node
       ? ok(`this node is ${self.name} (${self.address})`)
-      : error(`Consul calls this node ${self.name}, but the settings say ${node}`, mend),
+      : error(`this node is named ${self.name} in Consul, but ${node} in the settings`, mend),
     address === undefined || self.address === address
       ? ok('')
-      : error(`Consul advertises ${self.address}, but the settings say ${address}`, mend),
+      : error(`Consul advertises ${self.address}, but the address in the settings is ${address}`, mend),
   ]);
 }
 
@@ -58,32 +60,35 @@ export function judgeMembers(members: readonly Pick<Member, 'name' | 'state'>[])
   if (failed.length === 0) return ok(`alive: ${present.map(({ name }) => name).join(', ')}`);
   return error(
     `not alive: ${failed.join(', ')}`,
-    `start the machine, or docker start covey-consul on it; if it is gone for good: covey remove ${failed[0]} ` +
-      '(docs/guides/nodes.md, "Remove a node")',
+    'Start the node, or run `docker start covey-consul` on it. If it is permanently lost, ' +
+      `run \`covey remove ${failed[0]}\`. See docs/guides/nodes.md, "Remove a node".`,
   );
 }
 
 /** A majority of the servers has to run. */
 export function judgeServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
   const count = members.filter(({ state, server }) => server && state !== 'left').length;
-  const hint = 'add nodes until there are 3: docs/guides/nodes.md, "Add a node"';
-  if (count === 0) return error('no member is a Consul server', 'docker start covey-consul on each node');
-  if (count === 1) return warning('1 Consul server: without it nothing can be deployed or changed', hint);
+  const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
+  if (count === 0)
+    return error('no member is a Consul server', 'Run `docker start covey-consul` on each node.');
+  if (count === 1)
+    return warning('only 1 Consul server: if it fails, nothing can be deployed or changed', hint);
   if (count === 2)
-    return warning('2 Consul servers: when one is lost there is no majority, and no takeover', hint);
-  return ok(`${count} servers, of which ${Math.ceil(count / 2) - 1} may be lost`);
+    return warning('only 2 Consul servers: if one fails, there is no majority and no failover', hint);
+  return ok(`${count} servers, of which ${Math.ceil(count / 2) - 1} can fail`);
 }
 
 /** Who can write records is master of all apps. */
 export function judgeDoors({ server, api }: OpenDoors, insecure = false): Finding {
-  if (insecure) return ok('Consul is as open as the peer');
+  if (insecure) return ok('not checked, because `insecure` is set');
   const open = [
-    ...(server ? ['whoever reaches port 8300 of this node'] : []),
-    ...(api ? ['each account of this node'] : []),
+    ...(server ? ['anyone who can reach port 8300 of this node'] : []),
+    ...(api ? ['every local user'] : []),
   ];
-  if (open.length === 0) return ok('only nodes, and who has the token, can change records');
+  if (open.length === 0) return ok('only nodes and holders of the Consul token can change records');
   return warning(
-    `${open.join(', and ')} can change all records`,
-    'on the machine that reaches the nodes by SSH: covey cluster secure root@NODE... (docs/guides/secure-consul.md, "Close an open cluster")',
+    `${open.join(' and ')} can change all records`,
+    'Run `covey cluster secure root@NODE...` on a machine with SSH access to the nodes. ' +
+      'See docs/guides/secure-consul.md, "Close an open cluster".',
   );
 }

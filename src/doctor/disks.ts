@@ -29,7 +29,7 @@ interface Trouble {
 
 const GIB = 1024 ** 3;
 const mount =
-  "in covey's folder: node/install.sh --storage-only && docker restart covey-peer (it mounts the store)";
+  "In covey's directory, run `node/install.sh --storage-only && docker restart covey-peer` to mount the volume store.";
 
 export function storeChecks(source: StoreSource): Check[] {
   const { root } = source;
@@ -47,20 +47,22 @@ export function storeChecks(source: StoreSource): Check[] {
 }
 
 export function judgeStore(root: string, there: { btrfs: boolean } | undefined, writable: boolean): Finding {
-  if (there === undefined) return error(`${root} is not there`, mount);
-  if (!there.btrfs) return error(`${root} is on no BTRFS`, mount);
-  if (writable) return ok(`${root} is on BTRFS, and can be written`);
+  if (there === undefined) return error(`${root} does not exist`, mount);
+  if (!there.btrfs) return error(`${root} is not on a BTRFS file system`, mount);
+  if (writable) return ok(`${root} is on BTRFS and is writable`);
   return error(
     `${root} is read-only`,
-    `look for the cause (dmesg | grep -i btrfs), such as a full disk below it (host disk), then: mount -o remount,rw ${root}; ` +
-      'BTRFS refuses that after an error of its own: then reboot the node',
+    'Run `dmesg | grep -i btrfs` to find the cause, such as a full disk (see the check "host disk"). ' +
+      `Then run \`mount -o remount,rw ${root}\`. If BTRFS refuses to remount after an error, ` +
+      'reboot the node.',
   );
 }
 
 export function judgeSpace(disk: { size: number; free: number }): Finding {
   const room =
-    'enlarge the store, or delete old snapshots (docs/guides/disk-space.md). Keep the newest ' +
-    'snapshot of each volume and every snapshot with "@+" in its name: they may be the only copy';
+    'Enlarge the volume store, or delete old snapshots. See docs/guides/disk-space.md. ' +
+    'Keep the newest snapshot of each volume and every snapshot with "@+" in its name: ' +
+    'they may be the only copy.';
   return judgeFree(disk, '', room);
 }
 
@@ -73,46 +75,52 @@ export function judgeFree({ size, free }: { size: number; free: number }, where:
 }
 
 export function checkBackingFile(file: BackingFile | undefined): Finding {
-  if (file === undefined) return ok('the store is not in a file below /var/lib');
+  if (file === undefined) return ok('the volume store is not in a file below /var/lib');
   const { path, size, allocated } = file;
   if (allocated >= size) return ok(`${path} is fully allocated`);
   return warning(
     `${path} is sparse (${gib(allocated)} of ${gib(size)} GiB allocated): all volumes turn read-only if the host's disk fills up`,
-    `make sure that its disk has ${gib(size - allocated)} GiB to spare, then in covey's directory: ` +
-      'node/install.sh --storage-only (docs/guides/disk-space.md)',
+    `Make sure that the host's disk has ${gib(size - allocated)} GiB free, ` +
+      "then run `node/install.sh --storage-only` in covey's directory. See docs/guides/disk-space.md.",
   );
 }
 
 export function judgeSubvolume(root: string, takesIncrements: boolean): Finding {
-  if (takesIncrements) return ok('volumes are received as increments');
+  if (takesIncrements) return ok('volumes can be received incrementally');
   return warning(
-    `${root} is a plain folder of a larger BTRFS: every volume is received as a full copy`,
-    `make it a subvolume: stop covey and the apps, mv ${root} ${root}.old, btrfs subvolume create ${root}, ` +
-      'and move the volumes and snapshots over (btrfs send and receive)',
+    `${root} is a plain directory in a larger BTRFS file system, so every volume is received as a full copy`,
+    'Convert it to a subvolume. Stop covey and the apps, ' +
+      `run \`mv ${root} ${root}.old\` and \`btrfs subvolume create ${root}\`, ` +
+      'then copy the volumes and snapshots with `btrfs send` and `btrfs receive`.',
   );
 }
 
 export function judgeLeftovers(root: string, paths: readonly string[]): Finding {
-  if (paths.length === 0) return ok('no transfer has left anything');
+  if (paths.length === 0) return ok('no leftovers from interrupted transfers');
   const names = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
   const staged = paths.some((path) => path.startsWith(`${root}/snapshots/.`));
   const rest = paths.filter((path) => !path.startsWith(`${root}/snapshots/.`));
   const mends = [
-    ...(staged ? ['docker restart covey-peer (it removes them at its start, or logs why one stays)'] : []),
+    ...(staged
+      ? ['Run `docker restart covey-peer`. The peer removes the leftovers at startup, or logs why it cannot.']
+      : []),
     ...(rest.length > 0
-      ? [`copy out any files that you need, then: btrfs subvolume delete ${rest.join(' ')}`]
+      ? [`Copy out any files that you need, then run \`btrfs subvolume delete ${rest.join(' ')}\`.`]
       : []),
   ];
-  return warning(`left by transfers that were cut off: ${names.join(', ')}`, mends.join('; '));
+  return warning(`leftovers from interrupted transfers: ${names.join(', ')}`, mends.join(' '));
 }
 
 export function judgeTroubles(troubles: readonly Trouble[]): Finding {
-  if (troubles.length === 0) return ok('nothing is in the way of a volume');
-  const found = troubles.map(({ volume, path, error }) => `${path} is in the way of ${volume}: ${error}`);
+  if (troubles.length === 0) return ok('no volume is blocked by leftovers');
+  const found = troubles.map(
+    ({ volume, path, error }) => `${path} blocks volume ${volume}: ${error.replace(/\.$/, '')}`,
+  );
   const paths = troubles.map(({ path }) => path).join(' ');
   return error(
     found.join('; '),
-    `look whether anything in it is still needed, then: btrfs subvolume delete ${paths} (rm -r where it is a folder)`,
+    `Copy out any files that you need, then run \`btrfs subvolume delete ${paths}\`. ` +
+      'For a plain directory, use `rm -r`.',
   );
 }
 
@@ -130,8 +138,9 @@ export interface Disk {
 }
 
 const room =
-  'make room: df -h; docker system df; docker builder prune. A store in a file on that disk turns read-only when it is full, unless it ' +
-  'has all its room: docs/guides/disk-space.md';
+  'Check the usage with `df -h` and `docker system df`. ' +
+  'Run `docker builder prune` to delete the build cache. If this disk fills up, ' +
+  'a volume store in a sparse file on it turns read-only. See docs/guides/disk-space.md.';
 
 /** The disks of releases, images and the peer's own files, and by default the store's file. */
 export function hostDiskChecks(disks: () => Promise<readonly Disk[]>): Check[] {
@@ -144,7 +153,7 @@ export function judgeHostDisk({ folder, size, free, files, freeFiles }: Disk): F
   const percent = (part: number) => `${Math.floor(part * 100)} %`;
   const found =
     filesShare < share
-      ? `the disk of ${folder} can take ${freeFiles} more files (${percent(filesShare)})`
+      ? `the disk of ${folder} has ${freeFiles} free inodes (${percent(filesShare)})`
       : `${gib(free)} of ${gib(size)} GiB are free on the disk of ${folder} (${percent(share)})`;
   const least = Math.min(share, filesShare);
   if (least < 0.05 || free < GIB / 2) return error(found, room);

@@ -34,11 +34,12 @@ export interface DockerSource {
 /** Older versions accept keys such as `post_start` and `gpus`, and ignore them. */
 const COMPOSE = { major: 2, minor: 40 };
 
-const ENGINE = 'systemctl start docker; systemctl status docker says why it does not run';
+const ENGINE = 'Run `systemctl start docker`. If it fails, run `systemctl status docker` to see the cause.';
 
 export function dockerChecks(source: DockerSource): Check[] {
   const image =
-    "in covey's folder: docker compose build peer && docker compose up -d (the peer's image holds the plugin)";
+    "In covey's directory, run `docker compose build peer && docker compose up -d`. " +
+    "The peer's image contains the Compose plugin.";
   return [
     ...checks(ENGINE, {
       docker: async (signal) => {
@@ -58,7 +59,7 @@ export function dockerChecks(source: DockerSource): Check[] {
       'haproxy network': async (signal) =>
         judgeHaproxyNetwork(source.haproxyContainer, await source.haproxyOnHost(signal)),
     }),
-    ...checks('docker restart covey-peer (it serves the driver)', {
+    ...checks('Run `docker restart covey-peer`. The peer serves the volume driver.', {
       'volume driver': async (signal) => judgeDriver(source.driver, await source.driverKinds(signal)),
     }),
   ];
@@ -68,35 +69,37 @@ export function dockerChecks(source: DockerSource): Check[] {
 export function judgeCompose(version: string): Finding {
   const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
   const isOld = major < COMPOSE.major || (major === COMPOSE.major && minor < COMPOSE.minor);
-  if (!isOld) return ok(`compose ${version}`);
+  if (!isOld) return ok(`Compose ${version}`);
   return error(
-    `compose ${version || 'without a version'} is older than ${COMPOSE.major}.${COMPOSE.minor}`,
-    "in covey's folder: docker compose build --pull peer && docker compose up -d",
+    `Compose ${version || '(unknown version)'} is older than ${COMPOSE.major}.${COMPOSE.minor}`,
+    "In covey's directory, run `docker compose build --pull peer && docker compose up -d`.",
   );
 }
 
 export function judgeNetwork(network: string, exists: boolean): Finding {
-  if (exists) return ok(`the network ${network} is there`);
+  if (exists) return ok(`network ${network} exists`);
   return error(
-    `there is no network ${network}`,
-    "in covey's folder: node/install.sh && docker compose up -d",
+    `network ${network} does not exist`,
+    "In covey's directory, run `node/install.sh && docker compose up -d`.",
   );
 }
 
 export function judgeDockerDisk(disk: Awaited<ReturnType<DockerSource['disk']>>): Finding {
   const room =
-    'make room: docker system df says what takes it, docker builder prune removes what builds have left';
+    'Check the usage with `docker system df`. Run `docker builder prune` to delete the build cache.';
   if ((disk.files ?? Number.POSITIVE_INFINITY) < 1_000)
-    return error(`${disk.root} can have no more files`, room);
+    return error(`${disk.root} has fewer than 1,000 free inodes`, room);
   return judgeFree(disk, ` in ${disk.root}`, room);
 }
 
 export function judgeAddresses(problem: string | undefined): Finding {
-  if (problem === undefined) return ok('there is an address pool for a further network');
+  if (problem === undefined) return ok('Docker has free addresses for another network');
   return warning(
-    `no app can get a network of its own: ${problem}`,
-    'docker network prune removes networks that nobody uses; default-address-pools in /etc/docker/daemon.json gives more pools. ' +
-      'Set "bip" there too, to the current address of docker0 (usually "172.17.0.1/16"), or that address changes',
+    `Docker cannot create a network for another app: ${problem}`,
+    'Run `docker network prune` to remove unused networks, ' +
+      'or add `default-address-pools` to /etc/docker/daemon.json. If you add pools, ' +
+      'also set `bip` to the current address of docker0 (usually "172.17.0.1/16"), ' +
+      'or that address changes.',
   );
 }
 
@@ -104,11 +107,12 @@ export function checkStorageDriver({
   driver,
   isContainerd,
 }: Awaited<ReturnType<DockerSource['storage']>>): Finding {
-  if (isContainerd || driver === 'overlay2') return ok(`images are stored by ${driver}`);
+  if (isContainerd || driver === 'overlay2') return ok(`the storage driver is ${driver}`);
   return warning(
     `Docker uses the storage driver ${driver}, whose images cannot be sent to other nodes or backed up`,
-    'drain the node, set "storage-driver": "overlay2" in /etc/docker/daemon.json, restart Docker, and run ' +
-      "node/install.sh --start. Docker then no longer shows the old driver's images and containers",
+    'Drain the node, set `"storage-driver": "overlay2"` in /etc/docker/daemon.json, restart Docker, ' +
+      'and run `node/install.sh --start`. ' +
+      "Docker then no longer shows the old driver's images and containers.",
   );
 }
 
@@ -119,23 +123,27 @@ export function checkMtus(shared: string, mtus: ReadonlyMap<string, number>): Fi
   if (larger.length === 0) return ok(`no network has a larger MTU than ${shared}`);
   return warning(
     `the host's MTU is ${limit}, but these networks have a larger one, so large transfers can hang: ${larger.join(', ')}`,
-    `set the MTU ${limit} in /etc/docker/daemon.json (docs/getting-started/install.md, "An MTU below 1500")`,
+    `Set the MTU to ${limit} in /etc/docker/daemon.json. ` +
+      'See docs/getting-started/install.md, "An MTU below 1500".',
   );
 }
 
 export function judgeHaproxyNetwork(container: string, onHost: boolean | undefined): Finding {
-  if (onHost) return ok(`${container} is in the host's network`);
+  if (onHost) return ok(`${container} uses the host network`);
   return error(
-    onHost === undefined ? `there is no container ${container}` : `${container} is not in the host's network`,
-    "in covey's folder: docker compose up -d haproxy (network_mode: host in docker-compose.yml)",
+    onHost === undefined
+      ? `container ${container} does not exist`
+      : `${container} does not use the host network`,
+    'Check that docker-compose.yml has `network_mode: host` for HAProxy, ' +
+      "then run `docker compose up -d haproxy` in covey's directory.",
   );
 }
 
 export function judgeDriver(driver: string, kinds: readonly string[]): Finding {
-  if (kinds.includes('VolumeDriver')) return ok(`${driver} answers`);
+  if (kinds.includes('VolumeDriver')) return ok(`${driver} responds`);
   return error(
-    `what answers as ${driver} is no volume driver (${kinds.join(', ') || 'it does not say what it is'})`,
-    'docker restart covey-peer',
+    `plugin ${driver} is not a volume driver (it implements: ${kinds.join(', ') || 'nothing'})`,
+    'Run `docker restart covey-peer`.',
   );
 }
 
@@ -159,8 +167,8 @@ function judgeServiceNames(mistakable: readonly Mistakable[]): Finding {
     const names = [...new Set(all.map(({ name }) => name))].join(', ');
     const others = [...new Set(all.map(({ other }) => other))].join(', ');
     const found = `${app} may reach containers of ${others} by the name ${names}: an older version of covey started the app`;
-    const hint = 'deploy the app again with `covey deploy REPO BRANCH`';
+    const hint = 'Deploy the app again with `covey deploy REPO BRANCH`.';
     return { ...warning(found, hint), app, reason: 'service-name-ambiguous' };
   });
-  return combineAppFindings(findings, 'each app reaches its own services by their names');
+  return combineAppFindings(findings, 'no service name is ambiguous');
 }

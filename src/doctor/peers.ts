@@ -29,7 +29,7 @@ export function peerChecks(source: PeerSource): Check[] {
     const others = await source.others(signal);
     return Promise.all(others.map(async (node) => [node, await measure(source, node, signal)] as const));
   };
-  return checks('docker start covey-consul (it knows the other nodes)', {
+  return checks('Run `docker start covey-consul`. The peer gets the list of nodes from Consul.', {
     peers: async (signal) => judgePeers(source.port, await ask(signal)),
     clock: async (signal) => {
       const heard = await ask(signal);
@@ -60,17 +60,19 @@ export function judgePeers(port: number, heard: readonly (readonly [string, Drif
     heard.map(([node, answer]) =>
       typeof answer === 'string'
         ? error(
-            `${node} is not reached on port ${port}: ${answer}`,
-            `on ${node}: docker start covey-peer; if it does not start, covey doctor there shows why; let port ${port} through the firewalls`,
+            `${node} is unreachable on port ${port}: ${answer}`,
+            `On ${node}, run \`docker start covey-peer\`. If the peer does not start, ` +
+              `run \`covey doctor\` there. Check that the firewalls allow port ${port}.`,
           )
-        : ok(`${node} answers`),
+        : ok(`${node} is reachable`),
     ),
   );
 }
 
 export function judgeClock(drifts: readonly Drift[], others: number): Finding {
   if (others === 0) return ok('there is no other live node to compare with');
-  if (drifts.length === 0) return warning('no other node tells its time', 'see the check "peers"');
+  if (drifts.length === 0)
+    return warning('cannot read the clock of any other node', 'See the check "peers".');
   return together(drifts.map(judgeDrift));
 }
 
@@ -80,8 +82,8 @@ function judgeDrift(drift: Drift): Finding {
   // What may be the round trip's fault is no difference.
   const certain = Math.abs(ahead) - drift.error;
   const hint =
-    'compare date on both nodes, and where it is wrong: timedatectl set-ntp true. ' +
-    'Names of snapshots and the validity of certificates depend on the clock';
+    'Run `date` on both nodes, then `timedatectl set-ntp true` on the one that is wrong. ' +
+    'Snapshot names and certificate validity depend on the clock.';
   if (certain > CLOCK_ERROR) return error(found, hint);
   return certain > WARNING ? warning(found, hint) : ok(found);
 }

@@ -36,7 +36,7 @@ export function haproxyChecks(source: HaproxySource): Check[] {
       const finding = judgeContainer(source.container, await source.state(signal));
       if (finding.state !== 'ok') return finding;
       await source.live(signal);
-      return ok(`${finding.found}, runtime API and master answer`);
+      return ok(`${finding.found}, and its runtime API and master process respond`);
     },
     'haproxy configuration': async (signal) => {
       for (let looks = 1; ; looks++) {
@@ -55,7 +55,7 @@ export function caddyChecks(source: CaddySource): Check[] {
       const finding = judgeContainer(source.container, await source.state(signal));
       if (finding.state !== 'ok') return finding;
       await source.admin(signal);
-      return ok(`${finding.found}, the admin API answers`);
+      return ok(`${finding.found}, and its admin API responds`);
     },
     'caddy version': async (signal) =>
       judgeModules(...(await Promise.all([source.version(signal), source.modules(signal)]))),
@@ -63,15 +63,18 @@ export function caddyChecks(source: CaddySource): Check[] {
 }
 
 const restart = ({ container }: Contained) =>
-  `docker restart ${container}, docker logs --tail 20 ${container}`;
+  `Run \`docker restart ${container}\`. If that does not help, run \`docker logs --tail 20 ${container}\`.`;
 
 export function judgeContainer(container: string, state: string | undefined): Finding {
-  if (state === 'running') return ok(`${container} runs`);
+  if (state === 'running') return ok(`${container} is running`);
   if (state === undefined)
-    return error(`there is no container ${container}`, "in covey's folder: docker compose up -d");
+    return error(
+      `container ${container} does not exist`,
+      "In covey's directory, run `docker compose up -d`.",
+    );
   return error(
     `${container} is ${state}`,
-    `docker start ${container}; if it ends again: docker logs --tail 20 ${container}`,
+    `Run \`docker start ${container}\`. If it exits again, run \`docker logs --tail 20 ${container}\`.`,
   );
 }
 
@@ -80,23 +83,26 @@ export function judgeConfiguration(
   disk: { said: string; is: string } | undefined,
   live: string | undefined,
 ): Finding {
-  const mend = `covey render --node ${node} --diff says what differs; docker restart covey-peer applies it anew`;
-  if (disk === undefined) return error('haproxy.cfg on disk is not written by the peer', mend);
-  if (disk.said !== disk.is) return error('haproxy.cfg on disk was changed by hand', mend);
-  if (live === disk.said) return ok(`the one on disk (${live}) is live`);
+  const mend =
+    `Run \`covey render --node ${node} --diff\` to see the differences, ` +
+    'and `docker restart covey-peer` to apply the configuration again.';
+  if (disk === undefined) return error('haproxy.cfg on disk was not written by the peer', mend);
+  if (disk.said !== disk.is) return error('haproxy.cfg on disk was edited manually', mend);
+  if (live === disk.said) return ok(`HAProxy runs the configuration on disk (${live})`);
   return error(
     live === undefined
-      ? 'what is live is not written by the peer'
-      : `${live} is live, ${disk.said} is on disk`,
-    `docker restart ${container}; ${mend}`,
+      ? 'the running configuration was not written by the peer'
+      : `HAProxy runs configuration ${live}, but ${disk.said} is on disk`,
+    `Run \`docker restart ${container}\`. ${mend}`,
   );
 }
 
 export function judgeModules(version: string, modules: readonly string[]): Finding {
-  if (modules.includes(PROXY_PROTOCOL)) return ok(`Caddy ${version} takes the PROXY protocol`);
+  if (modules.includes(PROXY_PROTOCOL)) return ok(`Caddy ${version} supports the PROXY protocol`);
   return error(
-    `Caddy ${version || 'without a version'} takes no PROXY protocol: no site can be served`,
-    "version 2.7 or later does; in covey's folder: docker compose pull caddy && docker compose up -d caddy",
+    `Caddy ${version || '(unknown version)'} does not support the PROXY protocol, so no site can be served`,
+    "Upgrade to Caddy 2.7 or later: in covey's directory, " +
+      'run `docker compose pull caddy && docker compose up -d caddy`.',
   );
 }
 
@@ -116,7 +122,7 @@ export interface PortSource {
 }
 
 export function portChecks(source: PortSource): Check[] {
-  return checks(`docker restart ${source.haproxyContainer}`, {
+  return checks(`Run \`docker restart ${source.haproxyContainer}\`.`, {
     ports: async (signal) => {
       const [haproxy, peer] = await Promise.all([
         source.socketsOf('haproxy', signal),
@@ -137,11 +143,15 @@ export function judgePorts(
     expected.map(({ port, owner }) => {
       const here = listeners.filter((one) => one.port === port);
       if (here.length === 0)
-        return error(`nobody listens on ${port} (${owner})`, `docker restart ${containers[owner]}`);
+        return error(
+          `${owner} is not listening on port ${port}`,
+          `Run \`docker restart ${containers[owner]}\`.`,
+        );
       if (here.every(({ inode }) => sockets[owner].has(inode))) return ok(`${port} ${owner}`);
       return error(
-        `another program than ${owner} listens on ${port}`,
-        `ss -ltnp 'sport = :${port}' names it: stop it, then docker restart ${containers[owner]}`,
+        `a program other than ${owner} is listening on port ${port}`,
+        `Find the program with \`ss -ltnp 'sport = :${port}'\` and stop it. ` +
+          `Then run \`docker restart ${containers[owner]}\`.`,
       );
     }),
   );

@@ -182,8 +182,6 @@ export function createReplica(options: ReplicaOptions): Replica {
 function assertFits(entry: Entry): void {
   const bytes = entryBytes(entry);
   if (bytes <= ENTRY_LIMIT) return;
-  const what = `${entry.key} has ${bytes} bytes`;
-  throw new CoveyError('invalid', `${what}, and gossip carries ${ENTRY_LIMIT} in one entry`, {
-    hint: 'Split it into several keys.',
-  });
+  const message = `The gossip entry ${entry.key} has ${bytes} bytes, but the limit is ${ENTRY_LIMIT}.`;
+  throw new CoveyError('invalid', message, { hint: 'Split it into several keys.' });
 }

@@ -26,19 +26,22 @@ const entry = z
 
 const delta = z
   .object({ stamp, from: count, to: count, entries: z.array(entry) })
-  .refine(({ stamp: { incarnation } }) => incarnation > 0, 'of a run that is none')
-  .refine(({ stamp: { version }, from, to }) => from <= to && to <= version, 'with versions beyond its end')
+  .refine(({ stamp: { incarnation } }) => incarnation > 0, 'the incarnation is 0')
+  .refine(({ stamp: { version }, from, to }) => from <= to && to <= version, 'the version range is invalid')
   .refine(({ from, to, entries }) => {
     const versions = [from, ...entries.map(({ version }) => version)];
     return (
       versions.every((version, index) => index === 0 || version > (versions[index - 1] ?? 0)) &&
       (versions.at(-1) ?? 0) <= to
     );
-  }, 'with entries out of order')
-  .refine(({ entries }) => new Set(entries.map(({ key }) => key)).size === entries.length, 'with a key twice')
+  }, 'the entries are out of order')
+  .refine(
+    ({ entries }) => new Set(entries.map(({ key }) => key)).size === entries.length,
+    'a key appears twice',
+  )
   .refine(
     ({ stamp: { goneAt }, entries }) => goneAt === 0 || entries.length === 0,
-    'with entries of the gone',
+    'a node that has left has entries',
   );
 
 const deltas = z.object({ deltas: z.array(delta) });
@@ -70,9 +73,9 @@ export function parseReply(wire: unknown): Reply {
 function malformed(error: z.ZodError): CoveyError {
   return new CoveyError(
     'invalid',
-    `Gossip that has not its form: ${z.prettifyError(error).replaceAll('\n', ' ')}`,
+    `Received a malformed gossip message: ${z.prettifyError(error).replaceAll('\n', ' ')}`,
     {
-      hint: 'Do both nodes run the same version of covey? See `covey nodes`.',
+      hint: 'Run `covey nodes` to check that both nodes run the same version of covey.',
     },
   );
 }

@@ -39,29 +39,34 @@ export type Decision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; 
  */
 export function decide(situation: Situation): Decision {
   const { master, after, state, lease, reachedBy, unfinishedOn } = situation;
-  if (!situation.consulAnswers) return wait('Consul does not answer');
-  if (state === undefined) return wait(`Consul does not know ${master}`);
+  if (!situation.consulAnswers) return wait('Consul is unreachable');
+  if (state === undefined) return wait(`${master} is not a Consul member`);
   if (state === 'alive') return wait(`${master} is alive`);
-  if (state === 'left') return refuse(`${master} has left the cluster, so somebody has seen to it`);
+  if (state === 'left') return refuse(`${master} was removed from the cluster deliberately`);
   if (reachedBy.length > 0)
-    return wait(`${reachedBy.join(', ')} can reach ${master}, which is lost for Consul only`);
+    return wait(`${reachedBy.join(', ')} can still reach ${master}, although Consul reports it as failed`);
   if (lease === undefined)
-    return refuse(`${master} has no lease: it is not known to stop the app when it is cut off`);
-  if (!lease.covers) return refuse(`the lease of ${master} does not name the app`);
+    return refuse(`${master} has no lease, so it might not stop the app when it is cut off`);
+  if (!lease.covers) return refuse(`the lease of ${master} does not cover the app`);
   if (!lease.guarded)
-    return refuse(`the peer of ${master} was stopped on purpose, so the app may run on there without it`);
+    return refuse(`the peer of ${master} was stopped deliberately, so the app may still be running there`);
   if (!lease.hasChanged)
-    return refuse(`this node has not seen ${master} renew its lease: it started after that was lost`);
+    return refuse(
+      `this node has not seen ${master} renew its lease: this node's peer started after the last renewal`,
+    );
   if (lease.seenAfter > UNGUARDED_AFTER)
     return refuse(
-      `${master} was there ${formatDuration(lease.seenAfter)} after it renewed its lease last: its peer was gone before it, so the app may run on there`,
+      `${master} was still alive ${formatDuration(lease.seenAfter)} after its last lease renewal, ` +
+        'so only its peer may have failed and the app may still be running there',
     );
   if (unfinishedOn !== undefined)
-    return refuse(`an operation that has not ended was at work on ${unfinishedOn}, which does not answer`);
+    return refuse(`an unfinished operation has run steps on ${unfinishedOn}, which is unreachable`);
   const old = tooOld(situation);
   if (old.length > 0) return refuse(old.join('; '));
   if (lease.silentFor < after - HEAD_START)
-    return wait(`${master} has been gone for ${formatDuration(lease.silentFor)} of ${formatDuration(after)}`);
+    return wait(
+      `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(after)}`,
+    );
   return { verdict: 'take over' };
 }
 
@@ -85,13 +90,17 @@ const isAbandoned = ({ silentFor }: { silentFor: number }) => silentFor > SILENT
 /** The replicas that are missing or too old, one line each. */
 function tooOld({ volumes, maxAge }: Pick<Situation, 'volumes' | 'maxAge'>): string[] {
   return volumes.flatMap(({ volume, age }) => {
-    if (age === null) return [`there is no replica of ${volume}`];
+    if (age === null) return [`volume ${volume} has no replica`];
     if (age === 'unknown')
       return [
-        `it is not known how old the replica of ${volume} is: a clock was wrong, or it was not replicated yet`,
+        `the age of the replica of volume ${volume} is unknown: a clock was wrong, ` +
+          'or the volume has not been replicated yet',
       ];
     if (age <= maxAge) return [];
-    return [`the replica of ${volume} is ${formatDuration(age)} old, older than ${formatDuration(maxAge)}`];
+    return [
+      `the replica of volume ${volume} is ${formatDuration(age)} old, ` +
+        `and the limit is ${formatDuration(maxAge)}`,
+    ];
   });
 }
 

@@ -39,7 +39,7 @@ export function openLeaseFile(folder: string, logger: Logger): Promise<LeaseFile
   return openStateFile(join(folder, 'lease.json'), {
     schema: stored.nullable(),
     empty: null,
-    loss: mayBeLost(logger, 'apps with automatic takeover are stopped unless Consul answers'),
+    loss: mayBeLost(logger, 'apps with automatic failover are stopped unless Consul responds'),
   });
 }
 
@@ -57,12 +57,15 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
   let isStarting = false;
 
   async function stopOnce(apps: readonly string[], age: number): Promise<boolean> {
-    hold.abort(new CoveyError('unavailable', 'The lease for automatic takeover is lost.'));
+    hold.abort(new CoveyError('unavailable', 'This node lost its lease for automatic failover.'));
     const { ran, failed } = await stop(apps, { graceSeconds: graceAt(age) });
     ending = failed;
     for (const app of apps) down.add(app);
     for (const app of ran)
-      logger.error({ app }, 'is stopped: the lease was not renewed in time, so its slave may take over');
+      logger.error(
+        { app },
+        'Stopped the app because the lease was not renewed in time, so its slave may take over',
+      );
     return ran.length === 0 && failed.length === 0;
   }
 
@@ -260,12 +263,11 @@ export function createKeeper(deps: KeeperDeps): Keeper {
       let done = false;
       try {
         done = await once();
-        if (told !== '') logger.info('The lease for automatic takeover is renewed again');
+        if (told !== '') logger.info('Renewal of the failover lease works again');
         told = '';
       } catch (thrown) {
         const { message } = asCoveyError(thrown);
-        if (!signal.aborted && message !== told)
-          logger.warn(`The lease for automatic takeover is not renewed: ${message}`);
+        if (!signal.aborted && message !== told) logger.warn(`Cannot renew the failover lease: ${message}`);
         told = message;
         // The lease in Consul may name them, and may be old.
         if (isUnknown) covered = new Set([...covered, ...(wanted() ?? [])]);
@@ -290,7 +292,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
       await Promise.all([keep(), enforce()]);
     },
     close: async () => {
-      closing.abort(new CoveyError('cancelled', 'The peer stops.'));
+      closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       if (covered.size === 0) return;
       const bounded = within(time, RENEWAL_DEADLINE, new AbortController().signal);
       let isSaid = false;
@@ -301,7 +303,9 @@ export function createKeeper(deps: KeeperDeps): Keeper {
       }
       bounded.done();
       if (isSaid) return;
-      logger.warn('It is not known to Consul that this peer stops: apps with automatic takeover stop too');
+      logger.warn(
+        'Stopping the apps with automatic failover because the peer cannot record its shutdown in Consul',
+      );
       await stopAll();
     },
   };

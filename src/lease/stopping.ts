@@ -31,7 +31,7 @@ export function stoppingBy(
           );
         } catch (thrown) {
           failed.push(app);
-          logger.error({ app }, `is not stopped yet: ${asCoveyError(thrown).message}`);
+          logger.error({ app }, `Cannot stop the app, will retry: ${asCoveyError(thrown).message}`);
         }
       }),
     );

@@ -27,7 +27,7 @@ export function within(time: Time, ms: number, signal: AbortSignal): { signal: A
   const late = new AbortController();
   const over = new AbortController();
   void time.sleep(ms, AbortSignal.any([signal, over.signal])).then(() => {
-    if (!over.signal.aborted) late.abort(new Error(`no answer within ${ms / 1000} s`));
+    if (!over.signal.aborted) late.abort(new Error(`No response within ${ms / 1000} s.`));
   });
   return { signal: AbortSignal.any([signal, late.signal]), done: () => over.abort() };
 }

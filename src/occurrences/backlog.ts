@@ -49,6 +49,6 @@ export function createBacklog({ most, now }: { most: number; now: () => number }
 }
 
 function missedOf(count: number, at: number): Occurrence {
-  const text = `${count} more things have happened than were taken; the oldest are not told`;
+  const text = `Dropped ${count} ${count === 1 ? 'event' : 'events'} because the client read too slowly.`;
   return occurred('watch.missed', { at }, text, { count: `${count}` });
 }

@@ -1,5 +1,6 @@
 import type { ViewedApp } from '../cluster/view.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
+import { singleLine } from '../output-block.ts';
 import { type Problem, problemKey, problemText } from '../problem.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 import { hasTold, type Lost, lostNodes, present, replicaKey, type Seen } from './seen.ts';
@@ -39,8 +40,11 @@ function without(problems: readonly Problem[], others: readonly Problem[]): Prob
 
 function consulChanges(before: Seen, { at, self: node, consulAnswers }: Seen): Occurrence[] {
   if (before.consulAnswers === consulAnswers) return [];
-  if (consulAnswers) return [occurred('consul.back', { at, node }, `Consul answers on ${node} again`, {})];
-  const text = `Consul does not answer on ${node}: no operations, records and members are told from there`;
+  if (consulAnswers)
+    return [occurred('consul.back', { at, node }, `Consul is reachable from ${node} again.`, {})];
+  const text =
+    `Consul is unreachable from ${node}, so that node cannot report changes to operations, ` +
+    'records or members.';
   return [occurred('consul.lost', { at, node }, text, {})];
 }
 
@@ -76,11 +80,11 @@ function quarantineChanges(before: Seen, after: Seen): Occurrence[] {
   const ended = [...were].flatMap(([key, refused]) => (are.has(key) ? [] : [refused]));
   return [
     ...begun.map(({ error, part, ...about }) => {
-      const text = `${about.app}${onNode(about)} is in quarantine (${part}): ${error}`;
+      const text = `${about.app} is quarantined${onNode(about)} (${part}): ${singleLine(error)}`;
       return occurred('quarantine.begun', { at, ...about }, text, { part, error });
     }),
     ...ended.map(({ error: _, part, ...about }) => {
-      const text = `${about.app}${onNode(about)} is in quarantine no more (${part})`;
+      const text = `${about.app} is no longer quarantined${onNode(about)} (${part}).`;
       return occurred('quarantine.ended', { at, ...about }, text, { part });
     }),
   ];
@@ -97,7 +101,12 @@ function replicaChanges(before: Seen, after: Seen): Occurrence[] {
     if (state !== 'well') return [occurred(`replication.${state}`, about, text, details)];
     if (was === 'unknown') return [];
     return [
-      occurred('replication.well', about, `replication of ${volume} to ${slave} is well again`, details),
+      occurred(
+        'replication.well',
+        about,
+        `Replication of volume ${volume} to ${slave} has recovered.`,
+        details,
+      ),
     ];
   });
 }
@@ -112,7 +121,7 @@ function divergedData(before: Seen, after: Seen): Occurrence[] {
         .filter((snapshot) => !were.has(snapshot))
         .map((snapshot) => {
           const { name = '' } = node;
-          const text = `${name} keeps data of ${app} that its master does not have: snapshot ${snapshot}`;
+          const text = `${name} has data of ${app} that the master does not have, saved as snapshot ${snapshot}.`;
           return occurred('data.diverged', { at: after.at, app, node: name }, text, { volume, snapshot });
         }),
     );
@@ -133,9 +142,9 @@ function appChanges(before: Seen, after: Seen): Occurrence[] {
   const off = [...wereOff].filter((app) => !areOff.has(app));
   return [
     ...after.view.apps.flatMap((app) => changeOf(were.get(app.name), app, { at, isLost })),
-    ...gone.map((app) => occurred('app.gone', { at, app }, `${app} is gone`, {})),
-    ...on.map((app) => occurred('maintenance.on', { at, app }, `${app} is in maintenance`, {})),
-    ...off.map((app) => occurred('maintenance.off', { at, app }, `${app} is in maintenance no more`, {})),
+    ...gone.map((app) => occurred('app.gone', { at, app }, `${app} was removed.`, {})),
+    ...on.map((app) => occurred('maintenance.on', { at, app }, `${app} is in maintenance.`, {})),
+    ...off.map((app) => occurred('maintenance.off', { at, app }, `${app} is no longer in maintenance.`, {})),
   ];
 }
 
@@ -159,21 +168,26 @@ function changeOf(
   // Also where one of both cannot be read: what it says is not known then.
   if (!isRelease)
     return [
-      occurred('app.changed', { at, app }, `the record of ${app} has changed`, { generation: `${index}` }),
+      occurred('app.changed', { at, app }, `The record of ${app} changed.`, { generation: `${index}` }),
     ];
   const { master, slave, commit = '', deploy_id: deployId = '' } = is;
   const details = {
     ...{ generation: `${index}`, master, slave: slave ?? '', commit, deployId },
     ...{ fromMaster: was?.master ?? '', fromSlave: was?.slave ?? '' },
   };
-  const where = slave === null ? `on ${master}` : `on ${master}, with its replica on ${slave}`;
+  const where = slave === null ? `on ${master}` : `on ${master}, with ${slave} as its slave`;
   const about = { at, app, node: master };
   if (was !== undefined && was.master !== master && isLost(was.master))
     return [
-      occurred('app.takeover', about, `${app} was taken over from ${was.master}: it runs ${where}`, details),
+      occurred(
+        'app.takeover',
+        about,
+        `${app} failed over from ${was.master} and now runs ${where}.`,
+        details,
+      ),
     ];
-  const from = was === undefined || was.master === master ? '' : `, before on ${was.master}`;
-  return [occurred('app.deployed', about, `${app} is deployed ${where}${from}`, details)];
+  const from = was === undefined || was.master === master ? '' : ` It previously ran on ${was.master}.`;
+  return [occurred('app.deployed', about, `${app} was deployed ${where}.${from}`, details)];
 }
 
 /** So long, in ms, a node fails to reach another one before it is told: that may be lost. */
@@ -193,9 +207,9 @@ function comings(before: Seen, after: Seen): Occurrence[] {
   const left = [...were].filter((name) => !are.has(name));
   return [
     ...joined.map(({ name: node, address }) =>
-      occurred('node.joined', { at, node }, `${node} (${address}) has joined the cluster`, { address }),
+      occurred('node.joined', { at, node }, `${node} (${address}) joined the cluster.`, { address }),
     ),
-    ...left.map((node) => occurred('node.left', { at, node }, `${node} has left the cluster`, {})),
+    ...left.map((node) => occurred('node.left', { at, node }, `${node} left the cluster.`, {})),
   ];
 }
 
@@ -212,12 +226,12 @@ function losses(before: Seen, after: Seen): Occurrence[] {
   const reached = reaches(after).filter((pair) => pair.reached && wasCut.has(pairKey(pair)));
   return [
     ...lost.map(([node, cause]) => occurred('node.lost', { at, node }, reasonOf(node, cause), { cause })),
-    ...back.map((node) => occurred('node.back', { at, node }, `${node} is back`, {})),
+    ...back.map((node) => occurred('node.back', { at, node }, `${node} is reachable again.`, {})),
     ...cut.map(({ from, to }) =>
-      occurred('reach.lost', { at, node: from }, `${from} does not reach the peer of ${to}`, { to }),
+      occurred('reach.lost', { at, node: from }, `${from} cannot reach the peer of ${to}.`, { to }),
     ),
     ...reached.map(({ from, to }) =>
-      occurred('reach.back', { at, node: from }, `${from} reaches the peer of ${to} again`, { to }),
+      occurred('reach.back', { at, node: from }, `${from} can reach the peer of ${to} again.`, { to }),
     ),
   ];
 }
@@ -226,8 +240,8 @@ const nameOf = ({ name }: { name: string }) => name;
 
 const reasonOf = (node: string, cause: Lost): string =>
   cause === 'consul'
-    ? `${node} is lost: Consul says that it has failed`
-    : `${node} is lost: no node reaches its peer`;
+    ? `${node} is lost: Consul reports it as failed.`
+    : `${node} is lost: no node can reach its peer.`;
 
 interface Pair {
   from: string;
@@ -260,7 +274,7 @@ function versions(before: Seen, after: Seen): Occurrence[] {
   return after.nodes.flatMap(({ name: node = '', version = '' }): Occurrence[] => {
     const was = were.get(node) ?? '';
     if (was === '' || version === '' || was === version) return [];
-    const text = `the peer of ${node} runs version ${version}, before ${was}`;
+    const text = `The peer of ${node} now runs version ${version} (previously ${was}).`;
     return [occurred('node.version', { at: after.at, node }, text, { version, before: was })];
   });
 }
@@ -306,18 +320,22 @@ function changesOf(before: ContainerStatus | undefined, placed: Placed, at: numb
   const was = before ?? { state: '', health: '', restarts: 0 };
   const found: Occurrence[] = [];
   if (restarts > (was.restarts ?? 0)) {
-    const text = `${name} of ${app} on ${node} was started again by its restart policy (${restarts} in all)`;
+    const text = `Docker restarted container ${name} of ${app} on ${node} (restart count: ${restarts}).`;
     found.push(occurred('container.restarted', about, text, { ...details, restarts: `${restarts}` }));
   } else if (isUp(container) && (!isUp(was) || restarts < (was.restarts ?? 0)))
-    found.push(occurred('container.started', about, `${name} of ${app} runs on ${node}`, details));
+    found.push(
+      occurred('container.started', about, `Container ${name} of ${app} started on ${node}.`, details),
+    );
   else if (isUp(was) && !isUp(container)) found.push(died(placed, at));
   if (health !== was.health && isUp(container) && (health === 'unhealthy' || health === 'healthy'))
-    found.push(occurred(`container.${health}`, about, `${name} of ${app} on ${node} is ${health}`, details));
+    found.push(
+      occurred(`container.${health}`, about, `Container ${name} of ${app} on ${node} is ${health}.`, details),
+    );
   return found;
 }
 
 function died({ node, container }: Placed, at: number): Occurrence {
   const { app, name, service, state } = container;
-  const text = `${name} of ${app} does not run any more on ${node}: ${state}`;
+  const text = `Container ${name} of ${app} is no longer running on ${node} (${state}).`;
   return occurred('container.died', { at, app, node }, text, { container: name, service, state });
 }

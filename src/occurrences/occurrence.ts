@@ -2,43 +2,43 @@ import { CoveyError } from '../errors.ts';
 
 /** What can happen, by its name, each as a sentence: docs/guides/webhooks.md has the same. */
 export const kinds = {
-  'node.joined': 'a node has come into the cluster',
-  'node.left': 'a node has left it for good',
-  'node.lost': 'Consul says that a node has failed, or no node has reached its peer for 5 seconds',
-  'node.back': 'a node that was lost is there again',
-  'node.version': 'the peer of a node runs another version',
-  'reach.lost': 'a node does not reach the peer of another one, though neither is lost',
-  'reach.back': 'it reaches it again',
-  'app.deployed': 'a record names another release, master or slave',
-  'app.takeover': 'a record names another master while the one before is lost',
-  'app.changed': 'anything else of a record has changed',
-  'app.gone': 'a record was removed',
-  'maintenance.on': 'an app, or what a swarm key names, is in maintenance',
-  'maintenance.off': 'it is no more',
-  'container.started': 'a container of an app runs that did not',
-  'container.restarted': 'Docker has started one again by its restart policy',
-  'container.died': 'one that ran does not, or is gone',
-  'container.unhealthy': 'its healthcheck fails',
-  'container.healthy': 'its healthcheck succeeds that did not',
-  'quarantine.begun': 'a part of a configuration is refused, and the last good one stays live',
-  'quarantine.ended': 'it is refused no more',
-  'replication.failed': 'a volume could not be replicated; it is tried again',
-  'replication.late': 'the replica of a volume is older than it may be',
-  'replication.well': 'it is neither failed nor late any more',
-  'data.diverged': 'an old master has kept data that its successor does not have',
-  'operation.started': 'an operation on an app has begun to change something',
-  'operation.done': 'an operation has ended well',
-  'operation.failed': 'an operation has failed, and what it had done is undone, or will be',
-  'operation.cancelled': 'an operation was cancelled, and the same goes for it',
-  'operation.settled': 'what an operation had left is undone or finished now',
-  'problem.begun': '`covey status` has named a problem for a minute',
-  'problem.ended': 'it is there no more',
+  'node.joined': 'A node joined the cluster',
+  'node.left': 'A node left the cluster permanently',
+  'node.lost': 'Consul reports a node as failed, or no node has reached its peer for 5 seconds',
+  'node.back': 'A lost node is reachable again',
+  'node.version': "The version of a node's peer changed",
+  'reach.lost': 'A node cannot reach the peer of another node, although neither is lost',
+  'reach.back': 'A node can reach the peer of another node again',
+  'app.deployed': 'An app was deployed or moved: its release, master or slave changed',
+  'app.takeover': 'An app failed over: its master changed while the previous master was lost',
+  'app.changed': "Another field of an app's record changed",
+  'app.gone': "An app's record was removed",
+  'maintenance.on': 'An app, or the sites of a swarm key, entered maintenance',
+  'maintenance.off': 'An app, or the sites of a swarm key, left maintenance',
+  'container.started': 'A container of an app started',
+  'container.restarted': 'Docker restarted a container under its restart policy',
+  'container.died': 'A running container stopped or was removed',
+  'container.unhealthy': 'A container became unhealthy',
+  'container.healthy': 'A container became healthy',
+  'quarantine.begun':
+    "Part of an app's configuration was rejected, and the last working version stays active",
+  'quarantine.ended': "An app's configuration is no longer rejected",
+  'replication.failed': 'Replication of a volume failed and will be retried',
+  'replication.late': 'The replica of a volume is overdue',
+  'replication.well': 'Replication of a volume recovered after it had failed or was late',
+  'data.diverged': 'A former master has data that the current master does not have',
+  'operation.started': 'An operation started to change an app',
+  'operation.done': 'An operation succeeded',
+  'operation.failed': 'An operation failed, and its changes were or will be undone',
+  'operation.cancelled': 'An operation was cancelled, and its changes were or will be undone',
+  'operation.settled': 'An interrupted operation was undone or completed',
+  'problem.begun': '`covey status` has reported a problem for a minute',
+  'problem.ended': 'A problem was resolved',
   'consul.lost':
-    'the Consul agent of a node does not answer: its peer knows nothing newer of records, members and operations',
-  'consul.back': 'it answers again',
-  'watch.begun': 'of `covey watch` alone: from here on all is told',
-  'watch.missed':
-    'of `covey watch` alone: more has happened than was taken, and the oldest of it is not told',
+    "A node's Consul agent is unreachable, so its peer gets no updates of records, members or operations",
+  'consul.back': "A node's Consul agent is reachable again",
+  'watch.begun': 'Only in `covey watch`: the stream started, and all later events are reported',
+  'watch.missed': 'Only in `covey watch`: the client read too slowly, and the oldest events were dropped',
 } as const;
 
 export type Kind = keyof typeof kinds;
@@ -152,8 +152,8 @@ export function readKinds(names: readonly string[]): Set<Kind> {
     names.flatMap((name) => {
       const found = all.filter((kind) => kind === name || groupOf(kind) === name);
       if (found.length > 0) return found;
-      throw new CoveyError('invalid', `"${name}" is no kind of what can happen.`, {
-        hint: `These are, and each first part alone is too: ${all.join(', ')}.`,
+      throw new CoveyError('invalid', `"${name}" is not a kind of cluster event.`, {
+        hint: `Use one of these kinds, or a prefix such as \`container\`: ${all.join(', ')}.`,
       });
     }),
   );

@@ -38,13 +38,13 @@ export function started(
   { app, operation, id, by, coordinator }: Omit<Begun, 'begun'>,
   at: number,
 ): Occurrence {
-  const text = `${operation} of ${app} has begun on ${coordinator}${asked(by)}`;
+  const text = `Operation "${operation}" of ${app} started on ${coordinator}${asked(by)}.`;
   return occurred('operation.started', { at, app, node: coordinator }, text, { operation, id, by });
 }
 
 const keyOf = ({ app, id }: Begun): string => `${app} ${id}`;
 
-const asked = (by: string): string => (by === '' ? '' : `, asked for by ${by}`);
+const asked = (by: string): string => (by === '' ? '' : `, requested by ${by}`);
 
 /** As in the history: they follow a move or a takeover, which is told. */
 const UNTOLD = ['leave', 'recover', 'follow'];
@@ -97,7 +97,7 @@ function changeOf(
   const { operation, id, by, coordinator: node, begun, error, outcome } = past;
   if (before !== undefined) {
     if (!before.pending || past.pending) return [];
-    const text = `what ${operation} of ${app} had left is ${outcome === 'done' ? 'finished' : 'undone'}`;
+    const text = `The interrupted operation "${operation}" of ${app} was ${outcome === 'done' ? 'completed' : 'undone'}.`;
     const about = { at, app, node: past.endedBy ?? node };
     return [occurred('operation.settled', about, text, { operation, id, outcome })];
   }
@@ -115,7 +115,8 @@ export function ended(end: End, at: number): Occurrence {
   const { app, operation, id, by, coordinator: node, outcome, error = '' } = end;
   const about = { at, app, node };
   const details = { operation, id, by, elapsedMs: `${end.elapsedMs}` };
-  if (outcome === 'done') return occurred('operation.done', about, `${operation} of ${app} is done`, details);
-  const text = outcome === 'cancelled' ? 'was cancelled' : `has failed: ${singleLine(error)}`;
-  return occurred(`operation.${outcome}`, about, `${operation} of ${app} ${text}`, { ...details, error });
+  const subject = `Operation "${operation}" of ${app}`;
+  if (outcome === 'done') return occurred('operation.done', about, `${subject} succeeded.`, details);
+  const text = outcome === 'cancelled' ? 'was cancelled.' : `failed: ${singleLine(error)}`;
+  return occurred(`operation.${outcome}`, about, `${subject} ${text}`, { ...details, error });
 }

@@ -56,7 +56,7 @@ export async function startAccess(deps: {
   const file = await openStateFile(join(deps.state, 'access.json'), {
     schema: stored,
     empty: { tokens: {} },
-    loss: mayBeLost(logger, "until Consul answers, only the nodes' own certificates count here"),
+    loss: mayBeLost(logger, 'only node certificates are accepted until Consul responds'),
     sync: true,
   });
   const storedPeople = () => {
@@ -86,7 +86,7 @@ export async function startAccess(deps: {
       const lost = part === 'users' && entries.length === 0 ? Object.keys(file.value().users ?? {}) : [];
       if (lost.length > 0) {
         logger.error(
-          `Consul has lost all users. What was last known of them holds here until one is made anew: ${lost.join(', ')}`,
+          `Consul has lost all users. This node uses its cached users (${lost.join(', ')}) until a user is added again.`,
         );
       } else {
         const writing = file.set({ ...file.value(), [part]: now });
@@ -104,9 +104,7 @@ export async function startAccess(deps: {
       try {
         await follow(part, prefix);
       } catch (thrown) {
-        logger.error(
-          `The ${part} in Consul were not followed: ${asCoveyError(thrown).message}; begins again`,
-        );
+        logger.error(`Cannot watch the ${part} in Consul, will retry: ${asCoveyError(thrown).message}`);
         await sleep(1_000, signal);
       }
     }

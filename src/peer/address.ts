@@ -7,9 +7,13 @@ import type { Connection } from '../rpc/connection.ts';
 /** The node's address is the one that Consul advertises: another in the settings is a mistake. */
 export function assertSameAddress(advertised: string, configured: string): void {
   if (advertised === configured) return;
-  throw new CoveyError('invalid', `Consul advertises ${advertised}, but the settings say ${configured}.`, {
-    hint: 'Correct address or interface in /etc/covey/covey.yml, or bind_addr of Consul.',
-  });
+  throw new CoveyError(
+    'invalid',
+    `Consul advertises ${advertised}, but the address in the settings is ${configured}.`,
+    {
+      hint: "Correct `address` or `interface` in /etc/covey/covey.yml, or Consul's `bind_addr`.",
+    },
+  );
 }
 
 /** The IP of a node. Errors: `not-found` where no member has that name. */
@@ -19,7 +23,9 @@ export async function addressOf(
 ): Promise<string> {
   const found = await address(node);
   if (found !== undefined) return found;
-  throw new CoveyError('not-found', `No node is named ${node}.`, { hint: 'covey nodes lists them.' });
+  throw new CoveyError('not-found', `No node is named ${node}.`, {
+    hint: 'Run `covey nodes` to list the nodes.',
+  });
 }
 
 /** Where the peers of other nodes are. */
@@ -48,7 +54,7 @@ export async function checkAddress(
 ): Promise<void> {
   if (configured === undefined) return;
   const self = await members.self(signal).catch((thrown) => {
-    logger.warn(`The address is not checked: ${asCoveyError(thrown).message}`);
+    logger.warn(`Cannot compare the configured address with Consul's: ${asCoveyError(thrown).message}`);
   });
   if (self) assertSameAddress(self.address, configured);
 }

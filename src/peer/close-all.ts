@@ -7,7 +7,7 @@ export async function closeAll(closers: readonly (() => Promise<unknown>)[], log
     try {
       await close();
     } catch (thrown) {
-      logger.warn(`Not closed cleanly: ${asCoveyError(thrown).message}`);
+      logger.warn(`Cannot shut down a component cleanly: ${asCoveyError(thrown).message}`);
     }
   }
 }

@@ -38,6 +38,8 @@ export async function freeSessions(
     for (const name of [lockSessionName(node), claimSessionName(node)])
       await destroySessions(client, name, signal);
   } catch (thrown) {
-    logger.warn(`Sessions of an earlier run end by themselves: ${asCoveyError(thrown).message}`);
+    logger.warn(
+      `Cannot destroy the peer's old Consul sessions, so they are left to expire: ${asCoveyError(thrown).message}`,
+    );
   }
 }

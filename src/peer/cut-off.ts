@@ -26,8 +26,9 @@ export async function untilCutOff(
     const path = known.find(isDeleted);
     if (path !== undefined) {
       const hint =
-        'The peer ends, so that Docker starts it again with the new one. If it does not: docker start covey-peer';
-      const message = `${path} was made anew on the host, and this container has the old one`;
+        'The peer exits so that Docker restarts it with the new mount. If it does not restart, ' +
+        'run `docker start covey-peer`.';
+      const message = `${path} was recreated on the host, but the peer's container still mounts the old one.`;
       return new CoveyError('unavailable', message, { hint });
     }
     await sleep(again, signal);

@@ -57,9 +57,9 @@ export function mountsAsGuarded(
     if (mounts.allows(volume) || !(await store.provisional()).includes(volume)) return;
     throw new CoveyError(
       'refused',
-      `${volume} is no data yet: a move that has not ended puts its data there.`,
+      `Volume ${volume} is not ready: an unfinished move is still transferring its data.`,
       {
-        hint: 'Wait for its end; see `covey status`.',
+        hint: 'Wait for the move to finish. Run `covey status` to check on it.',
       },
     );
   };
@@ -72,12 +72,15 @@ export function mountsAsGuarded(
 export function createsAsGuarded({ store, mounts, remakes, replicaOn }: Guarded, driver: string) {
   return async (volume: string): Promise<void> => {
     const app = mounts.ownerHere(volume);
-    const empty = `To begin on nothing instead: docker volume create --driver ${driver} --opt empty=true ${volume}`;
+    const empty =
+      'To start without the data instead, ' +
+      `run \`docker volume create --driver ${driver} --opt empty=true ${volume}\`.`;
     if (app === null) {
       throw new CoveyError(
         'refused',
-        `${volume} may hold data of an app: this node has read no records yet, and asks Consul for them.`,
-        { hint: 'Try again when Consul answers.' },
+        `Cannot create volume ${volume}: it may belong to an app, ` +
+          'and this node has not read the records from Consul yet.',
+        { hint: 'Try again when Consul is reachable.' },
       );
     }
     if (app === undefined || remakes(app.name)) return;
@@ -90,10 +93,11 @@ export function createsAsGuarded({ store, mounts, remakes, replicaOn }: Guarded,
     const lost = app.volumes.filter((each) => !there.includes(each)).flatMap((each) => last(each) ?? []);
     const back =
       last(volume) === undefined
-        ? `${replica} has a replica, and can take over: see "When a volume is lost" in docs/guides/failures.md`
-        : `To have it back, and the app started: covey restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}`;
-    throw new CoveyError('refused', `${volume} has data of ${app.name}, and is gone from this node.`, {
-      hint: `${back}. ${empty}`,
+        ? `Fail over to ${replica}, which has a replica. See docs/guides/failures.md, "When a volume is lost".`
+        : 'To restore it and start the app, ' +
+          `run \`covey restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}\`.`;
+    throw new CoveyError('refused', `Volume ${volume} of ${app.name} is missing from this node.`, {
+      hint: `${back} ${empty}`,
     });
   };
 }

@@ -26,10 +26,10 @@ export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
   const { events, claims, logger, signal } = deps;
   await claims.settleHistory(await events.list(signal), signal);
   const callbacks = {
-    onError: (thrown: unknown) => logger.warn(`Events are not followed: ${asCoveyError(thrown).message}`),
-    onRecover: () => logger.info('Events are followed again'),
+    onError: (thrown: unknown) => logger.warn(`Cannot watch Consul events: ${asCoveyError(thrown).message}`),
+    onRecover: () => logger.info('Watching Consul events again'),
   };
-  const onGap = () => logger.error('So many events came at once that some may have been dropped by Consul');
+  const onGap = () => logger.error('Consul may have dropped events because too many arrived at once');
   await Promise.all([
     (async () => {
       for await (const event of events.watch(signal, { ...callbacks, onGap })) {
@@ -55,7 +55,12 @@ function actor(deps: BridgeDeps): (records: readonly ClaimRecord[]) => void {
       if (running.has(record.id)) continue;
       running.add(record.id);
       act(deps, record)
-        .catch((thrown) => logger.error({ event: record.id }, asCoveyError(thrown).message))
+        .catch((thrown) =>
+          logger.error(
+            { event: record.id },
+            `Cannot process a Consul event: ${asCoveyError(thrown).message}`,
+          ),
+        )
         .finally(() => {
           running.delete(record.id);
           if (changed.delete(record.id) && !signal.aborted) begin();

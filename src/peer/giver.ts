@@ -18,8 +18,8 @@ export function createGiver(
     const link = createLink(socket, { other: caller.name, signal, ...options });
     try {
       if (caller.role !== 'peer') {
-        throw new CoveyError('denied', `${caller.name} (${caller.role}) may not take ${what}`, {
-          hint: 'It takes a certificate with the role peer.',
+        throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to fetch ${what}.`, {
+          hint: 'Use a certificate with the role `peer`.',
         });
       }
       const bytes = await give(link);

@@ -33,7 +33,7 @@ async function main(): Promise<void> {
       process.exitCode = 1;
       endWithin(LONGEST_STOP);
     }
-    logger.info('stops');
+    logger.info('Stopping the peer');
     await peer.stop();
   } catch (thrown) {
     const error = asCoveyError(thrown);

@@ -34,7 +34,9 @@ export function createMembership(deps: {
         throw thrown;
       }
       gossip.leave();
-      logger.warn('This node has left the cluster: docker compose down stops what is left of it');
+      logger.warn(
+        "This node has left the cluster. Run `docker compose down` to stop covey's remaining containers.",
+      );
       if (consul) await engine.removeContainer(consul.id, { force: true });
     },
     remove: (node, options) => members.expel(node, options),
@@ -74,7 +76,7 @@ export async function forgetLeft(
       const since = missing.get(node) ?? now();
       missing.set(node, since);
       if (now() < since + after) continue;
-      logger.info({ node }, 'has left: the snapshots that it has too are not kept for it any more');
+      logger.info({ node }, 'No longer retaining the snapshots shared with a node that has left the cluster');
       await written(logger, pins.forget({ peer: node }));
       await written(logger, replicas.forget(node));
     }
@@ -82,7 +84,9 @@ export async function forgetLeft(
 
   while (!signal.aborted) {
     // Without Consul nobody knows who has left.
-    await look().catch((thrown) => logger.debug(`Not known who has left: ${asCoveyError(thrown).message}`));
+    await look().catch((thrown) =>
+      logger.debug(`Cannot check which nodes have left: ${asCoveyError(thrown).message}`),
+    );
     await sleep(every, signal);
   }
 }

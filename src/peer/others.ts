@@ -1,6 +1,6 @@
 import type { Member } from '../consul/members.ts';
 import { asCoveyError, type CoveyError } from '../errors.ts';
-import { singleLine } from '../output-block.ts';
+import { joinSentences, singleLine } from '../output-block.ts';
 import { sleep } from '../sleep.ts';
 
 /** What only peers have, a key say, is asked of the others. */
@@ -31,7 +31,7 @@ export async function askOthers<T>(
       problems.push(`${name}: ${singleLine(asCoveyError(thrown).message)}`);
     }
   }
-  return { why: problems.length === 0 ? 'no other node is alive' : problems.join('; ') };
+  return { why: problems.length === 0 ? 'No other node is alive.' : joinSentences(problems) };
 }
 
 /** Until the next look, in milliseconds; `first`, and twice as long each time, where it failed. */

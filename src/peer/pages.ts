@@ -128,7 +128,7 @@ export function createNodePages(deps: {
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code === 'denied' || code === 'invalid') attempts.failed(from, token);
-        warn('Refused a browser', { why: message }, from);
+        warn('Rejected a web UI request', { why: message }, from);
         throw thrown;
       }
       strangers.welcome(socket);

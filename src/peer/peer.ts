@@ -374,7 +374,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       await images.close();
       await releases.close();
       await lease.close();
-      closing.abort(new CoveyError('cancelled', 'The peer stops.'));
+      closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       await Promise.allSettled([...background, access.done, hearing]);
       await closeAll(
         [() => metrics.close(), () => claims.close(), () => driver.close(), () => proxies.close()],

@@ -37,11 +37,14 @@ export async function tendRegistrations(
       if (record?.master !== node) continue;
       try {
         await registerChecks(deps, app, checksOf(record), signal);
-        logger.info({ app }, 'Its checks are registered anew, by the token of now');
+        logger.info({ app }, "Registered the app's checks in Consul again with the current token");
       } catch (thrown) {
         if (signal.aborted) return;
         // It is tried again with the next round, and the others have theirs now.
-        logger.warn({ app }, `Its checks are not registered anew: ${asCoveyError(thrown).message}`);
+        logger.warn(
+          { app },
+          `Cannot register the app's checks in Consul again: ${asCoveyError(thrown).message}`,
+        );
       }
     }
     await sleep(every, signal);

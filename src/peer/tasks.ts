@@ -289,36 +289,40 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
         return;
       } catch (thrown) {
         if (signal.aborted) return;
-        logger.warn(`${what}: ${asCoveyError(thrown).message}; begins again`);
+        logger.warn(
+          `Restarting the background task "${what}" after an error: ${asCoveyError(thrown).message}`,
+        );
         await sleep(1_000, signal);
       }
     }
   }
 
   return [
-    follow('apps', apps),
-    follow('events', bridge),
-    follow('old events', prune),
-    follow('abandoned operations', recovery),
-    follow('what is due', schedule),
+    follow('app reconciliation', apps),
+    follow('Consul events', bridge),
+    follow('pruning of old events', prune),
+    follow('recovery of abandoned operations', recovery),
+    follow('scheduler', schedule),
     follow('held requests', () => tendHolds({ kv: cluster.kv, locks, logger }, signal)),
-    follow('names of containers', () => tendNames({ ...deps, node, view: view.get, logger }, signal)),
-    follow('checks in Consul', registrations),
-    follow('networks of tenants', () => deps.networks.tend(deps.containers, signal)),
-    follow('disk of tenants', tenantDisks),
-    follow('nodes that have left', () => forgetLeft({ ...deps, members: cluster.members, logger }, signal)),
+    follow('container names', () => tendNames({ ...deps, node, view: view.get, logger }, signal)),
+    follow('Consul checks', registrations),
+    follow('tenant networks', () => deps.networks.tend(deps.containers, signal)),
+    follow('tenant disk usage', tenantDisks),
+    follow('cleanup after removed nodes', () =>
+      forgetLeft({ ...deps, members: cluster.members, logger }, signal),
+    ),
     follow("Consul's list of servers", () => maintainJoinConfig({ ...deps, logger }, signal)),
     follow('gossip', () => deps.gossip.run(signal)),
-    follow('automatic takeover', takeovers),
-    follow('what is not recorded yet', () => deps.uncommitted.run(loop.start, signal)),
-    follow('problems', () => pollProblems(cluster, signal)),
+    follow('automatic failover', takeovers),
+    follow('uncommitted operations', () => deps.uncommitted.run(loop.start, signal)),
+    follow('status problems', () => pollProblems(cluster, signal)),
     follow('webhooks', () => deps.webhooks.run(signal)),
-    follow('observing', () => deps.observing.run(signal)),
-    follow("the peer's certificate", renewal),
-    follow('certificates', () => deps.certificates.run(signal)),
+    follow('node status', () => deps.observing.run(signal)),
+    follow('node certificate renewal', renewal),
+    follow('site certificates', () => deps.certificates.run(signal)),
     follow('secrets', () => deps.secrets.run(signal)),
-    follow('apps that follow their branch', () => deps.follows.run(signal)),
+    follow('automatic deploys', () => deps.follows.run(signal)),
     follow('backups', () => deps.backups.run(signal)),
-    follow('what is left of a proof', () => deps.proofs.sweep(signal)),
+    follow('test restore cleanup', () => deps.proofs.sweep(signal)),
   ];
 }

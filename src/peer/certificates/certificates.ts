@@ -49,7 +49,9 @@ export function createCertificates(deps: CertificatesDeps): Certificates {
     roots: encrypted ? (signal) => rootsOf({ kv, storage }, signal) : undefined,
     kinds: encrypted ? [copies({ node, take, reload, logger })] : [],
     run: async (signal) => {
-      await storage.sweep().catch((thrown) => logger.warn(asCoveyError(thrown).message));
+      await storage
+        .sweep()
+        .catch((thrown) => logger.warn(`Cannot clean up Caddy's storage: ${asCoveyError(thrown).message}`));
       if (!encrypted) return;
       await proxies.known(signal);
       const list = () => members.list();

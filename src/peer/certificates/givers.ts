@@ -38,8 +38,10 @@ export function createGivers(others: Others): Givers {
 /** Errors: `failed` where the peer has not the volume that Caddy has. */
 export async function assertSeen(storage: Pick<CaddyStorage, 'isThere'>): Promise<void> {
   if (await storage.isThere()) return;
-  throw new CoveyError('failed', "The peer does not see the folder of Caddy's certificates.", {
-    hint: 'docker compose up -d, with the docker-compose.yml of this version; or see caddyStorage in the settings.',
+  throw new CoveyError('failed', "The peer cannot access Caddy's certificate directory.", {
+    hint:
+      'Run `docker compose up -d` with the docker-compose.yml of this version, ' +
+      'or check the setting `caddyStorage`.',
   });
 }
 

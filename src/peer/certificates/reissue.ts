@@ -54,7 +54,7 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES 
         }
         logger.info(
           { hosts: held.map(({ name }) => name) },
-          "Reissued certificates: they end in the cluster's root now",
+          "Reissued internal certificates with the cluster's root CA",
         );
       });
       return isDone && isLast;
@@ -80,8 +80,10 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES 
       if (Date.now() > until)
         throw new CoveyError(
           'failed',
-          `Caddy does not issue certificates anew: ${missing.map(({ name }) => name).join(', ')}.`,
-          { hint: 'They end in another root than that of the cluster. The log of its container says why.' },
+          `Caddy did not reissue the certificates of ${missing.map(({ name }) => name).join(', ')}.`,
+          {
+            hint: "They do not chain to the cluster's root CA. Run `docker logs covey-caddy` to see the cause.",
+          },
         );
     }
   }

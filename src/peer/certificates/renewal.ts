@@ -41,8 +41,7 @@ export async function followCertificate(deps: RenewalDeps, signal: AbortSignal):
       told = '';
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
-      if (!signal.aborted && message !== told)
-        deps.logger.warn(`Certificates of peers are not renewed now: ${message}`);
+      if (!signal.aborted && message !== told) deps.logger.warn(`Cannot renew node certificates: ${message}`);
       told = message;
     }
     await sleep(AGAIN, signal);
@@ -61,7 +60,7 @@ export async function lookAtCertificates(deps: RenewalDeps, signal: AbortSignal)
   if (there && renewed) {
     await writeIfChanged(paths.renewed, there.value, { sync: true });
     await tls.refresh();
-    logger.info(`The certificate of this peer is renewed until ${renewed.validTo}`);
+    logger.info(`Installed this node's renewed certificate, valid until ${renewed.validTo}`);
   } else if (there?.value !== tls.cert) {
     await kv.cas(key, tls.cert, there?.modifyIndex ?? 0, signal);
   }

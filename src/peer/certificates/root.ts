@@ -5,6 +5,7 @@ import type { Member } from '../../consul/members.ts';
 import type { Roots } from '../../doctor/certificates.ts';
 import { CoveyError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { Root } from '../../proxy/certificates/x509.ts';
 import { askOthers, keepLooking, type LOOKS } from '../others.ts';
@@ -32,9 +33,9 @@ export interface RootDeps {
  */
 export async function followRoot(deps: RootDeps, signal: AbortSignal): Promise<void> {
   const { logger, times } = deps;
-  const tell = ({ message, hint }: CoveyError) =>
+  const tell = ({ message, hint = '' }: CoveyError) =>
     logger.warn(
-      `Internal certificates may end in another root than that of the cluster: ${[message, hint].join(' ').trim()}`,
+      `Internal certificates may not chain to the cluster's root CA: ${joinSentences([message, hint])}`,
     );
   await keepLooking(() => look(deps, signal), { tell, times }, signal);
 }
@@ -60,7 +61,7 @@ async function look(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
   reload();
   logger.info(
     { fingerprint: root.fingerprint },
-    "What this node's Caddy issues ends in the cluster's root now",
+    "Caddy now issues internal certificates with the cluster's root CA",
   );
   return reissue(root, signal);
 }
@@ -81,7 +82,7 @@ async function claim({ node, kv, logger }: RootDeps, own: Root, signal: AbortSig
   const { fingerprint, certificate } = own;
   const value = formatInternalRoot({ fingerprint, certificate, node, since: new Date().toISOString() });
   if ((await kv.cas(INTERNAL_ROOT_KEY, value, 0, signal)) === undefined) return;
-  logger.info({ fingerprint }, "This node's internal root is that of the cluster now");
+  logger.info({ fingerprint }, "Published this node's internal root CA as the cluster's root CA");
 }
 
 /** Asks who had it first, then all others that are alive. */
@@ -93,7 +94,9 @@ async function fetchRoot(
   const ask = (name: string) => givers.root(name, fingerprint, signal);
   const found = await askOthers({ node, members }, first, ask, signal);
   if ('given' in found) return found.given;
-  throw new CoveyError('unavailable', `Nobody gives the cluster's internal root: ${found.why}.`, {
-    hint: `Internal certificates of this node end in its own root until ${first}, or another node that has it, is back.`,
+  throw new CoveyError('unavailable', `Cannot fetch the cluster's root CA from another node. ${found.why}`, {
+    hint:
+      `Start ${first} or another node that has the root CA. Until then, ` +
+      'this node issues internal certificates with its own.',
   });
 }

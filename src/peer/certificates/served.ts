@@ -34,7 +34,10 @@ export async function servedCertificate(
     return await handshake(socket, host, signal);
   } catch (cause) {
     const message = `Cannot read the certificate of ${host} from Caddy: ${asCoveyError(cause).message}`;
-    throw new CoveyError('unavailable', message, { cause, hint: 'See docker logs covey-caddy.' });
+    throw new CoveyError('unavailable', message, {
+      cause,
+      hint: 'Run `docker logs covey-caddy` to see the cause.',
+    });
   }
 }
 

@@ -3,6 +3,7 @@ import { type Listener, parseListeners } from '../../docker/connections.ts';
 import { type Owner, type PortSource, parseSockets } from '../../doctor/proxies.ts';
 import { CoveyError } from '../../errors.ts';
 import { hasCode, readIfThere } from '../../files.ts';
+import { withOutput } from '../../output-block.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import type { ExaminerDeps } from './deps.ts';
 
@@ -18,7 +19,7 @@ export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'
       const { stdout, stderr } = await engine.exec(haproxyContainer, argv, { signal });
       // Its exit status tells of processes that went while it looked.
       if (stdout === '')
-        throw new CoveyError('failed', `No socket of ${haproxyContainer} is found: ${stderr}`);
+        throw new CoveyError('failed', withOutput(`Cannot list the sockets of ${haproxyContainer}.`, stderr));
       return parseSockets(stdout);
     },
   };

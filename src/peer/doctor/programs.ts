@@ -15,6 +15,7 @@ import type { PeerSource } from '../../doctor/peers.ts';
 import type { CaddySource, HaproxySource } from '../../doctor/proxies.ts';
 import { CoveyError } from '../../errors.ts';
 import { readIfThere } from '../../files.ts';
+import { withOutput } from '../../output-block.ts';
 import { digest, liveConfig, MARK } from '../../proxy/haproxy/haproxy.ts';
 import { commandSocket } from '../../proxy/haproxy/runtime.ts';
 import { driverSocketPath } from '../../volumes/driver.ts';
@@ -120,7 +121,7 @@ export function caddy({ config, engine }: Deps): CaddySource {
     if (exitCode === 0) return stdout.trim();
     throw new CoveyError(
       'failed',
-      `${argv.join(' ')} in ${container} exited with ${exitCode}: ${stderr.trim()}`,
+      withOutput(`\`${argv.join(' ')}\` in ${container} exited with status ${exitCode}.`, stderr),
     );
   };
   return {
@@ -155,10 +156,10 @@ export async function askSocket(
     const [response] = (await once(call, 'response')) as [IncomingMessage];
     const body = await text(response);
     if ((response.statusCode ?? 500) < 300) return body;
-    throw new CoveyError('failed', `${socketPath} answers ${path} with status ${response.statusCode}.`);
+    throw new CoveyError('failed', `${socketPath} responded to ${path} with status ${response.statusCode}.`);
   } catch (cause) {
     if (cause instanceof CoveyError) throw cause;
-    throw new CoveyError('unavailable', `Nobody answers on ${socketPath}.`, { cause });
+    throw new CoveyError('unavailable', `No response on socket ${socketPath}.`, { cause });
   }
 }
 

@@ -16,7 +16,7 @@ export function declarations(deps: {
   /** App -> the deploy of which that is done. */
   const seen = new Map<string, string>();
   return {
-    failure: 'Not followed as the compose file says',
+    failure: 'Cannot apply the `follow` setting of the compose file',
     atOnce: 3,
     jobs: (view) =>
       recordedIn(view).flatMap((existing): Job[] => {

@@ -34,7 +34,7 @@ const LONGEST = 1024 * 1024;
 const CALM = 2_000;
 
 /** The same for an app that there is not as for a wrong secret. */
-const UNSIGNED = [401, 'This request is not signed by the secret of a webhook here.'] as const;
+const UNSIGNED = [401, 'The request is not signed with a valid webhook secret.'] as const;
 
 type Answer = readonly [status: number, text: string];
 
@@ -89,14 +89,14 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
       }
     } catch (thrown) {
       // The master looks for pushes by the clock too.
-      logger.warn({ app }, `A webhook was not told to the master: ${asCoveyError(thrown).message}`);
+      logger.warn({ app }, `Cannot forward a webhook to the app's master: ${asCoveyError(thrown).message}`);
     } finally {
       called.delete(app);
     }
   }
 
   async function answer(request: IncomingMessage, welcome: () => void): Promise<Answer> {
-    if (request.method !== 'POST') return [405, 'Webhooks are sent by POST.'];
+    if (request.method !== 'POST') return [405, 'Webhooks must use POST.'];
     if (Number(request.headers['content-length'] ?? 0) > LONGEST) return TOO_LONG;
     const shown = signatureIn(request);
     if (shown === undefined) return UNSIGNED;
@@ -106,12 +106,12 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     const secret = await secretOf(app);
     const expected = shown.isToken ? secret : createHmac('sha256', secret).update(body).digest('hex');
     if (!isSecretOf(shown.text, hashOf(expected)) || secret === nobodys) {
-      warn('Refused a webhook', { why: 'its signature is wrong' }, request.socket.remoteAddress);
+      warn('Rejected a webhook', { why: 'the signature is invalid' }, request.socket.remoteAddress);
       return UNSIGNED;
     }
     welcome();
     const told = toldBy(textIn(request, body));
-    if (told === undefined) return [200, 'Nothing is done: this tells of no push and no merge request.'];
+    if (told === undefined) return [200, 'Ignored: the event is not a push or a merge request.'];
     return 'request' in told ? tryOut(app, told) : push(app, told);
   }
 
@@ -119,14 +119,14 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     const apps = siblingsOf(app).filter(({ record }) => record.branch === branch);
     const names = apps.map(({ name }) => name).filter((name) => follows.get().has(name));
     for (const each of names) void callMaster(each, { isPushed: true, requests: [] });
-    if (names.length === 0) return [200, `Nothing is done: no app here follows ${branch}.`];
-    return [202, `${names.join(', ')}: the newest commit of ${branch} is looked for.`];
+    if (names.length === 0) return [200, `Ignored: no app follows branch ${branch}.`];
+    return [202, `${names.join(', ')}: checking branch ${branch} for new commits.`];
   }
 
   function tryOut(hooked: string, { request, into, isFork }: Extract<Told, { into: string }>): Answer {
     const { branch, isOpen } = request;
-    const nothing = (why: string): Answer => [200, `Nothing is done: ${why}`];
-    if (isFork) return nothing('the branch of this merge request is of another repository.');
+    const nothing = (why: string): Answer => [200, `Ignored: ${why}`];
+    if (isFork) return nothing('the merge request comes from a fork.');
     try {
       assertBranch(branch);
     } catch (thrown) {
@@ -134,20 +134,18 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     }
     const siblings = siblingsOf(hooked);
     const app = triedFor(siblings, { hooked, into, request });
-    if (app === undefined) return nothing('no app here has its merge requests tried out.');
+    if (app === undefined) return nothing('no app has merge request previews enabled.');
     const own = siblings.find(({ record }) => record.branch === branch && !record.trial);
-    if (own) return nothing(`${own.name} runs ${branch} already.`);
+    if (own) return nothing(`${own.name} already runs branch ${branch}.`);
     const known = (called.get(app)?.requests ?? []).reduce<readonly MergeRequest[]>(
       (all, each) => heard(all, each, Date.now()) ?? all,
       follows.get().get(app)?.requests ?? [],
     );
     const next = heard(known, request, Date.now());
     if (next === undefined)
-      return nothing(
-        `${app} has ${MOST_TRIALS} try-outs of merge requests, and gets no more until one ends.`,
-      );
+      return nothing(`${app} has reached the limit of ${MOST_TRIALS} merge request previews.`);
     if (next !== known) void callMaster(app, { isPushed: false, requests: [request] });
-    return [202, `${app}: ${isOpen ? `${branch} is tried out` : `the try-out of ${branch} ends`}.`];
+    return [202, `${app}: ${isOpen ? 'deploying' : 'removing'} the preview of branch ${branch}.`];
   }
 
   /** The app that knows of it, else the one that it would change, else that of the webhook. */
@@ -182,7 +180,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
       .catch((thrown: unknown) => {
         // A stranger does not learn that there is such an app.
         const why = asCoveyError(thrown).message;
-        warn('Refused a webhook', { why }, request.socket.remoteAddress);
+        warn('Rejected a webhook', { why }, request.socket.remoteAddress);
         return UNSIGNED;
       })
       .then(([status, text]) => {
@@ -193,7 +191,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
   };
 }
 
-const TOO_LONG = [413, `A webhook has at most ${LONGEST / 1024 ** 2} MiB here.`] as const;
+const TOO_LONG = [413, `The webhook body exceeds the limit of ${LONGEST / 1024 ** 2} MiB.`] as const;
 
 /** By which headers each git server shows that it knows the secret. GitLab sends the secret. */
 const SIGNATURES = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature'];

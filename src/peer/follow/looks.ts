@@ -154,17 +154,17 @@ export function looks(deps: LooksDeps): Kind {
       return wait(asCoveyError(thrown).message, true);
     }
     const requestId = randomUUID();
-    logger.info({ app, commit, request: requestId }, 'A newer commit is deployed');
+    logger.info({ app, commit, request: requestId }, 'Deploying a new commit automatically');
     const target = statusTarget(app, record, follow);
     const tell = (of: string, status: Pick<Report, 'state' | 'text'>) =>
       statuses.set(target, { app, commit: of, ref: branch, url: siteOf(record), ...status }, signal);
     // The branch may have got another commit before it was fetched.
     const commitTried = async () =>
       (await triesIn(app, ({ id }) => id === requestId, signal))[0]?.commit ?? commit;
-    await tell(commit, { state: 'pending', text: 'It is being deployed.' });
+    await tell(commit, { state: 'pending', text: 'Deploying.' });
     const failure = await bring({ repo, branch, requestId }, caller, signal);
     if (failure === undefined) {
-      await tell(await commitTried(), { state: 'success', text: 'It is deployed.' });
+      await tell(await commitTried(), { state: 'success', text: 'Deployed.' });
       return settle(app, undefined, signal, renew);
     }
     const { code, message, reason } = failure.error;
@@ -217,7 +217,7 @@ export function looks(deps: LooksDeps): Kind {
   }
 
   return {
-    failure: 'The branch is not followed',
+    failure: 'Cannot check the branch for new commits to deploy',
     // A build may take long, and is not to hold up all other apps.
     atOnce: 3,
     changes: follows.changes,

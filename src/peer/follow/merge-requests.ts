@@ -82,15 +82,15 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       const caller = callerFor(follow, 'try', recognise);
       // Written down first, so that it goes with its merge request whatever becomes of this node.
       await settle(app, number, { until }, signal);
-      logger.info({ app, branch, request: number }, 'A merge request is tried out');
-      await tell({ state: 'pending', text: 'It is being tried out.' });
+      logger.info({ app, branch, request: number }, 'Deploying the preview of a merge request');
+      await tell({ state: 'pending', text: 'Deploying the preview.' });
       const { repo_url: repo, master, slave, volumes } = record;
       const made = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
         ...{ of: { name: app, repo, master, slave: slave ?? '', volumes }, branch, until },
         ...{ label: '', master: undefined, isNew: true, data: true, wait: true },
       });
       const its = await loadRecord(kv, made, signal);
-      await tell({ state: 'success', text: 'It is tried out.', url: its && siteOf(its.record) });
+      await tell({ state: 'success', text: 'Preview deployed.', url: its && siteOf(its.record) });
       failures.delete(keyOf(app, number));
       return done();
     } catch (thrown) {
@@ -112,7 +112,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
   }
 
   return {
-    failure: 'A merge request is not tried out',
+    failure: 'Cannot deploy the preview of a merge request',
     // A build may take long, and is not to hold up those of other apps.
     atOnce: 2,
     changes: follows.changes,

@@ -112,7 +112,7 @@ export function createReports(deps: {
       // GitLab's response if the commit is already pending, as it is after a restart of the peer.
       if (reason.includes('Cannot transition status via :enqueue from :pending')) return undefined;
       return {
-        message: `it answers ${response.status}${reason && `: ${reason}`}`,
+        message: `HTTP ${response.status}${reason && `: ${reason}`}`,
         isTransient: isTransientStatus(response.status),
       };
     } catch (thrown) {
@@ -136,7 +136,7 @@ export function createReports(deps: {
     else
       logger.warn(
         { app, commit, state },
-        `The git server did not take the state of a commit: ${failure.message}`,
+        `The git server did not accept a commit status: ${failure.message}`,
       );
     return failure;
   };

@@ -99,7 +99,7 @@ export function createCommitStatuses(deps: {
     const requests = app === owner || !follow.trials ? [] : follow.requests;
     if (requests.some((each) => each.branch === ref && isPending(each))) return undefined;
     const record = (await loadRecord(kv, app, signal))?.record;
-    if (record?.commit === commit) return { state: 'success', text: 'It is deployed.', url: siteOf(record) };
+    if (record?.commit === commit) return { state: 'success', text: 'Deployed.', url: siteOf(record) };
     const { waiting, passed } = follow;
     if (app !== owner || waiting?.commit !== commit) return SUPERSEDED;
     if (!passed.includes(commit)) return undefined;

@@ -9,7 +9,7 @@ import { loadReleases } from '../../handlers/releases/kept-releases.ts';
 import { operationsOf } from '../../handlers/status/history.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
 import type { Logger } from '../../logger.ts';
-import { singleLine } from '../../output-block.ts';
+import { joinSentences, singleLine } from '../../output-block.ts';
 import type { Handlers, Recognise } from '../../rpc/handler.ts';
 import type { UpdateByClock } from '../schedule/commands.ts';
 import { callerFor, PASSING, TOUCHES } from './looks.ts';
@@ -75,12 +75,12 @@ export function updateByClock(deps: UpdateDeps): UpdateByClock {
       // An update pulls all images, so it would fail at the same registry.
       if (unchecked.length > 0) {
         const reasons = new Set(unchecked.map(({ image, error }) => `${image}: ${error}`));
-        throw new CoveyError('unavailable', `Cannot check for newer images. ${[...reasons].join('; ')}`);
+        throw new CoveyError('unavailable', joinSentences(['Cannot check for newer images.', ...reasons]));
       }
       newer = all.join(' ');
       if (newer === '' || (await wereLeft(kv, app, all, signal))) return undefined;
       if (newer === tried)
-        throw new CoveyError('failed', 'newer images did not come up, and wait for others');
+        throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
       const caller = callerFor({ by: who.name, role: who.role }, 'update', recognise);
       const { repo_url: repo, branch } = record;
       const places = {
@@ -93,7 +93,7 @@ export function updateByClock(deps: UpdateDeps): UpdateByClock {
         trial: null,
       };
       const what = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
-      logger.info({ app, images: newer }, 'Newer images are deployed');
+      logger.info({ app, images: newer }, 'Deploying newer images of the app');
       for await (const { step, warning } of deploy({ ...places, ...what }, { signal, caller })) {
         disrupted ||= TOUCHES.test(step?.id ?? '');
         if (warning) logger.warn({ app }, warning);

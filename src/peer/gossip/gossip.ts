@@ -134,7 +134,7 @@ export function createNodeGossip(deps: {
       const { failures } = contacts.note(name, error);
       // A second without an answer is nothing; what does not go away is said once.
       if (failures === PERSISTS)
-        logger.warn({ node: name }, `Gossip does not reach ${name}: ${asCoveyError(error).message}`);
+        logger.warn({ node: name }, `Cannot exchange gossip with ${name}: ${asCoveyError(error).message}`);
     }
     tell('reach', reachFacts(contacts));
     const { wrong, witnesses } = clocks.standing();

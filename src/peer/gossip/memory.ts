@@ -82,8 +82,8 @@ export function createMemory(deps: {
   function members(): readonly Member[] {
     const known = gossip.members();
     if (known) return known;
-    throw new CoveyError('unavailable', `${node} has not heard from Consul yet who the members are.`, {
-      hint: 'It does as soon as Consul answers: see `docker exec covey-consul consul members`.',
+    throw new CoveyError('unavailable', `${node} has not read the list of nodes from Consul yet.`, {
+      hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
     });
   }
 
@@ -101,7 +101,7 @@ export function createMemory(deps: {
       const known = deps.view();
       if (known) return known;
       throw new CoveyError('unavailable', `${node} has not read the records from Consul yet.`, {
-        hint: 'It does as soon as Consul answers: see `docker exec covey-consul consul members`.',
+        hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
       });
     },
     consulAnswers: gossip.consulAnswers,

@@ -11,6 +11,7 @@ import { inventory } from '../../handlers/status/inventory.ts';
 import type { Logger } from '../../logger.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { Teller } from '../../observed/told.ts';
+import { joinSentences } from '../../output-block.ts';
 import { sleep } from '../../sleep.ts';
 import type { Replicas } from '../../volumes/replicas.ts';
 import { isOnlyCopy } from '../../volumes/snapshot-name.ts';
@@ -115,7 +116,7 @@ export function createObserving(deps: ObservingDeps): Observing {
     const refused = Map.groupBy(served.quarantines(), ({ app, part }) => `${app}/${part}`);
     const facts = [...refused].map(([name, all]): [string, Fact<'quarantine'>] => {
       const { app = '', part = '' } = all[0] ?? {};
-      return [name, { app, part, error: all.map(({ error }) => error).join('; ') }];
+      return [name, { app, part, error: joinSentences(all.map(({ error }) => error)) }];
     });
     tell('quarantine', new Map(facts));
   }
@@ -158,7 +159,7 @@ export function createObserving(deps: ObservingDeps): Observing {
       if (before !== live.join('/')) deps.onVolumes();
       tellServing();
     } catch (thrown) {
-      logger.warn(`The volumes could not be looked at: ${asCoveyError(thrown).message}`);
+      logger.warn(`Cannot scan the volume store: ${asCoveyError(thrown).message}`);
     }
   }
   const volumes = createWatched<void>(undefined);
@@ -173,7 +174,8 @@ export function createObserving(deps: ObservingDeps): Observing {
   async function again(every: number, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await work().catch((thrown) => {
-        if (!signal.aborted) logger.warn(`This node could not be observed: ${asCoveyError(thrown).message}`);
+        if (!signal.aborted)
+          logger.warn(`Cannot collect the status of this node: ${asCoveyError(thrown).message}`);
       });
       await sleep(every, signal);
     }
@@ -209,7 +211,7 @@ export function createObserving(deps: ObservingDeps): Observing {
       const watching = watchStore(store.root, {
         onChange: volumes.set,
         onError: ({ message }) =>
-          logger.warn(`The store is not followed; it is looked at once a minute: ${message}`),
+          logger.warn(`Cannot watch the volume store, polling it once a minute instead: ${message}`),
       });
       try {
         await Promise.all([

@@ -74,7 +74,7 @@ export function createAppsPast(
       while (!signal.aborted) {
         await look(signal).catch((thrown) => {
           if (!signal.aborted)
-            logger.warn(`What apps use could not be measured: ${asCoveyError(thrown).message}`);
+            logger.warn(`Cannot measure the resource usage of apps: ${asCoveyError(thrown).message}`);
         });
         await sleep(PAUSE, signal);
       }

@@ -30,14 +30,21 @@ export function readOffer(
     );
   const said = offered.map(({ name }) => name);
   if (isDeepStrictEqual(said, names) && offered.every(isWhole)) return offered;
-  throw new CoveyError('invalid', `Other images were offered than ${names.join(', ')}`);
+  throw new CoveyError(
+    'invalid',
+    `The sending node offered images that do not match the request for ${names.join(', ')}.`,
+  );
 }
 
 function diffIdsOf(config: Buffer): string[] {
   try {
     return JSON.parse(config.toString('utf8')).rootfs?.diff_ids;
   } catch (cause) {
-    throw new CoveyError('invalid', 'The configuration of an image that was offered is not JSON', { cause });
+    throw new CoveyError(
+      'invalid',
+      'The sending node offered an image whose configuration is not valid JSON.',
+      { cause },
+    );
   }
 }
 
@@ -86,7 +93,8 @@ export function withFiles(
     const offered = wanted[image]?.layers[layer];
     const key = keys[image]?.[layer];
     const bytes = sizes[index];
-    if (!offered || !key || !bytes) throw new CoveyError('invalid', 'Not every layer has a size');
+    if (!offered || !key || !bytes)
+      throw new CoveyError('invalid', 'The sending node did not report the size of every layer.');
     all.set(key, { digest: offered.digest, type: offered.type, bytes });
   }
   return wanted.map(({ name, config }, image) => ({
@@ -111,7 +119,10 @@ export async function complete(
   for (const image of left) {
     if (await isHere(engine, image, signal)) continue;
     await engine.untagImage(image.name, { signal });
-    throw new CoveyError('failed', `${image.name} is not what was offered, after Docker took it`);
+    throw new CoveyError(
+      'failed',
+      `Image ${image.name}, as loaded by Docker, does not match the image that the sending node offered.`,
+    );
   }
   const chains = new Set(images.flatMap(({ config }) => chainIds(diffIdsOf(config))));
   for (const name of await engine.imageNames(INCOMING, { signal })) {

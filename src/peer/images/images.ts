@@ -67,13 +67,13 @@ export function imageRegainer(deps: {
       if (state !== 'alive') continue;
       try {
         await take?.(other, [name], { signal, report: () => undefined });
-        logger.warn({ image: name }, `was gone from this node, and is taken from ${other}`);
+        logger.warn({ image: name }, `Fetched a missing image from ${other}`);
         return true;
       } catch (thrown) {
         signal.throwIfAborted();
         const { code, message } = asCoveyError(thrown);
         if (code === 'refused') throw thrown;
-        logger.info({ image: name }, `${other} does not give it: ${message}`);
+        logger.info({ image: name }, `Cannot fetch a missing image from ${other}: ${message}`);
       }
     }
     return false;
@@ -98,7 +98,8 @@ function createImageGiver({ engine, read, times, pace }: GiverDeps) {
       const { signal } = link;
       const image =
         (await engine.image(name, { signal })) ?? (await engine.image(keptId(name) ?? name, { signal }));
-      if (image === undefined) throw new CoveyError('not-found', `This node has no image ${name}`);
+      if (image === undefined)
+        throw new CoveyError('not-found', `Image ${name} does not exist on the sending node.`);
       images.push(await read(image));
     }
     link.send({
@@ -114,7 +115,8 @@ function createImageGiver({ engine, read, times, pace }: GiverDeps) {
     const archives: LayerArchive[] = [];
     for (const [image, index] of layers) {
       const layer = images[image]?.layers[index];
-      if (layer === undefined) throw new CoveyError('invalid', 'A layer was asked for that was not offered');
+      if (layer === undefined)
+        throw new CoveyError('invalid', 'The receiving node requested a layer that was not offered.');
       archives.push(await layer.open());
     }
     link.send({ kind: 'sizes', bytes: archives.map(({ bytes }) => bytes) });

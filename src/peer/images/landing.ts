@@ -70,7 +70,8 @@ export function land(
     while (rest.length > 0) {
       if (current === undefined) {
         const part = queue.shift();
-        if (part === undefined) throw new CoveyError('invalid', 'More came than was asked for');
+        if (part === undefined)
+          throw new CoveyError('invalid', 'The sending node sent more image data than was requested.');
         current = { key: keyOf(part), loading: startLoading([part.image], part.files, load) };
       }
       const { loading } = current;

@@ -36,8 +36,8 @@ interface Used {
   architectures: readonly string[];
 }
 
-const UNTOLD = 'it is known from the next deploy on';
-const LATE = 'the registry has not answered yet';
+const UNTOLD = 'the running version is not recorded until the next deploy';
+const LATE = 'the registry has not responded yet';
 
 /** What the apps of this master run, against what registries have. */
 export function outdatedOn(deps: OutdatedDeps): OutdatedHere {

@@ -132,8 +132,11 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
     const inMegabytes = (count: number) => Math.ceil(count / 1_000_000);
     throw new CoveyError(
       'refused',
-      `Docker's disk has ${inMegabytes(room)} MB free, and the images need ${inMegabytes(bytes)} MB`,
-      { hint: 'Make room there, for example by "docker image prune".' },
+      `Not enough space for the images: they need ${inMegabytes(bytes)} MB, ` +
+        `and Docker's disk has ${inMegabytes(room)} MB free.`,
+      {
+        hint: 'Free up space on the receiving node. For example, `docker image prune` deletes dangling images.',
+      },
     );
   }
 }
@@ -152,7 +155,10 @@ async function feed(link: Link, landing: Landing, total: number, meter: Meter): 
     link.send({ kind: 'send', from: landing.from, unpacks: canPack });
     await Promise.race([ended, failed]);
     if (link.received() !== total) {
-      throw new CoveyError('failed', `Layers were cut: ${link.received()} of ${total} bytes came`);
+      throw new CoveyError(
+        'failed',
+        `The image transfer is incomplete: received ${link.received()} of ${total} bytes.`,
+      );
     }
     const { promise: written, resolve } = Promise.withResolvers<void>();
     sink.end(resolve);

@@ -28,7 +28,7 @@ export function createAttempts(now: () => number = () => performance.now()): Att
   return {
     assertLeft: (from) => {
       if (left(from) > 0) return;
-      throw new CoveyError('refused', `Too many wrong tokens have come from ${from}.`, {
+      throw new CoveyError('refused', `Too many invalid tokens from ${from}.`, {
         hint: 'Try again in a minute.',
       });
     },

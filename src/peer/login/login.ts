@@ -45,7 +45,7 @@ export function createLogin(deps: {
     provider ??= open();
     provider.catch((thrown) => {
       provider = undefined;
-      logger.error(`Nobody can sign in by ${host}: ${asCoveyError(thrown).message}`);
+      logger.error(`Cannot set up sign-in with ${host}: ${asCoveyError(thrown).message}`);
     });
     return provider;
   }
@@ -53,8 +53,8 @@ export function createLogin(deps: {
   /** @throws CoveyError `refused` for a site of somebody else */
   function redirectTo(site: string): string {
     if (sites.includes(site)) return `${site}${PLACE}`;
-    throw new CoveyError('refused', `Nobody signs in by ${host} at ${site}.`, {
-      hint: `Open ${sites.join(' or ')}; login.sites in the settings names them.`,
+    throw new CoveyError('refused', `Sign-in with ${host} is not enabled for ${site}.`, {
+      hint: `Open ${sites.join(' or ')}. The setting \`login.sites\` lists the allowed addresses.`,
     });
   }
 
@@ -116,10 +116,10 @@ async function read(file: string | undefined): Promise<string | undefined> {
   } catch (cause) {
     throw new CoveyError(
       'invalid',
-      `A file of login in the settings can't be read: ${(cause as Error).message}`,
+      `Cannot read a file of the \`login\` settings: ${(cause as Error).message}`,
       {
         cause,
-        hint: 'Put it there, or correct login.secretFile and login.ca.',
+        hint: 'Create the file, or correct `login.secretFile` and `login.ca`.',
       },
     );
   }

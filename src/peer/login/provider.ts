@@ -70,10 +70,14 @@ export function createProvider(settings: {
       for (const [name, value] of Object.entries(answer.headers)) said.set(name, String(value));
       return new Response(await buffer(answer), { status: answer.statusCode ?? 500, headers: said });
     } catch (cause) {
-      throw new CoveyError('unavailable', `${host} does not answer: ${(cause as Error).message}`, {
-        cause,
-        hint: 'Sign in by a token meanwhile, or try again.',
-      });
+      throw new CoveyError(
+        'unavailable',
+        `Cannot reach the identity provider ${host}: ${(cause as Error).message}`,
+        {
+          cause,
+          hint: 'Try again, or sign in with a token.',
+        },
+      );
     }
   }
 
@@ -90,10 +94,14 @@ export function createProvider(settings: {
       return server;
     } catch (cause) {
       if (cause instanceof CoveyError) throw cause;
-      throw new CoveyError('failed', `${issuer} is no provider of logins: ${(cause as Error).message}`, {
-        cause,
-        hint: 'login.issuer in the settings has to be what its page /.well-known/openid-configuration has.',
-      });
+      throw new CoveyError(
+        'failed',
+        `${issuer} is not a valid OpenID Connect provider: ${(cause as Error).message}`,
+        {
+          cause,
+          hint: "Set `login.issuer` to the issuer in the provider's /.well-known/openid-configuration.",
+        },
+      );
     }
   }
 
@@ -154,9 +162,9 @@ export function createProvider(settings: {
         if (thrown instanceof CoveyError) throw thrown;
         const cause = thrown as Error;
         if (isStranger(thrown)) {
-          throw new CoveyError('failed', `${host} does not take covey for its client ${client_id}.`, {
+          throw new CoveyError('failed', `${host} rejected the credentials of client ${client_id}.`, {
             cause,
-            hint: 'Who runs the cluster corrects login.client and login.secretFile in the settings of each node.',
+            hint: 'Ask an admin to correct `login.client` and `login.secretFile` in the settings of each node.',
           });
         }
         const isRefused =
@@ -164,9 +172,9 @@ export function createProvider(settings: {
         const why = isRefused
           ? [thrown.error, thrown.error_description].filter(Boolean).join(', ')
           : cause.message;
-        throw new CoveyError('denied', `${host} has not signed you in: ${why}`, {
+        throw new CoveyError('denied', `Sign-in with ${host} failed: ${why}`, {
           cause,
-          hint: 'Sign in once more: each try counts once, and for some minutes.',
+          hint: 'Sign in again. Each attempt can be used only once and expires after a few minutes.',
         });
       }
     },

@@ -48,10 +48,10 @@ export async function pageOf(
 
 function silent(what: string, last: Page | string): CoveyError {
   const hint =
-    'Look at what came back: restore the backup into another volume, as docs/guides/restore-backup.md says.';
+    'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.';
   return typeof last === 'string'
-    ? new CoveyError('failed', `${what} does not answer: ${last}.`, { hint })
-    : new CoveyError('failed', `${what} answers ${last.status}.`, { hint });
+    ? new CoveyError('failed', `${what} does not respond: ${last.replace(/\.$/, '')}.`, { hint })
+    : new CoveyError('failed', `${what} responded with HTTP ${last.status}.`, { hint });
 }
 
 /** `200 “Shop”`. */

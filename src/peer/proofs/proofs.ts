@@ -90,8 +90,9 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     const free = formatSize(bavail * bsize);
     throw new CoveyError(
       'refused',
-      `${node} has no room for a copy of ${formatSize(needed)}: ${free} are free, and a tenth of the disk stays so.`,
-      { hint: 'Free space in the volume store, or enlarge it: docs/guides/disk-space.md.' },
+      `${node} does not have enough space for a test restore of ${formatSize(needed)}: ` +
+        `${free} are free, and 10% of the disk is reserved for apps.`,
+      { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
     );
   }
 
@@ -116,8 +117,8 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     const folder = join(place, 'release', basename(was));
     const read = await readSealed(folder);
     if (read === undefined)
-      throw new CoveyError('failed', `The backup of ${app} has no release that could be started.`, {
-        hint: `Deploy the app again, then: covey backup ${app}`,
+      throw new CoveyError('failed', `The backup of ${app} does not contain a release that can be started.`, {
+        hint: `Deploy the app again, then run \`covey backup ${app}\`.`,
       });
     const nothing = join(place, 'nothing');
     await writeFile(nothing, '');
@@ -136,8 +137,8 @@ export function createProofs(deps: ProofDeps): NodeProofs {
       const value = await ifThere(readFile(join(memory, 'secrets', file.name)));
       if (value !== undefined) await put(file, value);
       else if (!file.optional)
-        throw new CoveyError('failed', `The backup of ${app} lacks the secret ${file.name}.`, {
-          hint: `covey secret set ${app} ${file.name}, then: covey backup ${app}`,
+        throw new CoveyError('failed', `The backup of ${app} does not contain the secret ${file.name}.`, {
+          hint: `Run \`covey secret set ${app} ${file.name}\`, then \`covey backup ${app}\`.`,
         });
     }
     await writeSealed(folder, COPY, copy.config);
@@ -160,7 +161,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
       signal,
     );
     if (snapshots.length < volumes.length) return amountText(came);
-    return `${amountText(came)}, and ${amountText(await total(snapshots, signal))} in the newest snapshots here`;
+    return `${amountText(came)}, compared with ${amountText(await total(snapshots, signal))} in the newest snapshots on ${node}`;
   }
 
   /** What the upstreams of its sites answer, and the live site. */
@@ -181,17 +182,17 @@ export function createProofs(deps: ProofDeps): NodeProofs {
         headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
       };
       const page = await pageOf(target, {
-        what: `${service}:${port} of the copy`,
+        what: `${service}:${port} of the test restore`,
         ...{ within: health.timeout, signal },
       });
-      found.push(`${service}:${port} answers ${pageText(page)}`);
+      found.push(`${service}:${port} responds with ${pageText(page)}`);
     }
-    if (found.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers run';
+    if (found.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
     if (site === undefined) return found.join(', ');
     const port = edge[site.scheme];
     const live = await lookAtPage({ node, address: edge.address, port, site: { ...site, path: '/' } }, signal)
-      .then(pageText)
-      .catch(() => 'nothing'); // that the live site does not answer says nothing of the backup
+      .then((page) => `responds with ${pageText(page)}`)
+      .catch(() => 'does not respond'); // This is no fault of the backup.
     signal.throwIfAborted();
     return `${found.join(', ')}, the live site ${live}`;
   }
@@ -249,7 +250,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
       took = Math.round(performance.now() - begun);
     } catch (thrown) {
       await clear(AbortSignal.timeout(CLEARS)).catch((left) =>
-        logger.warn({ app: what.app }, `A copy is not removed yet: ${asCoveyError(left).message}`),
+        logger.warn({ app: what.app }, `Cannot clean up after a test restore: ${asCoveyError(left).message}`),
       );
       throw thrown;
     }
@@ -285,4 +286,4 @@ async function total(folders: readonly string[], signal: AbortSignal): Promise<A
 }
 
 const amountText = ({ files, bytes }: Amount): string =>
-  `${files} ${files === 1 ? 'file' : 'files'} of ${formatSize(bytes)}B`;
+  `${files} ${files === 1 ? 'file' : 'files'} (${formatSize(bytes)}B)`;

@@ -10,8 +10,9 @@ import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { bindsOf, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
 
 const HINT =
-  'restore the address (`ip address` lists those of the node), or change `bind` in HAPROXY and deploy. ' +
-  "For the address of Docker's bridge, write `ipv4@host.docker.internal:PORT`";
+  'Restore the address (`ip address` lists those of the node), ' +
+  "or change `bind` in HAPROXY and deploy. For the address of Docker's bridge, " +
+  'write `ipv4@host.docker.internal:PORT`.';
 
 /**
  * Reports apps that bind an IP address which this node does not have. HAProxy accepts such a bind,

@@ -34,7 +34,10 @@ export async function tendNames(deps: NamesDeps, signal: AbortSignal): Promise<v
     } catch (thrown) {
       // The next change, or the next operation, tries again.
       if (!signal.aborted)
-        logger.warn({ app }, `a container has no name that is known: ${asCoveyError(thrown).message}`);
+        logger.warn(
+          { app },
+          `Cannot rename a container to the name that the routes use: ${asCoveyError(thrown).message}`,
+        );
     }
   }
 

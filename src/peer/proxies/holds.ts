@@ -55,7 +55,11 @@ export async function tendHolds(
     if (!(await isAbandoned(app))) return;
     const state = nextState(hold);
     const written = await kv.cas(key, formatHold({ ...hold, state }), modifyIndex, signal);
-    if (written !== undefined) logger.warn({ app }, `Nobody lets its requests go on any more: ${state}`);
+    if (written !== undefined)
+      logger.warn(
+        { app },
+        `Releasing the app's held requests because their operation is no longer running (state: ${state})`,
+      );
   };
 
   while (!signal.aborted) {
@@ -63,7 +67,9 @@ export async function tendHolds(
     for (const key of seen.keys()) if (!entries.some((entry) => entry.key === key)) seen.delete(key);
     for (const entry of entries) {
       await tend(entry).catch((thrown) => {
-        if (!signal.aborted) logger.debug(`${entry.key}: ${asCoveyError(thrown).message}`); // the next look tries again
+        // The next poll tries again.
+        if (!signal.aborted)
+          logger.debug(`Cannot clean up the hold ${entry.key}: ${asCoveyError(thrown).message}`);
       });
     }
     await pause(every, undefined, { signal }).catch(() => undefined); // an abort ends the loop

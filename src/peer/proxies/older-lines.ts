@@ -24,7 +24,10 @@ export function olderLines(
       await nextTurn();
       if (signal.aborted) return;
       for (const fault of [...unsafeIn(record.caddyfile, nodes), ...refusedOf(record)])
-        logger.warn({ app }, `It is served as it is, but a new commit could not have it: ${fault}`);
+        logger.warn(
+          { app },
+          `The app's proxy configuration is still served, but would be rejected in a new commit: ${fault}`,
+        );
     }
   };
 }

@@ -86,14 +86,14 @@ export async function startProxies(deps: {
   const paths = pathsOf(config);
   const goodParts = goodPartsIn(config.state, logger);
   const savingParts = saveSoon(goodParts.save, ({ message }) =>
-    logger.error(`What the proxies took is not kept on disk yet: ${message}`),
+    logger.error(`Cannot save the last working proxy configuration to disk: ${message}`),
   );
   const caddy = createCaddy({
     paths: { ...paths.caddy, links: { http: paths.haproxy.caddyHttp, https: paths.haproxy.caddyHttps } },
     exec: execIn(config.caddyContainer),
     trusted: config.edge.trusted,
     onLost: ({ message }) => {
-      logger.error(`What Caddy served is lost, and is loaded again: ${message}`);
+      logger.error(`Reloading Caddy because it lost its configuration: ${message}`);
       routes.again();
     },
   });
@@ -129,7 +129,7 @@ export async function startProxies(deps: {
   });
   const lastKnown = lastKnownIn(config.state, logger);
   const savingKnown = saveSoon(lastKnown.save, ({ message }) =>
-    logger.error(`What is known is not kept on disk yet: ${message}`),
+    logger.error(`Cannot cache the records on disk: ${message}`),
   );
   const stored = await lastKnown.load();
   if (stored) deps.onSources(stored);
@@ -147,7 +147,7 @@ export async function startProxies(deps: {
       // It tells of what is served, and the proxies do not wait for it.
       if (routes.progress().behindSince === undefined)
         tellOlder(routes.view()).catch((thrown) =>
-          logger.error(`Not all apps are looked at: ${asCoveyError(thrown).message}`),
+          logger.error(`Cannot check the proxy configuration of all apps: ${asCoveyError(thrown).message}`),
         );
       deps.onRecords(routes.view());
     },
@@ -164,7 +164,9 @@ export async function startProxies(deps: {
     // Else a node that comes up would start what was destroyed while it was away.
     if (!sources.isUntold) first.resolve();
   });
-  following.catch((thrown) => logger.error(`The records are not followed: ${asCoveyError(thrown).message}`));
+  following.catch((thrown) =>
+    logger.error(`Cannot watch the records in Consul: ${asCoveyError(thrown).message}`),
+  );
 
   let addresses: ReadonlyMap<string, string> | undefined;
   const watching = watchContainers(
@@ -175,7 +177,7 @@ export async function startProxies(deps: {
       const wasFailing = haproxyFailsToStart();
       present = containers;
       if (!wasFailing && haproxyFailsToStart()) {
-        const hint = `docker logs --tail 20 ${config.haproxyContainer}`;
+        const hint = `Run \`docker logs --tail 20 ${config.haproxyContainer}\` to see the cause.`;
         logger.error({ hint }, "HAProxy does not start. Retrying without the apps' HAPROXY sections.");
         routes.again();
       }
@@ -190,7 +192,7 @@ export async function startProxies(deps: {
     const now = view();
     if (now) return now;
     throw new CoveyError('unavailable', 'This node has not read the records from Consul yet.', {
-      hint: 'It does as soon as Consul answers: see `docker exec covey-consul consul members`.',
+      hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
     });
   };
 
@@ -245,7 +247,9 @@ export function assertThere(app: string, { apps, swarm = [] }: View): void {
   if (apps.some(({ name }) => name === app)) return;
   if (swarm.some(({ key }) => `${SWARM_PREFIX}${key}` === app)) return;
   if (app.startsWith(SWARM_PREFIX)) throw new CoveyError('not-found', `There is no key ${app} in Consul.`);
-  throw new CoveyError('not-found', `There is no app ${app}.`, { hint: 'covey apps lists them.' });
+  throw new CoveyError('not-found', `There is no app ${app}.`, {
+    hint: 'Run `covey apps` to list the apps.',
+  });
 }
 
 /** Tells all containers whenever one changes, and when a proxy was started. */
@@ -257,7 +261,7 @@ async function watchContainers(
   const { engine, names, logger, signal } = deps;
   const started = new Map<string, number>();
   try {
-    const onError = (error: CoveyError) => logger.warn(`Docker is not followed: ${error.message}`);
+    const onError = (error: CoveyError) => logger.warn(`Cannot watch Docker events: ${error.message}`);
     for await (const containers of engine.watchContainers({ signal, onError })) {
       onContainers(containers);
       for (const container of containers.filter(
@@ -270,6 +274,6 @@ async function watchContainers(
       }
     }
   } catch (thrown) {
-    if (!signal.aborted) logger.error(`The containers are not followed: ${asCoveyError(thrown).message}`);
+    if (!signal.aborted) logger.error(`Stopped watching the containers: ${asCoveyError(thrown).message}`);
   }
 }

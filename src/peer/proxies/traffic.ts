@@ -165,7 +165,7 @@ export function createTraffic(
         } catch (thrown) {
           const { message } = asCoveyError(thrown);
           if (!signal.aborted && message !== told)
-            logger.warn(`Requests of sites are not counted: ${message}`);
+            logger.warn(`Cannot count the requests to sites: ${message}`);
           told = message;
         }
       }

@@ -84,12 +84,12 @@ export function decide(situation: Situation | Unrecorded): Decision {
     // One that was never known here may be just being deployed; without any record all are lost.
     const running = isBoot && isDestroyed ? situation.containers.filter(isRunningOf(situation)) : [];
     if (running.length === 0) return { verdict: 'settled' };
-    return asked?.isLocked ? busy : stop(running, 'it was destroyed while this node was away');
+    return asked?.isLocked ? busy : stop(running, 'the app was destroyed while this node was offline');
   }
   // `covey status` says what is wrong. What did not come up does once that is put right.
   if ('error' in app)
     return situation.isDue && !isUp(situation)
-      ? { verdict: 'wait', soon: false, why: 'its record cannot be read' }
+      ? { verdict: 'wait', soon: false, why: "the app's record cannot be read" }
       : { verdict: 'settled' };
   return app.record.master === node ? decideOwn(situation, app) : decideOthers(situation, app);
 }
@@ -103,15 +103,21 @@ function decideUnrecorded({ node, app, by, isReached, isSilent }: Unrecorded): D
   const master = masterOf(app);
   // A new app runs nowhere else. A coordinator here gives up with its lock, and undoes it.
   if (master === undefined || by === node || isReached || !isSilent)
-    return { verdict: 'wait', soon: true, why: 'an operation has not ended' };
+    return { verdict: 'wait', soon: true, why: 'an operation has not finished' };
   if (master !== node)
     return {
       verdict: 'stop',
-      why: `its master is ${master} until a move to this node is recorded, and neither Consul's leader nor ${by}, which moves it, can be reached`,
+      why:
+        `the move to this node is not committed, so the app's master is still ${master}, ` +
+        `and neither Consul's leader nor the coordinator ${by} is reachable`,
     };
   return {
     verdict: 'ask',
-    why: `runs as an operation has left it that is not recorded, and neither Consul's leader nor ${by}, which works on it, can be reached. It goes on; once they are reached the operation is undone, and what was written since it began is put aside as a snapshot`,
+    why:
+      'The app was started by an uncommitted operation, ' +
+      `and neither Consul's leader nor the coordinator ${by} is reachable. The app keeps running. ` +
+      'When they are reachable again, the operation is undone, ' +
+      'and the data written since it started is saved as a safety snapshot.',
   };
 }
 
@@ -124,12 +130,15 @@ function decideOwn(situation: Situation, app: RecordedApp): Decision {
   }
   if (!isDue || isUp(situation)) return { verdict: 'settled' };
   if (isForbidden)
-    return { verdict: 'wait', soon: true, why: 'another node may have taken it over: the lease is not held' };
+    return { verdict: 'wait', soon: true, why: 'the lease is not held, so the app may have failed over' };
   if (asked?.isLocked) return busy;
   if (asked?.isToBeUndone)
-    return { verdict: 'wait', soon: true, why: 'what an operation has left here is to be undone' };
+    return { verdict: 'wait', soon: true, why: 'an interrupted operation must be undone first' };
   if (asked && 'master' in asked && asked.master !== node)
-    return { verdict: 'settled', why: `does not start here: its master is ${asked.master ?? 'nobody'}` };
+    return {
+      verdict: 'settled',
+      why: `Not starting the app because ${asked.master === undefined ? 'it has no record' : `its master is ${asked.master}`}`,
+    };
   if (asked?.lost !== undefined) return { verdict: 'ask', why: asked.lost };
   return later.has('start') ? hasFailed : { verdict: 'start' };
 }
@@ -144,7 +153,7 @@ function decideOthers(situation: Situation, { name, record }: RecordedApp): Deci
     .filter(isRunningOf(situation))
     .filter((one) => !services.includes(one.service) || one.workingDir !== folder);
   if (isBoot && running.length > 0)
-    return asked?.isLocked ? busy : stop(running, `its master is ${record.master}`);
+    return asked?.isLocked ? busy : stop(running, `the app's master is ${record.master}`);
   // Nothing is taken away by what was known once.
   if (!isCurrent) return { verdict: 'wait', soon: false, why: 'the records have not been read yet' };
   // A record of the original, whose nodes may hold what they like until the next deploy.
@@ -155,7 +164,10 @@ function decideOthers(situation: Situation, { name, record }: RecordedApp): Deci
   if (foreign.some(({ workingDir }) => workingDir === folder))
     return {
       verdict: 'ask',
-      why: `is left alone: its record names ${record.master} as master, but the very release that it names is here, with its data. Who has changed the record by hand puts ${node} back into it, and then moves the app`,
+      why:
+        `Leaving the app unchanged: its record names ${record.master} as the master, ` +
+        'but the current release and its data are on this node. If you edited the record manually, ' +
+        `set the master back to ${node}, then move the app.`,
     };
   const isLeft = foreign.length > 0 || situation.volumes.length > 0;
   const todo: Work[] = [];
@@ -174,10 +186,10 @@ function decideOthers(situation: Situation, { name, record }: RecordedApp): Deci
 }
 
 /** An operation sees to its own nodes; and it may be just moving the app to this one. */
-const busy: Decision = { verdict: 'wait', soon: true, why: 'an operation works on it' };
+const busy: Decision = { verdict: 'wait', soon: true, why: 'an operation is running on the app' };
 
 /** Whoever tried it looks again when its time has come. */
-const hasFailed: Decision = { verdict: 'wait', soon: false, why: 'it is tried again after a while' };
+const hasFailed: Decision = { verdict: 'wait', soon: false, why: 'waiting to retry after a failure' };
 
 const stop = (containers: readonly Container[], why: string): Decision => {
   return { verdict: 'stop', containers, why };

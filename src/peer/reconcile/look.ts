@@ -11,6 +11,7 @@ import type { Compose } from '../../docker/compose/compose.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../errors.ts';
 import type { Keeper } from '../../lease/keeper.ts';
+import { joinSentences } from '../../output-block.ts';
 import { begunOf, readJournal, startersOf } from '../../plan/journal.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { Asked, Situation } from './decide.ts';
@@ -175,6 +176,6 @@ async function lostOf(
     return undefined;
   } catch (thrown) {
     const { message, hint = '' } = asCoveyError(thrown);
-    return `${message} ${hint}`;
+    return joinSentences([message, hint]);
   }
 }

@@ -5,7 +5,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../errors.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { Logger } from '../../logger.ts';
-import { singleLine } from '../../output-block.ts';
+import { joinSentences, singleLine } from '../../output-block.ts';
 import { bringUp } from '../../plan/actions/containers.ts';
 import { sleep } from '../../sleep.ts';
 import type { Watched } from '../../watched.ts';
@@ -48,12 +48,12 @@ export interface Loop {
 /** How long each is let be when done, and at most when failed, in milliseconds. */
 const KINDS: Record<Work, { rest: number; longest?: number; failed: string }> = {
   // People wait for it.
-  start: { rest: 0, longest: 5_000, failed: 'could not be brought in line with its record' },
-  stop: { rest: 0, longest: 5_000, failed: 'could not be brought in line with its record' },
+  start: { rest: 0, longest: 5_000, failed: 'Cannot start the app' },
+  stop: { rest: 0, longest: 5_000, failed: 'Cannot stop the app' },
   // A container that somebody removes may be all that is in the way.
-  clear: { rest: 60_000, longest: 60_000, failed: 'what it does not need here is not cleared away yet' },
-  follow: { rest: 10_000, failed: 'its services are not as recorded yet' },
-  fetch: { rest: 60_000, failed: 'its release is not here yet, for a takeover' },
+  clear: { rest: 60_000, longest: 60_000, failed: "Cannot remove the app's leftovers from this node" },
+  follow: { rest: 10_000, failed: "Cannot update the app's services to the current release" },
+  fetch: { rest: 60_000, failed: "Cannot fetch the app's release for failover" },
 };
 
 /** A timer may end so much, in milliseconds, before what has failed is due. */
@@ -137,7 +137,7 @@ export function createLoop(deps: LoopDeps): Loop {
       const all = decision.containers ?? (await deps.engine.containers({ project, signal }));
       await stop(name, all, decision.why, signal);
     } else if (record) {
-      logger.info({ app: name }, 'starts, since this node is its master');
+      logger.info({ app: name }, 'Starting the app because this node is its master');
       const folder = deployFolder(deps.deployRoot, name, record);
       await bringUp(deps, { folder, project, underscores: hasUnderscores(project, record) }, { signal });
     }
@@ -147,7 +147,7 @@ export function createLoop(deps: LoopDeps): Loop {
   async function stop(app: string, containers: readonly Container[], why: string, signal: AbortSignal) {
     const failures: unknown[] = [];
     for (const { id, name } of containers) {
-      logger.warn({ app, container: name }, `is stopped: ${why}`);
+      logger.warn({ app, container: name }, `Stopping the container because ${why}`);
       await deps.engine.stopContainer(id, { signal }).catch((thrown) => failures.push(thrown)); // thrown below
     }
     if (failures.length > 0) throw failures[0];
@@ -183,7 +183,7 @@ export function createLoop(deps: LoopDeps): Loop {
         if (work === 'fetch') releases.failed(name, message);
         say(
           name,
-          `${failed}: ${[singleLine(message), hint].join(' ').trim()}`,
+          `${failed}: ${joinSentences([singleLine(message), hint ?? ''])}`,
           work === 'start' || work === 'stop' ? 'error' : 'warn',
         );
       }
@@ -223,8 +223,8 @@ export function createLoop(deps: LoopDeps): Loop {
     try {
       return decide(await situation(view, here, name, isBoot));
     } catch (thrown) {
-      say(name, `could not be looked at: ${asCoveyError(thrown).message}`);
-      return { verdict: 'wait', soon: true, why: 'it could not be looked at' };
+      say(name, `Cannot inspect the app: ${asCoveyError(thrown).message}`);
+      return { verdict: 'wait', soon: true, why: 'the app cannot be inspected' };
     }
   }
 
@@ -259,7 +259,8 @@ export function createLoop(deps: LoopDeps): Loop {
     try {
       await look(view, signal);
     } catch (thrown) {
-      if (!signal.aborted) logger.warn(`The apps could not be looked at: ${asCoveyError(thrown).message}`);
+      if (!signal.aborted)
+        logger.warn(`Cannot inspect the apps on this node: ${asCoveyError(thrown).message}`);
       wakeSoon();
     }
   }

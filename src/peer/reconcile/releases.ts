@@ -90,7 +90,7 @@ export function createReleases(deps: ReleasesDeps): Releases {
       const folder = await deps.standBy(app, signal);
       kept = undefined;
       if (folder === undefined || (await isWhole(app, folder))) return tell(app, undefined);
-      throw new CoveyError('failed', `${folder} is not whole, though all of the release came.`, {
+      throw new CoveyError('failed', `The release in ${folder} is still incomplete after the transfer.`, {
         hint: 'Deploy the app again.',
       });
     },

@@ -79,7 +79,7 @@ export function createUncommitted(deps: {
       const found = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal: bounded.signal });
       return { app: found && readApp(app, found.value, found.modifyIndex), isSure: true, isOver };
     } catch (thrown) {
-      logger.debug({ app }, `It is not known how far its operation is: ${asCoveyError(thrown).message}`);
+      logger.debug({ app }, `Cannot read the state of the app's operation: ${asCoveyError(thrown).message}`);
       const known = viewed(app);
       // A new record of this node's is that of the commit.
       return { app: known, isSure: false, isOver: masterOf(known) === node && known?.index !== index };
@@ -107,7 +107,7 @@ export function createUncommitted(deps: {
     if (decision.verdict !== 'stop') return;
     one.isStopped = true;
     const { ran } = await stop([app], { graceSeconds: GRACE });
-    if (ran.length > 0) logger.error({ app }, `is stopped: ${decision.why}`);
+    if (ran.length > 0) logger.error({ app }, `Stopped the app because ${decision.why}`);
   }
 
   return {

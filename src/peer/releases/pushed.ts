@@ -66,9 +66,9 @@ export function createPushed(deps: PushedDeps): PushedCommits {
           reasons.push(`${other}: ${asCoveyError(thrown).message}`);
         }
       }
-      const why = reasons.join('\n') || `only ${node} had it`;
-      throw new CoveyError('unavailable', `No node gives what was pushed of ${app}. ${why}`, {
-        hint: 'Push it again, where it was committed: covey push',
+      const why = reasons.join('\n') || `Only ${node} had a copy.`;
+      throw new CoveyError('unavailable', `Cannot fetch the pushed commits of ${app} from any node. ${why}`, {
+        hint: 'Run `covey push` again in a checkout that has the commits.',
       });
     };
     await alone(app, take, signal);
@@ -91,7 +91,7 @@ export function createPushed(deps: PushedDeps): PushedCommits {
         });
         if (!isDropped) return 'later';
         await copies.remove(app);
-        logger.info({ app }, 'Gives up its copy of what was pushed');
+        logger.info({ app }, "Removed this node's copy of the app's pushed commits");
         return 'done';
       },
       signal,
@@ -152,7 +152,7 @@ export function createPushed(deps: PushedDeps): PushedCommits {
       },
     }),
     kind: {
-      failure: 'What was pushed is not on this node',
+      failure: "Cannot sync this node's copy of the pushed commits",
       atOnce: 3,
       changes: async function* (signal) {
         for await (const { entries } of kv.watch(PUSHED_PREFIX, signal)) {
@@ -170,8 +170,8 @@ export function createPushed(deps: PushedDeps): PushedCommits {
   async function findPushed(repo: string, branch: string, signal: AbortSignal | undefined): Promise<Pushed> {
     const found = await loadPushed(kv, identify(repo, branch).name, signal);
     if (found) return found;
-    throw new CoveyError('not-found', `Nobody has pushed the branch ${branch} of ${repo} to this cluster.`, {
-      hint: 'Push it, in a checkout that has it: covey push',
+    throw new CoveyError('not-found', `Branch ${branch} of ${repo} has not been pushed to this cluster.`, {
+      hint: 'Run `covey push` in a checkout of that branch.',
     });
   }
 

@@ -83,7 +83,7 @@ async function takeOver(
   const archive = new PassThrough();
   const unpacked = unpack(counted(archive, report), into, link.signal);
   const early = unpacked.then(() => {
-    throw new CoveyError('failed', 'tar ended before the release did');
+    throw new CoveyError('failed', 'Cannot extract the release: `tar` exited before the transfer finished.');
   });
   early.catch(() => undefined); // thrown below, unless the link fails first
   try {
@@ -105,7 +105,10 @@ async function takeOver(
 }
 
 const cut = (node: string, bytes: number) =>
-  new CoveyError('failed', `The release from ${node} was cut: ${bytes} bytes came.`);
+  new CoveyError(
+    'failed',
+    `The transfer of the release from ${node} is incomplete: received ${bytes} bytes.`,
+  );
 
 /** The last message says that it is whole: tar takes one cut between two files for that. */
 async function* whole(chunks: AsyncIterable<ReleaseChunk__Output>, node: string): AsyncGenerator<Uint8Array> {
@@ -127,6 +130,6 @@ async function* counted(chunks: AsyncIterable<Uint8Array>, report: Report): Asyn
     yield data;
     if (taken - reported < PACE) continue;
     reported = taken;
-    report(-1, `${(taken / MEGABYTE).toFixed(0)} MB taken`);
+    report(-1, `${(taken / MEGABYTE).toFixed(0)} MB received`);
   }
 }

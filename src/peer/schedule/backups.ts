@@ -47,7 +47,7 @@ export function clusterBackups(deps: {
   }
 
   return {
-    failure: "Consul's data is not backed up",
+    failure: "Cannot back up Consul's data",
     atOnce: 1,
     jobs: () => {
       const { every = 0, hours } = known() ?? {};
@@ -80,7 +80,7 @@ export function backupUpkeep(deps: {
   let version = 0;
 
   return {
-    failure: 'Checking or pruning the backup repository failed',
+    failure: 'Cannot check or prune the backup repository',
     atOnce: 1,
     changes: deps.known.changes,
     jobs: () => {
@@ -140,7 +140,7 @@ export function backups(deps: {
   }
 
   return {
-    failure: 'Not backed up',
+    failure: 'Cannot back up the app',
     atOnce: 1,
     jobs: (view) => {
       const { every: usual = 0, hours, last } = known() ?? {};

@@ -77,7 +77,8 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     const found = await kv.get(key, { consistent: true });
     if (found === undefined) return { index: 0, runs: {} };
     const runs = readJson(found.value, cronRunsSchema);
-    if (runs === undefined) logger.warn({ app }, `${key} cannot be read, and begins anew`);
+    if (runs === undefined)
+      logger.warn({ app }, `Resetting the state of the app's cron jobs because ${key} cannot be read`);
     return { index: found.modifyIndex, runs: runs ?? {} };
   }
 
@@ -139,7 +140,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     const at = nextRun(job, startedAt) <= now ? now : startedAt;
     const finished: CronRun = { schedule, at, tried: failure?.tried ?? last?.tried };
     if (failure !== undefined) {
-      logger.warn({ app }, failure.error);
+      logger.warn({ app }, `A scheduled job failed: ${failure.error}`);
       finished.error = failure.error;
       finished.failingSince = failingSince;
       if (!failure.tried && !failure.disrupted) finished.retryAt = updateRetryTime(failingSince, now);
@@ -179,14 +180,14 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       // The peer stops, or the app has left: it may run on, and nobody is there to tell its end.
       if (signal.aborted) throw thrown;
       const { code, message } = asCoveyError(thrown);
-      logger.warn({ app }, message);
+      logger.warn({ app }, `Cron job ${name} failed: ${message}`);
       await note({ outcome: 'failed', error: { code, message } });
       return { error: singleLine(message, { maxLength: MOST_TOLD }) };
     }
   }
 
   return {
-    failure: 'Not run by the clock',
+    failure: 'Cannot run a scheduled job',
     // Else an app whose commands take long would hold up those of all others.
     atOnce: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
@@ -214,21 +215,21 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
         };
       });
     },
-    checks: checks('see the log of covey-peer', {
+    checks: checks('Run `docker logs covey-peer` to see the cause.', {
       'commands by the clock': async () =>
         combineAppFindings(
           declared.flatMap(({ app, command: { name } }) => {
             const failure = known.get(app)?.runs[name]?.error;
             return failure === undefined ? [] : jobFinding(app, name, failure);
           }),
-          'none has failed',
+          'no cron job or scheduled update has failed',
         ),
     }),
   };
 }
 
 function jobFinding(app: string, job: string, failure: string): AppFinding {
-  const hint = `run \`covey history ${app}\` for details`;
+  const hint = `Run \`covey history ${app}\` for details.`;
   return job === UPDATE_JOB
     ? { app, reason: 'update-failed', ...error(`a scheduled job of ${app} failed: ${failure}`, hint) }
     : {

@@ -41,13 +41,13 @@ export function copies({ node, take, reload, logger, times = TIMES }: CopiesDeps
     const taken = await take(master, hosts, signal);
     const kept = taken.filter(({ outcome }) => outcome === 'kept').map(({ host }) => host);
     if (kept.length === 0) return;
-    logger.info({ app, master, hosts: kept }, 'Copied certificates');
+    logger.info({ app, master, hosts: kept }, "Copied the app's certificates from its master");
     // Else it would ask its CA for minutes before it looks.
     if (isServed) reload();
   }
 
   return {
-    failure: 'Certificates are not copied',
+    failure: "Cannot copy the app's certificates from its master",
     atOnce: 1,
     jobs: (view) => {
       const keyOf = ({ app, master, hosts }: Copy) => JSON.stringify([app, master, hosts]);

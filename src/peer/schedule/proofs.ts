@@ -33,7 +33,7 @@ export function proofs(deps: {
   }
 
   return {
-    failure: 'The newest backup is not proven',
+    failure: 'Cannot verify the newest backup',
     atOnce: 1,
     jobs: (view) => {
       const { prove: every = 0, last, proofs: tried } = known() ?? {};

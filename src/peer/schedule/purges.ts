@@ -58,7 +58,7 @@ export function purges({ node, times, kv, purger, logger, every = EVERY }: Purge
       const order = await orderOf(app, volume, signal);
       const purged =
         order && (await purger.purge(order, { signal, removed: (name) => snapshots.push(name) }));
-      if (purged?.held) logger.info({ app, volume }, `Nothing is purged: ${purged.held}`);
+      if (purged?.held) logger.info({ app, volume }, `Skipped purging snapshots: ${purged.held}`);
       // One that is sent all the time is purged in between, a part each time.
       if (!purged?.done) return purged?.held ? 'later' : 'soon';
       const next = purged.held === null ? every : Math.min(every, RETRY.longest);
@@ -77,7 +77,8 @@ export function purges({ node, times, kv, purger, logger, every = EVERY }: Purge
       sweepAt = Date.now() + every;
       return 'done';
     } finally {
-      if (snapshots.length > 0) logger.info({ snapshots }, 'Removed parts of first copies');
+      if (snapshots.length > 0)
+        logger.info({ snapshots }, 'Removed leftover parts of initial volume transfers');
     }
   }
 
@@ -102,7 +103,7 @@ export function purges({ node, times, kv, purger, logger, every = EVERY }: Purge
   };
 
   return {
-    failure: 'Not purged',
+    failure: 'Cannot purge snapshots',
     atOnce: 1,
     jobs: async (view) => {
       const named = view === retained ? undefined : volumesIn(view);

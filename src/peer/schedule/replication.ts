@@ -73,7 +73,8 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
       );
       await written(logger, replicas.equal(volume, to, done));
       const { snapshot, bytes, parent, durationMs } = done;
-      if (bytes > 0) logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated');
+      if (bytes > 0)
+        logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated the volume');
       return 'done';
     } catch (thrown) {
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
@@ -83,7 +84,7 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
   }
 
   return {
-    failure: 'Not replicated',
+    failure: 'Cannot replicate the volume',
     // A further one would only make each of them slower.
     atOnce: 2,
     jobs: async (view) => {

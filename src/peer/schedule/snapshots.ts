@@ -41,7 +41,7 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
   }
 
   return {
-    failure: 'Not snapshotted',
+    failure: 'Cannot create a scheduled snapshot',
     // Each begins with a sync of the disk; more of them would only wait for each other.
     atOnce: 2,
     jobs: async (view) => {
@@ -62,7 +62,7 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
           const begun = Date.now();
           const made = await snapshot(volume, signal);
           since.set(key, begun);
-          if (made !== null) logger.info({ app, volume, snapshot: made }, 'Snapshotted');
+          if (made !== null) logger.info({ app, volume, snapshot: made }, 'Created a scheduled snapshot');
           return 'done';
         },
       }));

@@ -53,7 +53,7 @@ export function trials(deps: TrialDeps): Kind {
   async function end(app: string, record: AppRecord, signal: AbortSignal): Promise<void> {
     const { repo_url: repo, branch, volumes } = record;
     const request = { repo: normaliseRepo(repo), branch, wait: false, planOnly: false, lost: false };
-    const caller = { name: 'covey: end of a try-out', role: 'peer', user: node } as const;
+    const caller = { name: 'covey: end of a preview', role: 'peer', user: node } as const;
     for await (const { warning } of destroy({ ...request, requestId: randomUUID() }, { signal, caller }))
       if (warning) logger.warn({ app }, warning);
     for (const volume of volumes)
@@ -65,7 +65,7 @@ export function trials(deps: TrialDeps): Kind {
     isDone(follows.get().get(trial?.of ?? '')?.requests ?? [], { branch, until: trial?.until ?? 0 });
 
   return {
-    failure: 'A try-out does not end',
+    failure: 'Cannot remove the preview',
     atOnce: 1,
     changes: follows.changes,
     jobs: (view) => {
@@ -83,7 +83,12 @@ export function trials(deps: TrialDeps): Kind {
           for (const volume of isOver && !isMerged ? record.volumes : [])
             if (doubt(volume, await store.snapshots(volume)) !== null) return 'later';
           if (isOver || (await isGone(record, all.get(trial.of), signal))) {
-            logger.info({ app }, isOver ? 'The try-out is over' : 'The branch of the try-out is gone');
+            logger.info(
+              { app },
+              isOver
+                ? 'Removing the preview because it expired or its merge request was closed'
+                : 'Removing the preview because its branch was deleted',
+            );
             await end(app, record, signal);
             ended.set(app, trial.until);
           }

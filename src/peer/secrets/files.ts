@@ -77,19 +77,25 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
 
   async function assertInMemory(place: string): Promise<void> {
     if (IN_MEMORY.includes((await statfs(place)).type)) return;
-    throw new CoveyError('refused', `${folder} is on a disk, and secrets are kept in memory alone.`, {
-      hint: `On ${node}: docker compose up -d, with the docker-compose.yml of this version. If that does not help, mount a tmpfs at ${folder} before.`,
-    });
+    throw new CoveyError(
+      'refused',
+      `${folder} is on a disk, but decrypted secrets may only be stored in memory.`,
+      {
+        hint:
+          `On ${node}, run \`docker compose up -d\` with the docker-compose.yml of this version. ` +
+          `If that does not help, mount a tmpfs at ${folder} first.`,
+      },
+    );
   }
 
   async function look(): Promise<Finding> {
     const isThere = (await readdir(dirname(folder))).includes(basename(folder));
     try {
       await assertInMemory(isThere ? folder : dirname(folder));
-      return ok('apps get their secrets in memory');
+      return ok('decrypted secrets are stored in memory');
     } catch (thrown) {
       const { message, hint = '' } = asCoveyError(thrown);
-      return warning(`no app with secrets can start here: ${message}`, hint);
+      return warning(`apps with secrets cannot start on this node: ${message}`, hint);
     }
   }
 
@@ -114,10 +120,13 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
       const { code, message } = asCoveyError(thrown);
       // Without a leader Consul lets the call wait for longer than that.
       if (!soon.aborted && code !== 'unavailable' && code !== 'timeout') throw thrown;
-      const loss = mayBeLost(logger, 'the app waits for Consul');
+      const loss = mayBeLost(logger, 'the app cannot start until Consul responds');
       const copy = (await loadState(copyOf(project), { schema: copySchema, loss })) ?? {};
       if (!files.every(({ name, optional }) => optional || name in copy)) throw thrown;
-      logger.warn({ app }, `starts with the secrets that it had here: ${message}`);
+      logger.warn(
+        { app },
+        `Starting the app with its cached secrets because Consul is unreachable: ${message}`,
+      );
       return new Map(Object.entries(copy));
     }
   }
@@ -128,8 +137,8 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
     const found = await find(holder, files, signal);
     const needed = files.find(({ name, optional }) => !optional && !found.has(name));
     if (needed)
-      throw new CoveyError('not-found', `${app} asks for the secret ${needed.name}, and there is none.`, {
-        hint: `covey secret set ${app} ${needed.name}`,
+      throw new CoveyError('not-found', `${app} needs the secret ${needed.name}, which is not set.`, {
+        hint: `Run \`covey secret set ${app} ${needed.name}\`.`,
         reason: 'missing-secret',
       });
     // One that was removed, and that the app can do without.
@@ -175,7 +184,7 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
 
   return {
     folder,
-    check: { name: 'secrets', hint: `ls -ld ${folder}`, look },
+    check: { name: 'secrets', hint: `Run \`ls -ld ${folder}\` to check the directory.`, look },
     during: ({ dir, project, owner, files }, work, signal = new AbortController().signal) =>
       whileStarting(project, async () => {
         await place({ app: appIn(dir, project), owner }, files, signal);
@@ -230,9 +239,13 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
 function lineOf(name: string, value: Buffer): Buffer {
   const text = value.toString();
   if (Buffer.from(text).equals(value) && !text.includes('\0')) return Buffer.from(variableLine(name, text));
-  throw new CoveyError('invalid', `The value of ${name} is no text, so it can't be a variable.`, {
-    hint: 'Have the service take it as a file: docs/guides/secrets.md, "Mount a secret as a file".',
-  });
+  throw new CoveyError(
+    'invalid',
+    `The secret ${name} cannot be used as an environment variable because its value is not text.`,
+    {
+      hint: 'Use a file instead. See docs/guides/secrets.md, "Mount a secret as a file".',
+    },
+  );
 }
 
 const put: Put = (file, value) => write(file, file.isVariable ? lineOf(file.name, value) : value);
@@ -248,7 +261,7 @@ async function write({ path, uid, gid, mode }: SecretFile, value: Buffer): Promi
     await rename(temporary, path);
   } catch (cause) {
     await rm(temporary, { force: true }).catch(() => undefined); // that it could not be written tells more
-    throw new CoveyError('failed', `Can't write ${path}: ${String(cause)}`, { cause });
+    throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}`, { cause });
   }
 }
 

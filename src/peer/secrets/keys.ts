@@ -2,6 +2,7 @@ import { SECRET_KEY } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
+import { joinSentences } from '../../output-block.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { keyOf, newKey, type SecretKey } from '../../secrets/cipher.ts';
 import { parseAgreed } from '../../secrets/kept.ts';
@@ -28,7 +29,10 @@ export function createKeyGivers(others: Others): KeyGivers {
       const options = { signal, deadline: DEADLINE.give };
       const key = keyOf((await peer.call(peerMethods.SecretKey, { fingerprint }, options)).key);
       if (key.fingerprint === fingerprint) return key;
-      throw new CoveyError('invalid', `${node} gave another key than the one with ${fingerprint}.`);
+      throw new CoveyError(
+        'invalid',
+        `${node} sent an encryption key that does not match the fingerprint ${fingerprint}.`,
+      );
     },
     take: async (node, about, signal) => {
       const peer = await connectionTo(others, node);
@@ -58,7 +62,7 @@ export function createNodeKeys(deps: KeysDeps): NodeKeys {
 
   async function keep(key: SecretKey): Promise<SecretKey> {
     await ring.add(key);
-    logger.info({ fingerprint: key.fingerprint }, "This node has a key of the cluster's secrets now");
+    logger.info({ fingerprint: key.fingerprint }, "Stored an encryption key for the cluster's secrets");
     return key;
   }
 
@@ -70,9 +74,12 @@ export function createNodeKeys(deps: KeysDeps): NodeKeys {
     if ('given' in found) return keep(found.given);
     throw new CoveyError(
       'unavailable',
-      `${node} lacks the key of the secrets (${fingerprint.slice(0, 8)}), and nobody gives it: ${found.why}.`,
+      `${node} does not have the encryption key for secrets (${fingerprint.slice(0, 8)}) and cannot fetch it from another node. ${found.why}`,
       {
-        hint: 'Start a node that has it, or put secret-keys.json from a backup into /var/lib/covey of this one. docs/guides/secrets.md says what to do if it is lost.',
+        hint:
+          'Start a node that has the key, ' +
+          'or copy secret-keys.json from a backup to /var/lib/covey on this node. ' +
+          'See docs/guides/secrets.md, "If the key is lost".',
       },
     );
   };
@@ -106,8 +113,8 @@ export function createNodeKeys(deps: KeysDeps): NodeKeys {
       return (await Promise.all(tries)).flat();
     },
     follow: (signal) => {
-      const tell = ({ message, hint }: CoveyError) =>
-        logger.warn(`Apps with secrets can't start here: ${[message, hint].join(' ').trim()}`);
+      const tell = ({ message, hint = '' }: CoveyError) =>
+        logger.warn(`Apps with secrets cannot start on this node: ${joinSentences([message, hint])}`);
       return keepLooking(() => look(signal), { tell, times }, signal);
     },
   };

@@ -45,7 +45,9 @@ export function createSecrets(
 
   async function sweep(signal: AbortSignal): Promise<void> {
     for await (const _ of changes.changes(signal))
-      await files.sweep().catch((thrown) => logger.warn(asCoveyError(thrown).message));
+      await files
+        .sweep()
+        .catch((thrown) => logger.warn(`Cannot remove unused secret files: ${asCoveyError(thrown).message}`));
   }
 
   return {

@@ -91,7 +91,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   function tell(app: string, why: string): void {
     // How long it lasts is no news.
     const gist = why.replaceAll(/\d+ \w+/g, '');
-    if (gist !== '' && told.get(app) !== gist) logger.warn({ app }, `is not taken over: ${why}`);
+    if (gist !== '' && told.get(app) !== gist) logger.warn({ app }, `Cannot fail over the app: ${why}`);
     told.set(app, gist);
   }
 
@@ -111,7 +111,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
       // What was seen here may be old, and a takeover that finds that out stands in the history.
       if (!(await isNewest(deps, record.master, seen.lease, signal))) return;
       const notBefore = deps.time.now() + situation.after - seen.silentFor;
-      logger.warn({ app: name }, `is taken over: its master ${record.master} is lost`);
+      logger.warn({ app: name }, `Failing over the app because its master ${record.master} is lost`);
       const fence = { kind: 'fence', holder: record.master, incarnation, counter, notBefore } as const;
       await deps.takeOver({ app: name, requestId: randomUUID(), fence }, signal);
     } catch (thrown) {

@@ -84,12 +84,18 @@ export function createTenantDisks(deps: {
       measured.set(tenant, now);
       if (!isFull(now)) return;
       const { found, hint } = judge(tenant, now);
-      throw new CoveyError('refused', `${found}: nothing of his is deployed here.`, { hint });
+      throw new CoveyError('refused', `Cannot deploy an app of a tenant who is over quota: ${found}.`, {
+        hint,
+      });
     },
 
-    checks: checks('see the log of covey-peer', {
+    checks: checks('Run `docker logs covey-peer` to see the cause.', {
       'disk of tenants': async () =>
-        together([...measured].map(([tenant, each]) => judge(tenant, each)).concat(ok('within limits'))),
+        together(
+          [...measured]
+            .map(([tenant, each]) => judge(tenant, each))
+            .concat(ok('all tenants are within their quotas')),
+        ),
     }),
 
     measured: () =>
@@ -105,7 +111,7 @@ export function createTenantDisks(deps: {
             found.set(tenant, await measure(tenant, signal));
           } catch (thrown) {
             if (signal.aborted) return;
-            logger.warn(`What ${tenant} has on the disk is not known: ${asCoveyError(thrown).message}`);
+            logger.warn(`Cannot measure the disk usage of tenant ${tenant}: ${asCoveyError(thrown).message}`);
           }
         }
         measured = found;
@@ -121,9 +127,9 @@ export function judge(tenant: string, { use, limits }: Measured): Finding {
     const limit = limits[kind];
     if (limit === undefined) return [];
     const what = kind === 'disk' ? 'volumes and containers' : 'images';
-    const found = `the ${what} of ${tenant} take ${gib(use[kind])} of ${gib(limit)} GiB on this node`;
+    const found = `the ${what} of ${tenant} use ${gib(use[kind])} of ${gib(limit)} GiB on this node`;
     if (use[kind] < limit * NEAR) return ok(found);
-    const hint = `have ${tenant} remove what is not needed, or give more with covey user`;
+    const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set\`.`;
     return use[kind] > limit ? error(found, hint) : warning(found, hint);
   });
   return together(findings);

@@ -23,7 +23,7 @@ export const TENANT_FIREWALL_RULES = [
   'iptables -t mangle -I FORWARD -i cvt-+ -d 169.254.0.0/16 -j DROP',
 ];
 
-const RULES = `${TENANT_FIREWALL_RULES.join('; ')}; and have the host do so at each boot`;
+const RULES = `Run \`${TENANT_FIREWALL_RULES.join('; ')}\`, and configure the host to apply these rules at each boot.`;
 
 /** Each tenant's network on this node. */
 export interface TenantNetworks {
@@ -117,16 +117,20 @@ export function createTenantNetworks({
       (each) => isTenantNetwork(each) && !isPreviewNetwork(each),
     );
     const gateway = network && (await engine.gateway(network, { signal }));
-    if (!gateway) return ok('no tenant has an app here');
+    if (!gateway) return ok('no tenant has an app on this node');
     const argv = ['nc', '-z', '-w', '2', gateway, `${port}`];
     const { exitCode, stderr } = await engine.exec(caddy, argv, { signal });
     if (exitCode === 0)
       return warning(
-        "containers of tenants reach the node's own ports, and those that others publish",
+        "tenant containers can reach the node's own ports and the ports that other apps publish",
         RULES,
       );
     const isKnown = exitCode === 1 && !/usage/i.test(stderr);
-    return ok(isKnown ? "tenants do not reach the node's own ports" : `not known: ${caddy} has no nc -z`);
+    return ok(
+      isKnown
+        ? "tenant containers cannot reach the node's own ports"
+        : `not checked: \`nc -z\` is not available in ${caddy}`,
+    );
   }
 
   return {
@@ -147,7 +151,8 @@ export function createTenantNetworks({
       const attempt = (now: readonly Container[]) =>
         inTurn(() => look(now, signal), signal).catch((thrown) => {
           // The next change, or the next look, tries again.
-          if (!signal.aborted) logger.warn(`The networks of tenants: ${asCoveyError(thrown).message}`);
+          if (!signal.aborted)
+            logger.warn(`Cannot reconcile the tenant networks: ${asCoveyError(thrown).message}`);
         });
       const now = async () => {
         for await (const each of containers.changes(signal)) await attempt(each);

@@ -20,15 +20,20 @@ export function admission(deps: {
   return async ({ app, fence, volume, from }) => {
     if (fence !== null) return fences.pass(app, fence);
     const entry = await kv.get(`${APP_PREFIX}${app}`, { consistent: true });
-    if (entry === undefined) throw refused(`There is no app ${app}`);
+    if (entry === undefined) throw refused(`There is no app ${app}.`);
     const record = parseRecord(app, entry.value);
-    if (record.master !== from) throw refused(`The master of ${app} is ${record.master}, not ${from}`);
+    if (record.master !== from) throw refused(`The master of ${app} is ${record.master}, not ${from}.`);
     if (record.slave !== node)
-      throw refused(`The slave of ${app} is ${record.slave ?? 'no node'}, not ${node}`);
-    if (!record.volumes.includes(volume)) throw refused(`${volume} is no replicated volume of ${app}`);
+      throw refused(
+        `The slave of ${app} is ${record.slave ?? 'not set'}, so ${node} does not accept its replicas.`,
+      );
+    if (!record.volumes.includes(volume))
+      throw refused(`Volume ${volume} is not a replicated volume of ${app}.`);
   };
 }
 
 function refused(why: string): CoveyError {
-  return new CoveyError('refused', why, { hint: 'Replicas go from the master to the slave of the record.' });
+  return new CoveyError('refused', why, {
+    hint: "Only an app's master can replicate, and only to the app's slave. Run `covey apps` to see both.",
+  });
 }

@@ -46,7 +46,7 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
 
   function worked(): void {
     if (isFailing)
-      logger.info({ webhook, lost }, `The webhook ${webhook} takes messages again; ${lost} were given up`);
+      logger.info({ webhook, lost }, `The webhook ${webhook} accepts messages again (${lost} dropped)`);
     isFailing = false;
     lost = 0;
   }
@@ -93,7 +93,10 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
       }
       const left = waiting.length + lost;
       if (left > 0)
-        logger.warn({ webhook, lost: left }, `${left} messages did not go to the webhook ${webhook}`);
+        logger.warn(
+          { webhook, lost: left },
+          `Dropped undelivered messages for the webhook ${webhook} (${left} in total)`,
+        );
     },
   };
 }
@@ -123,19 +126,19 @@ async function post(receiver: Receiver, message: Message, signal: AbortSignal): 
   if (statusCode >= 300 && statusCode < 400) {
     throw new CoveyError(
       'refused',
-      `The webhook ${name} leads elsewhere (${statusCode}), which is not followed.`,
+      `The webhook ${name} responded with a redirect (HTTP ${statusCode}), which covey does not follow.`,
       {
-        hint: `Give the setting the URL that ${originOf(headers.location, receiver)} has for it.`,
+        hint: `Set the webhook's \`url\` to its final address at ${originOf(headers.location, receiver)}.`,
       },
     );
   }
   if (statusCode >= 400 && statusCode < 500 && !PASSING.includes(statusCode)) {
-    throw new CoveyError('refused', `The webhook ${name} refuses what it is sent (${statusCode}).`, {
-      hint: 'Look at its URL and its secret in the settings, and at the log of the receiver.',
+    throw new CoveyError('refused', `The webhook ${name} rejected the message with HTTP ${statusCode}.`, {
+      hint: "Check the webhook's URL and secret in the settings, and the receiver's log.",
     });
   }
-  throw new CoveyError('unavailable', `The webhook ${name} answers ${statusCode}.`, {
-    hint: 'It is tried again for a time. Look at the log of the receiver.',
+  throw new CoveyError('unavailable', `The webhook ${name} responded with HTTP ${statusCode}.`, {
+    hint: "Check the receiver's log. covey retries for a limited time.",
   });
 }
 
@@ -159,8 +162,8 @@ async function ask(receiver: Receiver, message: Message, signal: AbortSignal): P
   } catch (cause) {
     const name = nameOf(receiver);
     if (signal.aborted)
-      throw new CoveyError('timeout', `The webhook ${name} does not answer in time.`, { cause });
-    throw new CoveyError('unavailable', `The webhook ${name} is not reached: ${(cause as Error).message}`, {
+      throw new CoveyError('timeout', `The webhook ${name} did not respond in time.`, { cause });
+    throw new CoveyError('unavailable', `Cannot reach the webhook ${name}: ${(cause as Error).message}`, {
       cause,
     });
   } finally {

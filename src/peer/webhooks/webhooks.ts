@@ -94,7 +94,7 @@ export async function usableHooks(
   const each = settings.map((one) =>
     readHooks([one]).catch((thrown) => {
       const { message, hint } = asCoveyError(thrown);
-      logger.error({ hint }, `Nothing is sent to ${new URL(one.url).origin}: ${message}`);
+      logger.error({ hint }, `Disabled the webhook ${new URL(one.url).origin}: ${message}`);
       return [];
     }),
   );
@@ -105,9 +105,13 @@ async function read(file: string): Promise<string> {
   try {
     return await readFile(file, 'utf8');
   } catch (cause) {
-    throw new CoveyError('invalid', `A webhook's file cannot be read: ${(cause as Error).message}`, {
-      cause,
-      hint: 'Put it there, or correct webhooks in the settings; docs/guides/webhooks.md explains them.',
-    });
+    throw new CoveyError(
+      'invalid',
+      `Cannot read a file of the \`webhooks\` settings: ${(cause as Error).message}`,
+      {
+        cause,
+        hint: 'Create the file, or correct `webhooks` in the settings. See docs/guides/webhooks.md.',
+      },
+    );
   }
 }

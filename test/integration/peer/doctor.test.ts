@@ -181,7 +181,7 @@ describe('a node', () => {
     // node3 is a member that nobody has started, and the clock of node2 is ahead.
     expect(of(found, 'peers')).toMatchObject({
       state: 'error',
-      found: expect.stringMatching(/^node3 is not reached on port \d+: .*ECONNREFUSED/),
+      found: expect.stringMatching(/^node3 is unreachable on port \d+: .*ECONNREFUSED/),
     });
     expect(of(found, 'clock')).toMatchObject({
       state: 'warning',
@@ -215,17 +215,17 @@ describe('a node', () => {
     const found = await ask(port, {});
     expect(of(found, 'haproxy configuration')).toMatchObject({
       state: 'error',
-      found: 'haproxy.cfg on disk was changed by hand',
+      found: 'haproxy.cfg on disk was edited manually',
     });
     expect(of(found, 'store leftovers')).toMatchObject({
       state: 'warning',
-      found: 'left by transfers that were cut off: .incoming-cut',
+      found: 'leftovers from interrupted transfers: .incoming-cut',
     });
-    expect(of(found, 'certificate key')).toMatchObject({ state: 'error', hint: `chmod 600 ${key}` });
+    expect(of(found, 'certificate key')).toMatchObject({ state: 'error', hint: `Run \`chmod 600 ${key}\`.` });
     expect(of(found, 'accounts')).toMatchObject({
       state: 'warning',
       found: expect.stringContaining(`${disk.path} is mounted without nosuid,nodev`),
-      hint: expect.stringMatching(/^chmod o= .*; chmod 600 \S+; mount -o remount,nosuid,nodev /),
+      hint: expect.stringMatching(/^Run `chmod o= .*\. Run `chmod 600 \S+; mount -o remount,nosuid,nodev /),
     });
     expect(of(found, 'caddy')).toMatchObject({
       state: 'error',
@@ -236,7 +236,7 @@ describe('a node', () => {
     // the driver is not served in this test
     expect(of(found, 'volume driver')).toMatchObject({
       state: 'error',
-      hint: expect.stringMatching(/^docker restart covey-peer/),
+      hint: expect.stringMatching(/^Run `docker restart covey-peer`/),
     });
   });
 

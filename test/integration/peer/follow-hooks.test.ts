@@ -135,7 +135,7 @@ describe.each(Object.entries(servers))('a webhook of %s', (_, headersOf) => {
     const before = peer.kept(app)?.asked ?? 0;
     const body = pushOf('refs/heads/main');
     expect(await peer.send(path, headersOf(body), body)).toEqual({
-      ...{ status: 202, text: `${app}: the newest commit of main is looked for.` },
+      ...{ status: 202, text: `${app}: checking branch main for new commits.` },
     });
     await expect.poll(() => peer.kept(app)?.asked).toBeGreaterThan(before);
   });
@@ -149,7 +149,7 @@ describe.each(Object.entries(servers))('a webhook of %s', (_, headersOf) => {
     const wrong = await peer.send(path, headersOf(body), body);
     secret = right;
     expect(wrong).toEqual({
-      ...{ status: 401, text: 'This request is not signed by the secret of a webhook here.' },
+      ...{ status: 401, text: 'The request is not signed with a valid webhook secret.' },
     });
     for (const each of ['/hooks/', '/hooks/none_main.00000', `/hooks/${other}`, '/hooks/%'])
       expect(await peer.send(each, good, body)).toEqual(wrong);
@@ -174,13 +174,13 @@ it('a script may send no more than the branch, by curl --data', async () => {
 
 it('one webhook is good for all apps of the repository and its owner that follow', async () => {
   const push = (ref: string) => peer.send(path, servers.GitLab?.('') ?? {}, pushOf(ref));
-  const nobody = { status: 200, text: 'Nothing is done: no app here follows test.' };
+  const nobody = { status: 200, text: 'Ignored: no app follows branch test.' };
   expect(await push('refs/heads/test')).toEqual(nobody);
   await peer.ask('web_test.33333');
   expect(await push('refs/heads/test')).toEqual(nobody);
   await peer.ask(other);
   expect(await push('refs/heads/test')).toEqual({
-    ...{ status: 202, text: `${other}: the newest commit of test is looked for.` },
+    ...{ status: 202, text: `${other}: checking branch test for new commits.` },
   });
 });
 
@@ -188,20 +188,20 @@ it.each(['{"zen": "Keep it logically awesome.", "hook_id": 1}', '{"ref": "main"}
   'what is signed and tells of no push does nothing: %s',
   async (body) => {
     expect(await peer.send(path, servers.GitHub?.(body) ?? {}, body)).toEqual({
-      ...{ status: 200, text: 'Nothing is done: this tells of no push and no merge request.' },
+      ...{ status: 200, text: 'Ignored: the event is not a push or a merge request.' },
     });
   },
 );
 
 it('is at most 1 MiB long, whether it says its length or not, and comes by POST', async () => {
   const body = 'x'.repeat(1024 * 1024 + 1);
-  const long = { status: 413, text: 'A webhook has at most 1 MiB here.' };
+  const long = { status: 413, text: 'The webhook body exceeds the limit of 1 MiB.' };
   expect(await peer.send(path, servers.GitHub?.(body) ?? {}, body)).toEqual(long);
   const chunked = { ...servers.GitHub?.(body), 'transfer-encoding': 'chunked' };
   expect(await peer.send(path, chunked, body)).toEqual(long);
   const most = body.slice(1);
   expect((await peer.send(path, servers.GitHub?.(most) ?? {}, most)).status).toBe(200);
-  expect(await peer.send(path, {}, '', 'GET')).toEqual({ status: 405, text: 'Webhooks are sent by POST.' });
+  expect(await peer.send(path, {}, '', 'GET')).toEqual({ status: 405, text: 'Webhooks must use POST.' });
 });
 
 it('a thousand calls are a few words to the master, the last one after the last call', async () => {
@@ -273,10 +273,10 @@ describe.each(Object.entries(requestsOf))('a merge request of %s', (server, requ
   const known = () => peer.kept(app)?.requests.map(({ number, branch, isOpen }) => [number, branch, isOpen]);
 
   it('is written down for the app that has them tried out, once, until it is closed', async () => {
-    const none = { status: 200, text: 'Nothing is done: no app here has its merge requests tried out.' };
+    const none = { status: 200, text: 'Ignored: no app has merge request previews enabled.' };
     expect(await tell()).toEqual(none);
     await peer.ask(app, { trials: '7d' });
-    const told = { status: 202, text: `${app}: new/cart is tried out.` };
+    const told = { status: 202, text: `${app}: deploying the preview of branch new/cart.` };
     expect(await tell()).toEqual(told);
     await expect.poll(known).toEqual([[7, 'new/cart', true]]);
     expect(peer.kept(app)?.requests[0]).toMatchObject({ commit, changed: Date.parse(at) });
@@ -285,7 +285,7 @@ describe.each(Object.entries(requestsOf))('a merge request of %s', (server, requ
     expect(peer.written).toEqual([]);
     const later = '2026-03-01T10:00:00Z';
     expect(await tell({ isOpen: false, at: later })).toEqual({
-      ...{ status: 202, text: `${app}: the try-out of new/cart ends.` },
+      ...{ status: 202, text: `${app}: removing the preview of branch new/cart.` },
     });
     await expect.poll(known, { timeout: 5_000 }).toEqual([[7, 'new/cart', false]]);
   });
@@ -294,7 +294,7 @@ describe.each(Object.entries(requestsOf))('a merge request of %s', (server, requ
     await peer.ask(app, { trials: '7d' });
     expect(await tell({ fork: 'stranger/web' })).toEqual({
       status: 200,
-      text: 'Nothing is done: the branch of this merge request is of another repository.',
+      text: 'Ignored: the merge request comes from a fork.',
     });
     expect(known()).toEqual([]);
   });
@@ -314,9 +314,7 @@ describe('of merge requests', () => {
     const answers = [];
     for (let number = 1; number <= 100; number++) answers.push(await tell(number, `b${number}`));
     expect(answers.map(({ status }) => status)).toEqual([...Array(10).fill(202), ...Array(90).fill(200)]);
-    expect(answers.at(-1)?.text).toBe(
-      `Nothing is done: ${app} has 10 try-outs of merge requests, and gets no more until one ends.`,
-    );
+    expect(answers.at(-1)?.text).toBe(`Ignored: ${app} has reached the limit of 10 merge request previews.`);
     await expect.poll(() => peer.kept(app)?.requests.length, { timeout: 5_000 }).toBe(10);
     expect(peer.written.length).toBeLessThan(4);
   });
@@ -324,16 +322,16 @@ describe('of merge requests', () => {
   it('no branch is tried out that git would not take, or that an app runs', async () => {
     await peer.ask(app, { trials: '7d' });
     expect((await tell(1, '--upload-pack=x')).text).toContain('it starts with a dash');
-    expect((await tell(1, 'test')).text).toBe(`Nothing is done: ${other} runs test already.`);
+    expect((await tell(1, 'test')).text).toBe(`Ignored: ${other} already runs branch test.`);
     expect(peer.kept(app)?.requests).toEqual([]);
   });
 
   it('the app has the try-out whose branch it would change', async () => {
     await peer.ask(app, { trials: '7d' });
     await peer.ask(other, { trials: '7d' });
-    expect((await tell(1, 'cart', 'test')).text).toBe(`${other}: cart is tried out.`);
-    expect((await tell(2, 'till', 'main')).text).toBe(`${app}: till is tried out.`);
-    expect((await tell(3, 'door', 'nobodys')).text).toBe(`${app}: door is tried out.`);
+    expect((await tell(1, 'cart', 'test')).text).toBe(`${other}: deploying the preview of branch cart.`);
+    expect((await tell(2, 'till', 'main')).text).toBe(`${app}: deploying the preview of branch till.`);
+    expect((await tell(3, 'door', 'nobodys')).text).toBe(`${app}: deploying the preview of branch door.`);
   });
 
   it('where none are tried out any more, those that were end all the same', async () => {
@@ -342,7 +340,9 @@ describe('of merge requests', () => {
     await expect.poll(() => peer.kept(app)?.requests.length).toBe(1);
     await peer.ask(app, { trials: 'none' });
     expect((await tell(2, 'till')).status).toBe(200);
-    expect((await tell(1, 'cart', 'main', 'closed')).text).toBe(`${app}: the try-out of cart ends.`);
+    expect((await tell(1, 'cart', 'main', 'closed')).text).toBe(
+      `${app}: removing the preview of branch cart.`,
+    );
     await expect.poll(() => peer.kept(app)?.requests[0]?.isOpen, { timeout: 5_000 }).toBe(false);
   });
 });

@@ -65,12 +65,12 @@ it.each([
 ])('%s is told how the deploy of a commit goes, each state once', async (_, path, url, by, name, failed) => {
   const { asked, said, token, tell } = await gitServer(path);
   await token();
-  for (let at = 0; at < 2; at++) await tell('pending', 'It is being deployed.');
+  for (let at = 0; at < 2; at++) await tell('pending', 'Deploying.');
   await tell('failure', `web exited with 3${'.'.repeat(200)}`, 'https://shop.example.com');
   const about = { [name]: `covey/${app}` };
   const long = `web exited with 3${'.'.repeat(122)}…`;
   expect(asked).toEqual([
-    { url, by, body: { ...about, state: 'pending', description: 'It is being deployed.' } },
+    { url, by, body: { ...about, state: 'pending', description: 'Deploying.' } },
     { url, by, body: { ...about, state: failed, description: long, target_url: 'https://shop.example.com' } },
   ]);
   expect(said).toEqual([]);
@@ -78,17 +78,17 @@ it.each([
 
 it('what the server refuses, or where it leads, is told by the log, without the token', async () => {
   for (const [status, why] of [
-    [403, 'it answers 403'],
+    [403, 'HTTP 403'],
     [302, 'fetch failed'],
   ] as const) {
     const { asked, said, token, tell } = await gitServer('/api/v1', status);
-    await tell('pending', 'It is being deployed.');
+    await tell('pending', 'Deploying.');
     expect(said.join()).toContain(`${app} has no secret git-server-token.`);
     await token();
-    await tell('pending', 'It is being deployed.');
+    await tell('pending', 'Deploying.');
     expect(asked).toHaveLength(1);
     expect(said).toHaveLength(2);
-    expect(said[1]).toContain(`The git server did not take the state of a commit: ${why}`);
+    expect(said[1]).toContain(`The git server did not accept a commit status: ${why}`);
     expect(said[1]).not.toContain('secret');
   }
 });
@@ -119,7 +119,7 @@ it.each([
   const reply = '{"message": "No access for secret"}';
   const { asked, token, tell } = await gitServer('/api/v4', status, { reply });
   await token();
-  const message = `it answers ${status}: No access for [token]`;
+  const message = `HTTP ${status}: No access for [token]`;
   expect(await tell('success', 'Deployed.')).toEqual({ message, isTransient });
   expect(asked).toHaveLength(requests);
 });

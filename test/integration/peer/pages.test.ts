@@ -71,7 +71,7 @@ test('who tries many tokens has to wait, and whoever is in does not', async () =
   const refused = await ask('/api/Apps', 'wrong10');
   expect(refused.statusCode).toBe(429);
   expect(await json(refused)).toMatchObject({
-    error: { message: 'Too many wrong tokens have come from 127.0.0.1.', hint: 'Try again in a minute.' },
+    error: { message: 'Too many invalid tokens from 127.0.0.1.', hint: 'Try again in a minute.' },
   });
   expect((await ask('/api/Apps', token)).statusCode).toBe(200);
 });

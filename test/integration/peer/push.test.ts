@@ -80,14 +80,14 @@ describe('what was pushed', () => {
   it('that nobody gives any more has to be pushed again', async () => {
     const { push, on, app } = await cluster();
     await expect(on('n1').checkout()).rejects.toThrow(
-      'Nobody has pushed the branch master of covey:shop to this cluster.',
+      'Branch master of covey:shop has not been pushed to this cluster.',
     );
     await commit('one');
     expect((await push('n1', '--master', 'n1')).exitCode).toBe(0);
     await on('n1').stop();
     await expect(on('n2').checkout()).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining(`No node gives what was pushed of ${app}. n1: `),
+      message: expect.stringContaining(`Cannot fetch the pushed commits of ${app} from any node. n1: `),
     });
     await commit('two');
     expect((await push('n2', '--master', 'n2')).exitCode).toBe(0);

@@ -53,7 +53,7 @@ describe('nothing is left of', () => {
     });
     await expect(take()).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining('was cut'),
+      message: expect.stringContaining('is incomplete: received'),
     });
     await expectNothing();
   });

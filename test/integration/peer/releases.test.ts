@@ -135,7 +135,7 @@ describe('a node gives', () => {
     const asked = link.receive('end');
     await expect(asked).rejects.toMatchObject({
       code: 'denied',
-      message: expect.stringContaining('(operator) may not take releases'),
+      message: expect.stringContaining('(operator) is not allowed to fetch releases'),
     });
     await link.close();
   });

@@ -44,7 +44,7 @@ test('a code counts once, and for who has begun alone', async () => {
   const refused = async (wrong: object, at = answer) => (await finish(at, { ...kept, ...wrong })).error;
   expect(await refused({ state: 'x' })).toMatchObject({
     code: 'denied',
-    message: expect.stringMatching(/has not signed you in: .*state/),
+    message: expect.stringMatching(/^Sign-in with \S+ failed: .*state/),
   });
   const iss = new URL(answer);
   iss.searchParams.set('iss', 'https://evil.example');
@@ -58,8 +58,8 @@ test('a code counts once, and for who has begun alone', async () => {
   );
   expect(await finish(answer, kept)).toHaveProperty('reply.token');
   expect((await finish(answer, kept)).error).toMatchObject({
-    message: expect.stringContaining('has not signed you in: invalid_grant'),
-    hint: 'Sign in once more: each try counts once, and for some minutes.',
+    message: expect.stringContaining('failed: invalid_grant'),
+    hint: 'Sign in again. Each attempt can be used only once and expires after a few minutes.',
   });
   expect((await kv.list('covey/tokens/')).length).toBe(1);
 });
@@ -102,7 +102,7 @@ test('nobody is led to a site that is not of the cluster', async () => {
   const refusal = {
     error: {
       ...{ code: 'refused', message: expect.stringContaining(`at ${site}.`) },
-      hint: `Open ${SITE}; login.sites in the settings names them.`,
+      hint: `Open ${SITE}. The setting \`login.sites\` lists the allowed addresses.`,
     },
   };
   expect(await ask('sign-in/begin', { site })).toMatchObject(refusal);
@@ -119,16 +119,18 @@ test('what is wrong with the provider, or with the settings, is told', async () 
   };
   const gone = await startCompany(node1, { redirects: [SITE] });
   gone.close();
-  expect(await messageOf({ COVEY_LOGIN_ISSUER: gone.issuer })).toContain('does not answer: ');
+  expect(await messageOf({ COVEY_LOGIN_ISSUER: gone.issuer })).toContain(
+    'Cannot reach the identity provider ',
+  );
   const { port } = new URL(company.issuer);
   expect(await messageOf({ COVEY_LOGIN_ISSUER: `https://127.0.0.1:${port}` })).toContain(
-    'is no provider of logins',
+    'is not a valid OpenID Connect provider',
   );
   expect(await messageOf({ COVEY_LOGIN_SECRET_FILE: '/nowhere' })).toContain(
-    "A file of login in the settings can't be read",
+    'Cannot read a file of the `login` settings',
   );
   await writeFile(join(folder, 'wrong'), 'wrong');
   expect(await messageOf({ COVEY_LOGIN_SECRET_FILE: join(folder, 'wrong') }, 'zoe')).toContain(
-    'does not take covey for its client covey.',
+    'rejected the credentials of client covey.',
   );
 });

@@ -69,7 +69,7 @@ describe('what happens', () => {
     const died = await next(stream);
     expect(died).toEqual({
       ...{ kind: 'container.died', app: APP, node: 'node2', at: expect.any(Number) },
-      text: `shop-web-1 of ${APP} does not run any more on node2: exited`,
+      text: `Container shop-web-1 of ${APP} is no longer running on node2 (exited).`,
       details: { container: 'shop-web-1', service: 'web', state: 'exited' },
     });
     expect(died.at).toBeGreaterThanOrEqual(before);
@@ -139,7 +139,7 @@ test('a kind that there is not is refused', async () => {
   const { open } = await watching({ kinds: ['nodes'] });
   await expect(next(open())).rejects.toMatchObject({
     code: 'invalid',
-    message: '"nodes" is no kind of what can happen.',
+    message: '"nodes" is not a kind of cluster event.',
   });
 });
 

@@ -70,9 +70,7 @@ describe('lastKnownIn', () => {
     await writeFile(join(folder, 'routes.json'), text);
     expect(await known.load()).toBeUndefined();
     expect(told).toEqual([
-      expect.stringMatching(
-        /routes\.json is not what covey writes there: the last known records are lost here/,
-      ),
+      expect.stringMatching(/routes\.json is corrupt .* As a result, no replicated volume can be mounted/),
     ]);
     await known.save(sources('a'));
     expect(await known.load()).toEqual(sources('a'));

@@ -43,7 +43,7 @@ describe('served', () => {
   it('says what was refused', async () => {
     const served = createServed();
     served.applied(view({ a: 7, b: 7 }), [{ app: 'a', part: 'caddy', error: 'unknown directive' }]);
-    expect(await served.await('a', 7, forever)).toBe('unknown directive');
+    expect(await served.await('a', 7, forever)).toBe('unknown directive.');
     expect(await served.await('b', 7, forever)).toBe('');
   });
 

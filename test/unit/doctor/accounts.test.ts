@@ -20,8 +20,8 @@ describe('other accounts of a machine', () => {
       mode: index ? 0o755 : 0o700,
     }));
     expect(judgeFolders(folders)).toMatchObject({
-      found: expect.stringContaining('gets into /deploy, /var/lib/covey, with'),
-      hint: expect.stringContaining('chmod o= /deploy /var/lib/covey '),
+      found: expect.stringMatching(/passwords of apps in \/deploy, \/var\/lib\/covey$/),
+      hint: expect.stringContaining('`chmod o= /deploy /var/lib/covey`'),
     });
   });
 
@@ -36,7 +36,7 @@ describe('other accounts of a machine', () => {
   ])('read settings such as %j of mode %i: %s', (text, mode, state) => {
     const finding = judgeSettings({ path: '/etc/covey/covey.yml', mode, text });
     expect(finding.state).toBe(state);
-    expect(finding.hint).toBe(state === 'ok' ? '' : 'chmod 600 /etc/covey/covey.yml');
+    expect(finding.hint).toBe(state === 'ok' ? '' : 'Run `chmod 600 /etc/covey/covey.yml`.');
   });
 
   it('run programs of volumes with the rights of their owner unless the mount forbids it', () => {

@@ -21,7 +21,7 @@ describe('certificates', () => {
     [at(-1), at(0, 1), 'error', 'expires in 0 days'],
     [at(-1), at(0), 'error', 'expired on 2026-03-01'],
     [at(0), at(90), 'ok', 'is valid until'],
-    [at(0, 1), at(90), 'error', 'is valid only from 2026-03-01T00:00:00.001Z'],
+    [at(0, 1), at(90), 'error', 'is not valid until 2026-03-01T00:00:00.001Z'],
   ])('valid from %s to %s is %s', (from, to, state, found) => {
     const finding = judgeDates([{ file: 'node.pem', from, to }], now, 'issue');
     expect(finding).toMatchObject({ state, found: expect.stringContaining(`node.pem ${found}`) });
@@ -33,7 +33,7 @@ describe('certificates', () => {
     expect(judgeDates([good, { file: 'node.pem', from: at(-9), to: at(-1) }], now, 'issue')).toEqual({
       state: 'error',
       found: 'node.pem expired on 2026-02-28',
-      hint: 'issue',
+      hint: 'issue.',
     });
   });
 
@@ -44,7 +44,10 @@ describe('certificates', () => {
     [0o604, 'error'],
     [0o644, 'error'],
   ])('a key of mode %o is %s', (mode, state) => {
-    expect(judgeKeyMode('/k', mode)).toMatchObject({ state, hint: state === 'ok' ? '' : 'chmod 600 /k' });
+    expect(judgeKeyMode('/k', mode)).toMatchObject({
+      state,
+      hint: state === 'ok' ? '' : 'Run `chmod 600 /k`.',
+    });
   });
 
   it('one that the peer has not read yet is a warning', () => {

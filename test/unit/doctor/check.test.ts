@@ -35,7 +35,7 @@ describe('examine', () => {
     const began = Date.now();
     const found = await examine([deaf, heedful, check('quick', async () => ok('fine'))], never, 50);
     expect(Date.now() - began).toBeLessThan(2_000);
-    const late = { state: 'error', found: 'There was no answer within 0.05 s.' };
+    const late = { state: 'error', found: 'The check timed out after 0.05 s.' };
     expect(found).toMatchObject([late, late, { state: 'ok' }]);
   });
 
@@ -53,7 +53,7 @@ it('several findings become the gravest, with what is wrong alone', () => {
   expect(together([ok('a'), warning('b', 'do b'), error('c', 'do c'), error('d', 'do c')])).toEqual({
     state: 'error',
     found: 'b; c; d',
-    hint: 'do b; do c',
+    hint: 'do b. do c.',
   });
   expect(together([ok('a'), warning('b', 'do b')])).toMatchObject({ state: 'warning', found: 'b' });
 });

@@ -19,11 +19,11 @@ describe('consul', () => {
   it.each([
     [{ node: 'n1', address: '10.0.0.1' }, 'ok', 'this node is n1 (10.0.0.1)'],
     [{ node: 'n1', address: undefined }, 'ok', 'this node is n1 (10.0.0.1)'],
-    [{ node: 'n2', address: '10.0.0.1' }, 'error', 'Consul calls this node n1, but the settings say n2'],
+    [{ node: 'n2', address: '10.0.0.1' }, 'error', 'this node is named n1 in Consul, but n2 in the settings'],
     [
       { node: 'n1', address: '10.0.0.9' },
       'error',
-      'Consul advertises 10.0.0.1, but the settings say 10.0.0.9',
+      'Consul advertises 10.0.0.1, but the address in the settings is 10.0.0.9',
     ],
   ] as const)('%j by the settings is %s', (settings, state, found) => {
     expect(judgeSelf(settings, { name: 'n1', address: '10.0.0.1' })).toMatchObject({ state, found });
@@ -45,15 +45,10 @@ describe('consul', () => {
   it.each([
     [{ server: false, api: false }, false, 'ok', 'only nodes'],
     [{ server: undefined, api: false }, false, 'ok', 'only nodes'],
-    [
-      { server: true, api: true },
-      false,
-      'warning',
-      'port 8300 of this node, and each account of this node can',
-    ],
-    [{ server: false, api: true }, false, 'warning', 'each account of this node can'],
+    [{ server: true, api: true }, false, 'warning', 'port 8300 of this node and every local user can'],
+    [{ server: false, api: true }, false, 'warning', 'every local user can'],
     // On a developer's machine.
-    [{ server: true, api: true }, true, 'ok', 'as open as the peer'],
+    [{ server: true, api: true }, true, 'ok', '`insecure` is set'],
   ])('that lets in others (%j, %s) is %s', (doors, insecure, state, found) => {
     expect(judgeDoors(doors, insecure)).toMatchObject({ state, found: expect.stringContaining(found) });
   });
@@ -62,9 +57,9 @@ describe('consul', () => {
     [0, 'error', 'no member'],
     [1, 'warning', '1 Consul server:'],
     [2, 'warning', '2 Consul servers:'],
-    [3, 'ok', '3 servers, of which 1 may be lost'],
-    [4, 'ok', '4 servers, of which 1 may be lost'],
-    [5, 'ok', '5 servers, of which 2 may be lost'],
+    [3, 'ok', '3 servers, of which 1 can fail'],
+    [4, 'ok', '4 servers, of which 1 can fail'],
+    [5, 'ok', '5 servers, of which 2 can fail'],
   ])('%i servers are %s', (count, state, found) => {
     const members = Array.from({ length: count }, () => ({ state: 'alive', server: true }) as const);
     const others = [{ state: 'left', server: true } as const, { state: 'alive', server: false } as const];

@@ -14,10 +14,10 @@ const GIB = 1024 ** 3;
 
 describe('store', () => {
   it.each([
-    [undefined, false, 'error', 'is not there', 'node/install.sh'],
-    [{ btrfs: false }, true, 'error', 'is on no BTRFS', 'node/install.sh'],
+    [undefined, false, 'error', 'does not exist', 'node/install.sh'],
+    [{ btrfs: false }, true, 'error', 'is not on a BTRFS', 'node/install.sh'],
     [{ btrfs: true }, false, 'error', 'is read-only', `mount -o remount,rw ${root}`],
-    [{ btrfs: true }, true, 'ok', 'can be written', ''],
+    [{ btrfs: true }, true, 'ok', 'is writable', ''],
   ] as const)('%j, writable: %j is %s', (filesystem, writable, state, found, hint) => {
     const finding = judgeStore(root, filesystem, writable);
     expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
@@ -56,7 +56,7 @@ describe('store', () => {
     expect(judgeTroubles([]).state).toBe('ok');
     expect(judgeTroubles([{ volume: 'db', path: '/s/.old@db', error: 'busy' }])).toEqual({
       state: 'error',
-      found: '/s/.old@db is in the way of db: busy',
+      found: '/s/.old@db blocks volume db: busy',
       hint: expect.stringContaining('btrfs subvolume delete'),
     });
   });
@@ -65,11 +65,11 @@ describe('store', () => {
     expect(judgeLeftovers(root, []).state).toBe('ok');
     expect(judgeLeftovers(root, [`${root}/snapshots/.incoming-1`])).toEqual({
       state: 'warning',
-      found: 'left by transfers that were cut off: .incoming-1',
-      hint: 'docker restart covey-peer (it removes them at its start, or logs why one stays)',
+      found: 'leftovers from interrupted transfers: .incoming-1',
+      hint: 'Run `docker restart covey-peer`. The peer removes the leftovers at startup, or logs why it cannot.',
     });
     expect(judgeLeftovers(root, [`${root}/snapshots/a@1`]).hint).toBe(
-      `copy out any files that you need, then: btrfs subvolume delete ${root}/snapshots/a@1`,
+      `Copy out any files that you need, then run \`btrfs subvolume delete ${root}/snapshots/a@1\`.`,
     );
   });
 });
@@ -84,8 +84,8 @@ it.each([
   [{ size: 2 * GIB, free: GIB / 2 - 1 }, 'error', '0.5 of 2.0 GiB'],
   [{ size: 0, free: 0 }, 'error', '0.0 of 0.0 GiB'],
   // An image of many small files fills the table of files first.
-  [{ freeFiles: 149 }, 'warning', 'the disk of /deploy can take 149 more files (14 %)'],
-  [{ freeFiles: 0 }, 'error', '0 more files'],
+  [{ freeFiles: 149 }, 'warning', 'the disk of /deploy has 149 free inodes (14 %)'],
+  [{ freeFiles: 0 }, 'error', '0 free inodes'],
   // BTRFS has no such table.
   [{ files: 0, freeFiles: 0 }, 'ok', '50 %'],
 ])('%j is %s', (change, state, found) => {

@@ -37,11 +37,11 @@ describe('docker', () => {
     expect(judgeHaproxyNetwork('h', true).state).toBe('ok');
     expect(judgeHaproxyNetwork('h', false)).toMatchObject({
       state: 'error',
-      found: "h is not in the host's network",
+      found: 'h does not use the host network',
     });
     expect(judgeHaproxyNetwork('h', undefined)).toMatchObject({
       state: 'error',
-      found: 'there is no container h',
+      found: 'container h does not exist',
     });
   });
 
@@ -52,7 +52,7 @@ describe('docker', () => {
     [100 * gib, 1 * gib, 1e6, 'error', '1 %'],
     [5 * gib, 0.9 * gib, 1e6, 'error', '18 %'],
     [0, 0, undefined, 'error', '0 %'],
-    [100 * gib, 50 * gib, 12, 'error', 'no more files'],
+    [100 * gib, 50 * gib, 12, 'error', 'fewer than 1,000 free inodes'],
   ])('has %d bytes, %d of them free, and %s files: %s', (size, free, files, state, found) => {
     const finding = judgeDockerDisk({ root: '/d', size, free, files });
     expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
@@ -64,7 +64,7 @@ describe('docker', () => {
     expect(judgeAddresses('no available pool')).toMatchObject({
       state: 'warning',
       found: expect.stringContaining('no available pool'),
-      hint: expect.stringMatching(/network prune.*default-address-pools.*"bip"/),
+      hint: expect.stringMatching(/network prune.*default-address-pools.*`bip`/),
     });
   });
 

@@ -19,7 +19,7 @@ describe('clock', () => {
   ])('%i ms ahead, ± %i, is %s', (ahead, error, state) => {
     const finding = judgeClock([{ node: 'n2', ahead, error }], 1);
     expect(finding.state).toBe(state);
-    if (state !== 'ok') expect(finding.hint).toMatch(/timedatectl set-ntp true.*snapshots.*certificates/);
+    if (state !== 'ok') expect(finding.hint).toMatch(/timedatectl set-ntp true.*Snapshot.*certificate/);
   });
 
   it('says which node, and which way', () => {
@@ -40,7 +40,7 @@ describe('peers', () => {
   it('names who is not reached, and why', () => {
     const drift = { node: 'n2', ahead: 0, error: 0 };
     expect(judgePeers(7700, []).state).toBe('ok');
-    expect(judgePeers(7700, [['n2', drift]])).toMatchObject({ state: 'ok', found: 'n2 answers' });
+    expect(judgePeers(7700, [['n2', drift]])).toMatchObject({ state: 'ok', found: 'n2 is reachable' });
     expect(
       judgePeers(7700, [
         ['n2', drift],
@@ -48,7 +48,7 @@ describe('peers', () => {
       ] as const),
     ).toMatchObject({
       state: 'error',
-      found: 'n3 is not reached on port 7700: refused',
+      found: 'n3 is unreachable on port 7700: refused',
       hint: expect.stringContaining('docker start covey-peer'),
     });
   });
@@ -64,7 +64,7 @@ describe('peers', () => {
     };
     const found = await Promise.all(peerChecks(source).map(({ look }) => look(signal)));
     expect(found).toMatchObject([
-      { state: 'error', found: 'n3 is not reached on port 7700: refused' },
+      { state: 'error', found: 'n3 is unreachable on port 7700: refused' },
       { state: 'warning', found: expect.stringMatching(/^n2 is [45]\.\d{3} s ahead/) },
     ]);
   });

@@ -22,11 +22,11 @@ describe('haproxy and caddy', () => {
 
   const node = { node: 'n1', container: 'h' };
   it.each([
-    [{ said: 'a', is: 'a' }, 'a', 'ok', 'the one on disk (a) is live'],
-    [{ said: 'a', is: 'a' }, 'b', 'error', 'b is live, a is on disk'],
-    [{ said: 'a', is: 'a' }, undefined, 'error', 'what is live is not written by the peer'],
-    [{ said: 'a', is: 'b' }, 'a', 'error', 'haproxy.cfg on disk was changed by hand'],
-    [undefined, 'a', 'error', 'haproxy.cfg on disk is not written by the peer'],
+    [{ said: 'a', is: 'a' }, 'a', 'ok', 'HAProxy runs the configuration on disk (a)'],
+    [{ said: 'a', is: 'a' }, 'b', 'error', 'HAProxy runs configuration b, but a is on disk'],
+    [{ said: 'a', is: 'a' }, undefined, 'error', 'the running configuration was not written by the peer'],
+    [{ said: 'a', is: 'b' }, 'a', 'error', 'haproxy.cfg on disk was edited manually'],
+    [undefined, 'a', 'error', 'haproxy.cfg on disk was not written by the peer'],
   ])('%j on disk and %j live is %s', (disk, live, state, found) => {
     expect(judgeConfiguration(node, disk, live)).toMatchObject({ state, found });
   });
@@ -75,14 +75,14 @@ describe('ports', () => {
       '80 haproxy; 7700 peer',
       '',
     ],
-    [[[80, '1']], 'error', 'nobody listens on 7700 (peer)', 'docker restart covey-peer'],
+    [[[80, '1']], 'error', 'peer is not listening on port 7700', 'docker restart covey-peer'],
     [
       [
         [80, '9'],
         [7700, '2'],
       ],
       'error',
-      'another program than haproxy listens on 80',
+      'a program other than haproxy is listening on port 80',
       'ss -ltnp',
     ],
     [
@@ -92,7 +92,7 @@ describe('ports', () => {
         [7700, '2'],
       ],
       'error',
-      'another program than haproxy listens on 80',
+      'a program other than haproxy is listening on port 80',
       'docker restart h',
     ],
     [
@@ -101,7 +101,7 @@ describe('ports', () => {
         [7700, '2'],
       ],
       'error',
-      'another program than haproxy listens on 80',
+      'a program other than haproxy is listening on port 80',
       'ss -ltnp',
     ],
   ] as [[number, string][], string, string, string][])('%j is %s', (listeners, state, found, hint) => {

@@ -18,7 +18,7 @@ describe('what a node writes', () => {
   it('is refused where it is too long to be told', () => {
     const { replica } = makeReplica('a');
     expect(() => replica.write('k', 'x'.repeat(ENTRY_LIMIT))).toThrow(
-      `k has ${ENTRY_LIMIT + 11} bytes, and gossip carries ${ENTRY_LIMIT} in one entry`,
+      `k has ${ENTRY_LIMIT + 11} bytes, but the limit is ${ENTRY_LIMIT}.`,
     );
     expect(stampOf(replica).version).toBe(0);
   });

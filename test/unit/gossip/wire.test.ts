@@ -61,12 +61,12 @@ describe('a message of gossip', () => {
     ['no stamp', { ...delta, stamp: null }],
   ])('is refused with %s', (_, bad) => {
     expect(() => parseRequest({ kind: 'news', news: { deltas: [bad] } })).toThrow(
-      'Gossip that has not its form: ',
+      'Received a malformed gossip message: ',
     );
-    expect(() => parseReply({ want: [], deltas: [bad] })).toThrow('Gossip that has not its form: ');
+    expect(() => parseReply({ want: [], deltas: [bad] })).toThrow('Received a malformed gossip message: ');
   });
 
   it('is refused with nothing in it', () => {
-    expect(() => parseRequest({})).toThrow('Gossip that has not its form: ');
+    expect(() => parseRequest({})).toThrow('Received a malformed gossip message: ');
   });
 });

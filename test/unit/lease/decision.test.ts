@@ -30,23 +30,23 @@ describe('the slave takes over', () => {
 
 describe('the slave waits', () => {
   it.each<[string, Partial<Situation>, string]>([
-    ['for Consul', { consulAnswers: false }, 'Consul does not answer'],
-    ['for a node that Consul does not know', { state: undefined }, 'Consul does not know node1'],
+    ['for Consul', { consulAnswers: false }, 'Consul is unreachable'],
+    ['for a node that Consul does not know', { state: undefined }, 'node1 is not a Consul member'],
     ['while the master is alive', { state: 'alive' }, 'node1 is alive'],
     [
       'while a peer reaches the master',
       { reachedBy: ['node2', 'node3'] },
-      'node2, node3 can reach node1, which is lost for Consul only',
+      'node2, node3 can still reach node1, although Consul reports it as failed',
     ],
     [
       'until it is worth to begin',
       { lease: { ...lease, silentFor: 5_999 } },
-      'node1 has been gone for 5 s of 10 s',
+      'node1 has been unreachable for 5 s of the required 10 s',
     ],
     [
       'as long as the app says',
       { after: 60_000, lease: { ...lease, silentFor: 30_000 } },
-      'node1 has been gone for 30 s of 1 min',
+      'node1 has been unreachable for 30 s of the required 1 min',
     ],
   ])('%s', (_what, more, why) => {
     expect(decide({ ...lost, ...more })).toEqual({ verdict: 'wait', why });
@@ -55,38 +55,38 @@ describe('the slave waits', () => {
 
 describe('people decide', () => {
   it.each<[string, Partial<Situation>, string]>([
-    ['when the master has left', { state: 'left' }, 'node1 has left the cluster, so somebody has seen to it'],
+    ['when the master has left', { state: 'left' }, 'node1 was removed from the cluster deliberately'],
     [
       'without a lease',
       { lease: undefined },
-      'node1 has no lease: it is not known to stop the app when it is cut off',
+      'node1 has no lease, so it might not stop the app when it is cut off',
     ],
     [
       'when the lease is about others',
       { lease: { ...lease, covers: false } },
-      'the lease of node1 does not name the app',
+      'the lease of node1 does not cover the app',
     ],
     [
       'when the peer was stopped on purpose',
       { lease: { ...lease, guarded: false } },
-      'the peer of node1 was stopped on purpose, so the app may run on there without it',
+      'the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
     [
       'when this node has just started',
       { lease: { ...lease, hasChanged: false } },
-      'this node has not seen node1 renew its lease: it started after that was lost',
+      "this node has not seen node1 renew its lease: this node's peer started after the last renewal",
     ],
     [
       'when the peer died before the node',
       { lease: { ...lease, seenAfter: 7_000 } },
-      'node1 was there 7 s after it renewed its lease last: its peer was gone before it, so the app may run on there',
+      'node1 was still alive 7 s after its last lease renewal, so only its peer may have failed and the app may still be running there',
     ],
     [
       'when another operation is in the way',
       { unfinishedOn: 'node3' },
-      'an operation that has not ended was at work on node3, which does not answer',
+      'an unfinished operation has run steps on node3, which is unreachable',
     ],
-    ['without a replica', { volumes: [{ volume: 'db', age: null }] }, 'there is no replica of db'],
+    ['without a replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
       'with old data',
       {
@@ -95,7 +95,7 @@ describe('people decide', () => {
           { volume: 'files', age: null },
         ],
       },
-      'the replica of db is 2 h old, older than 1 h; there is no replica of files',
+      'the replica of volume db is 2 h old, and the limit is 1 h; volume files has no replica',
     ],
   ])('%s', (_what, more, why) => {
     expect(decide({ ...lost, ...more })).toEqual({ verdict: 'refuse', why });
@@ -113,11 +113,11 @@ describe('before the master is lost', () => {
 
   it.each<[string, Partial<Situation>, string | undefined]>([
     ['nothing stands in the way', {}, undefined],
-    ['old data does', { volumes: [{ volume: 'db', age: null }] }, 'there is no replica of db'],
+    ['old data does', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
       'a peer that was stopped does',
       { lease: { ...lease, guarded: false, silentFor: 60_000 } },
-      'the peer of node1 was stopped on purpose, so the app may run on there without it',
+      'the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
     [
       'a peer that is gone does',

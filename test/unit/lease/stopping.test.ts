@@ -47,8 +47,8 @@ describe('stopping', () => {
     ]);
     expect(stopped).toEqual(['web within 0']);
     expect(errors.toSorted()).toEqual([
-      'is not stopped yet: Docker does not answer',
-      'is not stopped yet: it does not end',
+      'Cannot stop the app, will retry: Docker does not answer',
+      'Cannot stop the app, will retry: it does not end',
     ]);
   });
 });
@@ -77,7 +77,7 @@ it('a start ends when the lease is lost again, and the app is tried once more', 
   await enforcer.stopAll(['a'], 5_000);
   await starting;
   expect(((await first.promise) as AbortSignal).reason.message).toBe(
-    'The lease for automatic takeover is lost.',
+    'This node lost its lease for automatic failover.',
   );
   const started: string[] = [];
   const start = async (app: string) => started.push(app) > 0;

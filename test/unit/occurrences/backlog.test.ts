@@ -31,7 +31,7 @@ describe('what waits', () => {
     const items = backlog.items();
     expect((await items.next()).value).toEqual({
       ...{ kind: 'watch.missed', at: NOW, details: { count: '10000' } },
-      text: '10000 more things have happened than were taken; the oldest are not told',
+      text: 'Dropped 10000 events because the client read too slowly.',
     });
     expect(await texts(items)).toEqual(['10001', '10002', '10003']);
   });
@@ -67,7 +67,7 @@ describe('what is wanted', () => {
   });
 
   it('is no kind that there is not', () => {
-    expect(() => kinds('node.lots')).toThrow('"node.lots" is no kind of what can happen.');
-    expect(() => kinds('')).toThrow('is no kind');
+    expect(() => kinds('node.lots')).toThrow('"node.lots" is not a kind of cluster event.');
+    expect(() => kinds('')).toThrow('is not a kind');
   });
 });

@@ -75,7 +75,7 @@ describe('a container', () => {
     expect(diff(on2(container()), on2(container({ state: 'exited' })))).toMatchObject([
       {
         ...{ kind: 'container.died', app: APP, node: 'node2' },
-        text: `shop-web-1 of ${APP} does not run any more on node2: exited`,
+        text: `Container shop-web-1 of ${APP} is no longer running on node2 (exited).`,
         details: { container: 'shop-web-1', service: 'web', state: 'exited' },
       },
     ]);

@@ -30,7 +30,7 @@ describe('members', () => {
     const [joined] = diff(picture({ members: all.slice(0, 2) }), picture({ members: all }));
     expect(joined).toEqual({
       ...{ kind: 'node.joined', at: NOW, node: 'node3', details: { address: '10.0.0.3' } },
-      text: 'node3 (10.0.0.3) has joined the cluster',
+      text: 'node3 (10.0.0.3) joined the cluster.',
     });
   });
 });
@@ -115,7 +115,7 @@ describe('a node', () => {
     const [byConsul] = diff(picture(), picture({ members: failed }));
     const [byPeers] = diff(picture(), picture({ nodes: unreached }));
     expect([byConsul?.details, byPeers?.details]).toEqual([{ cause: 'consul' }, { cause: 'peer' }]);
-    expect(byPeers?.text).toBe('node3 is lost: no node reaches its peer');
+    expect(byPeers?.text).toBe('node3 is lost: no node can reach its peer.');
   });
 
   it('sees all others lost where it is cut off itself', () => {

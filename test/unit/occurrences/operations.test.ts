@@ -28,7 +28,7 @@ describe('an operation begins', () => {
     expect(beginnings([], [rollback], NOW)).toEqual([
       {
         ...{ kind: 'operation.started', at: NOW - 9_000, app: APP, node: 'node2' },
-        text: `rollback of ${APP} has begun on node2, asked for by alice`,
+        text: `Operation "rollback" of ${APP} started on node2, requested by alice.`,
         details: { operation: 'rollback', id: 'r1', by: 'alice' },
       },
     ]);
@@ -56,7 +56,7 @@ describe('an operation ends', () => {
     expect(told([], [past()])).toEqual([
       {
         ...{ kind: 'operation.done', at: NOW - 1_000, app: APP, node: 'node2' },
-        text: `deploy of ${APP} is done`,
+        text: `Operation "deploy" of ${APP} succeeded.`,
         details: { operation: 'deploy', id: 'r1', by: 'alice', elapsedMs: '8000' },
       },
     ]);
@@ -66,7 +66,7 @@ describe('an operation ends', () => {
     expect(told([], [failed])).toMatchObject([
       {
         kind: 'operation.failed',
-        text: `deploy of ${APP} has failed: no disk`,
+        text: `Operation "deploy" of ${APP} failed: no disk`,
         details: { error: 'no disk' },
       },
     ]);
@@ -91,7 +91,10 @@ describe('an operation ends', () => {
 
   it('by another node, which is said then', () => {
     const [settled] = told([{ ...failed, pending: true }], [{ ...failed, endedBy: 'node3' }]);
-    expect(settled).toMatchObject({ node: 'node3', text: `what deploy of ${APP} had left is undone` });
+    expect(settled).toMatchObject({
+      node: 'node3',
+      text: `The interrupted operation "deploy" of ${APP} was undone.`,
+    });
   });
 
   it('unknown to all where the history cannot be read', () => {

@@ -26,7 +26,7 @@ describe('a record', () => {
     const after = shop(6, { master: 'node2', slave: 'node1', commit: 'abc', deploy_id: 'd2' });
     expect(diff(picture(shop(5)), picture(after))).toMatchObject([
       {
-        text: `${APP} is deployed on node2, with its replica on node1, before on node1`,
+        text: `${APP} was deployed on node2, with node1 as its slave. It previously ran on node1.`,
         details: {
           ...{ generation: '6', master: 'node2', slave: 'node1', commit: 'abc', deployId: 'd2' },
           ...{ fromMaster: 'node1', fromSlave: 'node2' },

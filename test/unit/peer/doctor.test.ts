@@ -9,7 +9,7 @@ it('says which socket nobody answers on', async () => {
   const asked = askSocket('/nowhere/caddy.sock', { method: 'GET', path: '/' }, signal);
   await expect(asked).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'Nobody answers on /nowhere/caddy.sock.',
+    message: 'No response on socket /nowhere/caddy.sock.',
   });
 });
 
@@ -20,6 +20,6 @@ it('says that it finds no socket where HAProxy is another program, or has no `fi
   } as unknown as Pick<ExaminerDeps, 'config' | 'engine'>;
   await expect(ports(deps).socketsOf('haproxy', signal)).rejects.toMatchObject({
     code: 'failed',
-    message: 'No socket of lb is found: no find here',
+    message: 'Cannot list the sockets of lb.\n    no find here',
   });
 });

@@ -25,7 +25,7 @@ function node(known: View) {
   return { state, guard, tries };
 }
 
-const NO_DATA = 'foo_data is no data yet: a move that has not ended puts its data there.';
+const NO_DATA = 'Volume foo_data is not ready: an unfinished move is still transferring its data.';
 
 it.each([
   ['by the record this node is the master', view(app('foo', 'n1', { volumes }))],
@@ -77,9 +77,9 @@ describe('a volume that is to be made', () => {
     );
   };
   const mine = view(app('foo', 'n1', { volumes: ['foo_data', 'foo_files', 'foo_there', 'foo_never'] }));
-  const gone = 'foo_data has data of foo, and is gone from this node. ';
+  const gone = 'Volume foo_data of foo is missing from this node. ';
   const empty =
-    'To begin on nothing instead: docker volume create --driver the/driver --opt empty=true foo_data';
+    'To start without the data instead, run `docker volume create --driver the/driver --opt empty=true foo_data`.';
 
   it.each([
     ['no record names it: the app is new, or the volume, or it is nobody’s', view(app('foo', 'n1'))],
@@ -109,19 +109,19 @@ describe('a volume that is to be made', () => {
     ];
     const restore = `covey restore foo --snapshot foo_data@2026-03-01T09:30:00.000000@+removed --snapshot foo_files@${DAY}`;
     expect(await make(mine, { live: ['foo_there'], snapshots })).toBe(
-      `${gone}To have it back, and the app started: ${restore}. ${empty}`,
+      `${gone}To restore it and start the app, run \`${restore}\`. ${empty}`,
     );
   });
 
   it('is refused where only another node has something of it', async () => {
     expect(await make(mine, { replica: 'n2' })).toBe(
-      `${gone}n2 has a replica, and can take over: see "When a volume is lost" in docs/guides/failures.md. ${empty}`,
+      `${gone}Fail over to n2, which has a replica. See docs/guides/failures.md, "When a volume is lost". ${empty}`,
     );
   });
 
   it('waits for the records: whose it is nobody knows before', async () => {
     expect(await make(undefined)).toMatch(
-      /^foo_data may hold data of an app: this node has read no records yet/,
+      /^Cannot create volume foo_data: .* has not read the records from Consul yet/,
     );
   });
 });

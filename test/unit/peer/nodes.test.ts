@@ -11,7 +11,7 @@ const deps = { channels: createChannels({ tls: undefined }), port: 1, address: a
 const unknown = {
   code: 'not-found',
   message: 'No node is named node7.',
-  hint: 'covey nodes lists them.',
+  hint: 'Run `covey nodes` to list the nodes.',
 };
 
 it('a node that is none is asked nothing', async () => {
@@ -24,7 +24,7 @@ it('a node that is none is asked nothing', async () => {
 
 it('a peer does not start under another address than the one of Consul', () => {
   expect(() => assertSameAddress('10.0.0.1', '10.0.0.2')).toThrow(
-    'Consul advertises 10.0.0.1, but the settings say 10.0.0.2.',
+    'Consul advertises 10.0.0.1, but the address in the settings is 10.0.0.2.',
   );
   assertSameAddress('10.0.0.1', '10.0.0.1');
 });

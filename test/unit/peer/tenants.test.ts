@@ -12,13 +12,13 @@ const limits = limitsSchema.parse({ disk: 10 * GIB, images: 2 * GIB });
 const logger = { warn: () => undefined };
 
 it.each([
-  [{ disk: 8, images: 1 }, 'ok', /volumes and containers of alice take 8.0 of 10.0 GiB/],
+  [{ disk: 8, images: 1 }, 'ok', /volumes and containers of alice use 8.0 of 10.0 GiB/],
   [
     { disk: 9.5, images: 1 },
     'warning',
-    /^the volumes and containers of alice take 9.5 of 10.0 GiB on this node$/,
+    /^the volumes and containers of alice use 9.5 of 10.0 GiB on this node$/,
   ],
-  [{ disk: 9.5, images: 3 }, 'error', /images of alice take 3.0 of 2.0 GiB/],
+  [{ disk: 9.5, images: 3 }, 'error', /images of alice use 3.0 of 2.0 GiB/],
 ])('of what a tenant has, %j GiB are %s', (use, state, found) => {
   const bytes = { disk: use.disk * GIB, images: use.images * GIB };
   expect(judge('alice', { use: bytes, limits })).toMatchObject({
@@ -56,7 +56,8 @@ it('who has more than his limit is refused until he has made room, and others ar
   ]);
   await expect(disks.assertRoom('alice', signal)).rejects.toMatchObject({
     code: 'refused',
-    message: 'the images of alice take 3.0 of 2.0 GiB on this node: nothing of his is deployed here.',
+    message:
+      'Cannot deploy an app of a tenant who is over quota: the images of alice use 3.0 of 2.0 GiB on this node.',
   });
   await disks.assertRoom('bob', signal);
   // Whom nobody has measured yet is measured now.
@@ -69,9 +70,9 @@ it('who has more than his limit is refused until he has made room, and others ar
 });
 
 it.each([
-  [0, 'warning', /reach the node's own ports/],
-  [1, 'ok', /do not reach/],
-  [127, 'ok', /has no nc/],
+  [0, 'warning', /can reach the node's own ports/],
+  [1, 'ok', /cannot reach/],
+  [127, 'ok', /`nc -z` is not available/],
 ])('where Caddy asks for the port of this peer and gets %i: %s', async (exitCode, state, found) => {
   const asked: unknown[] = [];
   const engine = {

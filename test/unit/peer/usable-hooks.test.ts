@@ -15,6 +15,6 @@ it('a webhook whose file is not there harms no other, and its URL is not told', 
   const hooks = await usableHooks(webhooks, logger);
   expect(hooks.map(({ receiver }) => receiver.url.host)).toEqual(['two.example.com']);
   expect(lines).toHaveLength(1);
-  expect(lines[0]).toContain('Nothing is sent to https://one.example.com: ');
+  expect(lines[0]).toContain('Disabled the webhook https://one.example.com: ');
   expect(lines[0]).not.toContain('token');
 });

@@ -113,7 +113,7 @@ describe('certificates that another node has', () => {
     await rm(join(folder, 'taken'), { recursive: true });
     await expect(take()).rejects.toMatchObject({
       code: 'failed',
-      message: "The peer does not see the folder of Caddy's certificates.",
+      message: "The peer cannot access Caddy's certificate directory.",
     });
   });
 });

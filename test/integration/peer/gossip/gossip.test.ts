@@ -196,7 +196,7 @@ test('what has not the form of gossip is refused', async () => {
   const delta = { stamp, from: 0, to: 2, entries: [{ key: 'k', version: 2, value: '1' }] };
   await expect(peer.call(peerMethods.Gossip, { news: { deltas: [delta] } })).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringContaining('Gossip that has not its form: '),
+    message: expect.stringContaining('Received a malformed gossip message: '),
   });
   expect(node.states().has('node2')).toBe(false);
 });

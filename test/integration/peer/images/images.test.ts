@@ -103,7 +103,7 @@ describe('nothing is given', () => {
     const none = `covey-kept/shop:${'0'.repeat(64)}`;
     await expect(two.take('one', [none])).rejects.toMatchObject({
       code: 'not-found',
-      message: `one: This node has no image ${none}`,
+      message: `one: Image ${none} does not exist on the sending node.`,
     });
     await expect(two.take('one', ['covey-test/shop:latest'])).rejects.toMatchObject({ code: 'invalid' });
     await expect(two.take('nobody', [none])).rejects.toMatchObject({ code: 'not-found' });
@@ -111,7 +111,7 @@ describe('nothing is given', () => {
     const asOperator = transfersOf(two, operator).take('one', [none], { signal, report: () => undefined });
     await expect(asOperator).rejects.toMatchObject({
       code: 'denied',
-      message: 'one: someone (operator) may not take images',
+      message: 'one: someone (operator) is not allowed to fetch images.',
     });
   });
 

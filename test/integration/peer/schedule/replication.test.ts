@@ -73,7 +73,7 @@ describe('a replication fails', () => {
     const { replicas } = await start();
     await expect
       .poll(() => replicas.of('db', 'node2').failure?.error, patient)
-      .toBe(`node2: The master of ${name} is node3, not node1`);
+      .toBe(`node2: The master of ${name} is node3, not node1.`);
     expect(await snapshots(slave.store)).toEqual([]);
     await put();
     await expect.poll(() => replicas.of('db', 'node2').failure, patient).toBeNull();

@@ -62,8 +62,8 @@ it('a container reads its secrets, and nothing else tells them', { timeout: 240_
   expect(await here.config(dir, project)).toEqual(declared);
   await expect(here.up(dir, project)).rejects.toMatchObject({
     code: 'not-found',
-    message: `${project} asks for the secret db-password, and there is none.`,
-    hint: `covey secret set ${project} db-password`,
+    message: `${project} needs the secret db-password, which is not set.`,
+    hint: `Run \`covey secret set ${project} db-password\`.`,
   });
   expect(await node.files.missing(project, ['db-password'], signal)).toEqual(['db-password']);
 
@@ -155,13 +155,13 @@ it('nothing is written to a disk', async () => {
       logger: { warn() {}, error() {}, info() {} } as never,
     },
   });
-  const message = `${onDisk}-secrets is on a disk, and secrets are kept in memory alone.`;
+  const message = `${onDisk}-secrets is on a disk, but decrypted secrets may only be stored in memory.`;
   // Before there is an app that asks for one, and a slave has to start it.
   expect(await files.check.look(signal)).toEqual({
     state: 'warning',
-    found: `no app with secrets can start here: ${message}`,
+    found: `apps with secrets cannot start on this node: ${message}`,
     hint: expect.stringContaining(
-      'On node2: docker compose up -d, with the docker-compose.yml of this version.',
+      'On node2, run `docker compose up -d` with the docker-compose.yml of this version.',
     ),
   });
   await expect(access(files.folder)).rejects.toThrow('ENOENT');

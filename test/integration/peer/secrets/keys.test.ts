@@ -57,7 +57,7 @@ it('nodes have the key, also one that joins, and nobody else', { timeout: 60_000
     expect(inConsul).not.toContain(shown);
     expect(said.join('')).not.toContain(shown);
   }
-  expect(said.join('')).toContain("This node has a key of the cluster's secrets now");
+  expect(said.join('')).toContain("Stored an encryption key for the cluster's secrets");
 
   // Whoever has the only key is away.
   await three.leave();
@@ -66,7 +66,7 @@ it('nodes have the key, also one that joins, and nobody else', { timeout: 60_000
   const four = await startNode('node4');
   await expect(four.vault.open(place, { ...kept, key: fingerprint }, signal)).rejects.toMatchObject({
     code: 'unavailable',
-    message: `node4 lacks the key of the secrets (${fingerprint.slice(0, 8)}), and nobody gives it: no other node is alive.`,
+    message: `node4 does not have the encryption key for secrets (${fingerprint.slice(0, 8)}) and cannot fetch it from another node. No other node is alive.`,
   });
 });
 

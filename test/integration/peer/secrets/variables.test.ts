@@ -69,6 +69,6 @@ it('a variable that is left open gets its secret, also by hand', { timeout: 240_
   await node.vault.set({ app: project, name: 'PLAIN' }, Buffer.from([0xff]), 'alice', signal);
   await expect(node.files.kept({ dir, project, owner: undefined }, ['PLAIN'], signal)).rejects.toMatchObject({
     code: 'invalid',
-    message: "The value of PLAIN is no text, so it can't be a variable.",
+    message: 'The secret PLAIN cannot be used as an environment variable because its value is not text.',
   });
 });

@@ -64,7 +64,7 @@ describe('a receiver', () => {
     const [{ headers, body, message } = { headers: {}, body: '', message: {} }] = received;
     expect(message).toEqual({
       ...{ id: expect.any(String), from: 'node1', kind: 'operation.failed', at: expect.any(Number) },
-      ...{ app: APP, node: 'node1', text: `deploy of ${APP} has failed: no disk` },
+      ...{ app: APP, node: 'node1', text: `Operation "deploy" of ${APP} failed: no disk` },
       details: { operation: 'deploy', id: 'r1', by: 'alice', elapsedMs: '1200', error: 'no disk' },
     });
     expect(headers).toMatchObject({
@@ -105,7 +105,7 @@ describe('a receiver', () => {
       method: 'PUT',
       path: expect.stringMatching(/^\/hook\/[0-9a-f-]{36}\?token=/),
       headers: { authorization: 'Bearer geheim' },
-      message: { msgtype: 'm.text', body: `deploy of ${APP} has failed: no disk` },
+      message: { msgtype: 'm.text', body: `Operation "deploy" of ${APP} failed: no disk` },
     });
     expect(again?.path).toBe(first?.path);
   });
@@ -126,7 +126,7 @@ describe('a receiver', () => {
     expect(received[0]?.headers['x-covey-signature']).toBe(signature('geheim', received[0]?.body ?? ''));
     await until(() =>
       expect(unknown.lines).toMatchObject([
-        { msg: expect.stringContaining(`The webhook ${origin} is not reached: `) },
+        { msg: expect.stringContaining(`Cannot reach the webhook ${origin}: `) },
       ]),
     );
   });
@@ -144,15 +144,15 @@ describe('one that does not take it', () => {
     expect(new Set(received.slice(0, 4).map(({ message }) => message.id)).size).toBe(1);
     await until(() => expect(lines).toHaveLength(2));
     expect(lines).toMatchObject([
-      { level: 'warn', webhook: origin, msg: `The webhook ${origin} answers 503.` },
-      { level: 'info', lost: 0, msg: `The webhook ${origin} takes messages again; 0 were given up` },
+      { level: 'warn', webhook: origin, msg: `The webhook ${origin} responded with HTTP 503.` },
+      { level: 'info', lost: 0, msg: `The webhook ${origin} accepts messages again (0 dropped)` },
     ]);
     expect(JSON.stringify(lines)).not.toMatch(/geheim|5e884898/);
   });
 
   test.each([
-    [401, 'refuses what it is sent (401).'],
-    [302, 'leads elsewhere (302), which is not followed.'],
+    [401, 'rejected the message with HTTP 401.'],
+    [302, 'responded with a redirect (HTTP 302), which covey does not follow.'],
   ])('with %d is not asked again, and what comes next goes on', async (status, said) => {
     const elsewhere = await receiver();
     const { url, received, origin } = await receiver((response, count) => {
@@ -177,7 +177,7 @@ describe('one that does not take it', () => {
     for (const id of ['r1', 'r2']) operation(id);
     await until(() => expect(idsOf(quick.received)).toEqual(['r1', 'r2']));
     await until(() => expect(idsOf(silent.received)).toEqual(['r1', 'r1', 'r1', 'r2', 'r2', 'r2']));
-    expect(lines).toMatchObject([{ msg: `The webhook ${silent.origin} does not answer in time.` }]);
+    expect(lines).toMatchObject([{ msg: `The webhook ${silent.origin} did not respond in time.` }]);
   });
 
   test('makes no more wait than it may', async () => {
@@ -213,9 +213,9 @@ test('what all nodes see is sent by one of them', async () => {
 test('a file that is not there, or a kind that is none, is wrong at the start', async () => {
   const url = 'http://localhost:1/';
   await expect(sending([{ url, secretFile: '/nowhere' }])).rejects.toThrow(
-    "A webhook's file cannot be read: ENOENT",
+    'Cannot read a file of the `webhooks` settings: ENOENT',
   );
   await expect(sending([{ url, kinds: ['nodes'] }])).rejects.toThrow(
-    '"nodes" is no kind of what can happen.',
+    '"nodes" is not a kind of cluster event.',
   );
 });

@@ -82,7 +82,7 @@ it('what is served and ends in another root is issued anew, and all else stays',
   expect(await node.issuer('gone.org')).toBe('other');
   const kept = await node.storage.certificates(['a.org']);
   expect(kept.map(({ issuer }) => issuer)).toEqual(['acme.example.com', 'local']);
-  expect(node.said.join('')).toContain('Reissued certificates');
+  expect(node.said.join('')).toContain('Reissued internal certificates');
   expect(node.said.join('')).not.toContain('PRIVATE KEY');
 });
 
@@ -119,7 +119,7 @@ it('what Caddy does not issue is put back, Caddy loads what it had, and it is no
   node.caddy.issues = false;
   await expect(node.reissue(ours.root, signal)).rejects.toMatchObject({
     code: 'failed',
-    message: 'Caddy does not issue certificates anew: a.org.',
+    message: 'Caddy did not reissue the certificates of a.org.',
   });
   expect([await node.issuer('a.org'), node.reloads(), node.steps.length]).toEqual(['other', 1, 2]);
   expect(await node.reissue(ours.root, signal)).toBe(true);

@@ -119,7 +119,7 @@ it('another node takes it in place of its own, has Caddy load it, and is content
   await expect.poll(() => node.reloads(), { interval: 5 }).toBe(1);
   const left = await node.storage.certificates(['served.example.com', 'gone.example.com']);
   expect(left.map(({ host }) => host)).toEqual(['served.example.com']);
-  expect(node.said.join('')).toContain("issues ends in the cluster's root now");
+  expect(node.said.join('')).toContain("now issues internal certificates with the cluster's root CA");
   // What ends in another one is looked for at once, and whenever it looks again.
   await expect.poll(() => node.reissued.length, { interval: 5 }).toBeGreaterThan(1);
   expect(new Set(node.reissued)).toEqual(new Set([first.root.fingerprint]));
@@ -140,9 +140,9 @@ it('a node that has a root of its own goes on with it while nobody gives that of
   const node = await world.start('node2', { own: second });
   await expect.poll(() => world.asked.filter((name) => name === 'node3').length).toBeGreaterThan(2);
   expect(await node.storage.root()).toEqual(second.root);
-  expect(node.said.filter((line) => line.includes('Nobody gives'))).toHaveLength(1);
+  expect(node.said.filter((line) => line.includes("Cannot fetch the cluster's root CA"))).toHaveLength(1);
   expect(node.said.join('')).toContain(
-    "Nobody gives the cluster's internal root: node1: it is off; node3: another root.",
+    "Cannot fetch the cluster's root CA from another node. node1: it is off. node3: another root.",
   );
   // Whoever had it first is asked first.
   expect(world.asked[0]).toBe('node1');
@@ -160,7 +160,7 @@ it('a node that is alone waits for another one', async () => {
   const node = await alone.start('node2', { own: second });
   await expect
     .poll(() => node.said.join(''), { interval: 5 })
-    .toContain("Nobody gives the cluster's internal root: no other node is alive.");
+    .toContain("Cannot fetch the cluster's root CA from another node. No other node is alive.");
 });
 
 it('what Caddy signed by for another root goes', async () => {
@@ -196,7 +196,7 @@ it("a peer that does not see Caddy's folder says so, and does nothing", async ()
   await expect
     .poll(() => node.said.join(''), { interval: 5 })
     .toContain(
-      "Internal certificates may end in another root than that of the cluster: The peer does not see the folder of Caddy's certificates.",
+      "Internal certificates may not chain to the cluster's root CA: The peer cannot access Caddy's certificate directory.",
     );
   expect(world.kv.entry).toBeUndefined();
 });

@@ -92,7 +92,9 @@ it('does not try again what did not come up, but what failed by something that p
   const broken = await update({ ends: new CoveyError('failed', 'web is unhealthy') });
   expect(broken.outcome).toEqual({ error: 'update: web is unhealthy', tried: 'node:24@sha256:b' });
   const again = await update({ tried: 'node:24@sha256:b' });
-  expect(again.outcome?.error).toBe('update: newer images did not come up, and wait for others');
+  expect(again.outcome?.error).toBe(
+    'update: The newest images failed to start earlier. Waiting for newer ones.',
+  );
   expect(again.asked).toEqual([]);
   const away = await update({ ends: new CoveyError('unavailable', 'no route') });
   expect(away.outcome).toEqual({ error: 'update: no route' });
@@ -100,7 +102,7 @@ it('does not try again what did not come up, but what failed by something that p
 
 const rejected = { image: 'postgres:17', newest: '', outdated: false, error: '429 Too Many Requests' };
 
-it.each(['429 Too Many Requests', '401 Unauthorized', 'the registry has not answered yet'])(
+it.each(['429 Too Many Requests', '401 Unauthorized', 'the registry has not responded yet'])(
   'fails if the registry check ends with "%s"',
   async (error) => {
     const images = [
@@ -108,7 +110,7 @@ it.each(['429 Too Many Requests', '401 Unauthorized', 'the registry has not answ
       { ...rejected, error },
     ];
     expect(await update({ images })).toEqual({
-      outcome: { error: `update: Cannot check for newer images. postgres:17: ${error}` },
+      outcome: { error: `update: Cannot check for newer images. postgres:17: ${error}.` },
       asked: [],
     });
   },
@@ -120,7 +122,14 @@ it('reports a rejected check even if the other newer images were rolled back', a
 });
 
 it('does not fail for a release whose base images were never recorded', async () => {
-  const images = [{ image: '', newest: '', outdated: false, error: 'it is known from the next deploy on' }];
+  const images = [
+    {
+      image: '',
+      newest: '',
+      outdated: false,
+      error: 'the running version is not recorded until the next deploy',
+    },
+  ];
   expect(await update({ images })).toEqual({ outcome: undefined, asked: [] });
 });
 

@@ -139,7 +139,7 @@ describe('a node', () => {
 
 it('before Consul said anything nothing is known', () => {
   const memory = make({ members: undefined });
-  expect(() => memory.nodes()).toThrow('n1 has not heard from Consul yet who the members are.');
+  expect(() => memory.nodes()).toThrow('n1 has not read the list of nodes from Consul yet.');
   expect(() => memory.view()).toThrow('n1 has not read the records from Consul yet.');
 });
 

@@ -157,7 +157,7 @@ it('what is refused of one part is told together', async () => {
   ]);
   observing.records(view);
   observing.containers([]);
-  await within(() => expect(told().quarantines).toEqual([{ ...refused, error: 'one; two' }]));
+  await within(() => expect(told().quarantines).toEqual([{ ...refused, error: 'one. two.' }]));
 });
 
 it('a volume that stands for what is to come is not told as live', async () => {

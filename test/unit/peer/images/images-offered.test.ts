@@ -73,20 +73,32 @@ const give =
 
 describe('images are not taken', () => {
   it.each([
-    ['fewer bytes than were said', give([2_000], 1_000), 'Layers were cut: 1000 of 2000 bytes came'],
-    ['more bytes than were said', give([1_000], 5_000_000), 'More came than was asked for'],
-    ['no size', give([], 1_000), 'Not every layer has a size'],
+    [
+      'fewer bytes than were said',
+      give([2_000], 1_000),
+      'The image transfer is incomplete: received 1000 of 2000 bytes.',
+    ],
+    [
+      'more bytes than were said',
+      give([1_000], 5_000_000),
+      'The sending node sent more image data than was requested.',
+    ],
+    ['no size', give([], 1_000), 'The sending node did not report the size of every layer.'],
   ])('of %s', async (_, gives, message) => {
     await expect(take(gives)).rejects.toThrow(message);
   });
 
   it.each([
-    ['other names', { ...offer.images[0], name: 'covey-kept/other:1' }, 'Other images were offered than'],
-    ['other layers', { ...offer.images[0], layers: [] }, 'Other images were offered than'],
+    [
+      'other names',
+      { ...offer.images[0], name: 'covey-kept/other:1' },
+      'images that do not match the request',
+    ],
+    ['other layers', { ...offer.images[0], layers: [] }, 'images that do not match the request'],
     [
       'no configuration',
       { ...offer.images[0], config: '{' },
-      'The configuration of an image that was offered is not JSON',
+      'an image whose configuration is not valid JSON',
     ],
   ])('that are offered with %s', async (_, image, message) => {
     const gives = async (link: Link) => {
@@ -103,7 +115,7 @@ describe('images are not taken', () => {
   it('without room for them', async () => {
     await expect(take(give([3e9], 0), {}, 5e9)).rejects.toMatchObject({
       code: 'refused',
-      message: "Docker's disk has 5000 MB free, and the images need 6000 MB",
+      message: "Not enough space for the images: they need 6000 MB, and Docker's disk has 5000 MB free.",
     });
   });
 
@@ -111,6 +123,6 @@ describe('images are not taken', () => {
     const ended = take(give([5_000_000], 5_000_000), { loadImages: async () => undefined });
     await expect(ended).rejects.toThrow('Docker ended to load an image before all of it had come');
     const other = take(give([2_000], 2_000));
-    await expect(other).rejects.toThrow(`${name} is not what was offered, after Docker took it`);
+    await expect(other).rejects.toThrow(`Image ${name}, as loaded by Docker, does not match`);
   });
 });

@@ -92,7 +92,7 @@ it('tells for each service what runs and what its registry has, and names the on
 it('takes nothing for outdated of which it does not know what runs', async () => {
   const services = { web: { build: { context: '.' } }, db: { image: 'postgres:17' } };
   const images = await told({ services, newest: has({ 'postgres:17': digest('b') }) });
-  const error = 'it is known from the next deploy on';
+  const error = 'the running version is not recorded until the next deploy';
   expect(images).toMatchObject([
     { service: 'web', image: '', error },
     { service: 'db', running: '', newest: digest('b'), outdated: false, error },
@@ -102,7 +102,7 @@ it('takes nothing for outdated of which it does not know what runs', async () =>
 it('waits no longer than it is told to', async () => {
   const services = { db: { image: 'postgres:17' } };
   const [image] = await told({ services, newest: () => new Promise(() => undefined), withinMs: 1 });
-  expect(image).toMatchObject({ newest: '', error: 'the registry has not answered yet' });
+  expect(image).toMatchObject({ newest: '', error: 'the registry has not responded yet' });
 });
 
 it('tells nothing of an app that another node runs', async () => {

@@ -10,7 +10,7 @@ it('ten wrong tokens a minute are borne of each address', () => {
     failed('a', `${token}`);
     now += 1_000;
   }
-  expect(() => assertLeft('a')).toThrow('Too many wrong tokens have come from a.');
+  expect(() => assertLeft('a')).toThrow('Too many invalid tokens from a.');
   expect(() => assertLeft('b')).not.toThrow();
   now = 60_000;
   expect(() => assertLeft('a')).not.toThrow();

@@ -35,11 +35,11 @@ it('what stays an error is told, as is a port that nobody listens on', async () 
   const about = { what: 'web:80', within: 700, signal };
   await expect(pageOf(target, about)).rejects.toMatchObject({
     code: 'failed',
-    message: 'web:80 answers 500.',
+    message: 'web:80 responded with HTTP 500.',
   });
   server?.close();
   await once(server as Server, 'close');
-  await expect(pageOf(target, about)).rejects.toThrow('web:80 does not answer: the connection was refused.');
+  await expect(pageOf(target, about)).rejects.toThrow('web:80 does not respond: the connection was refused.');
 });
 
 it.each([

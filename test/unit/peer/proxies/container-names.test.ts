@@ -60,5 +60,7 @@ it.each([
 it('what fails is told', async () => {
   const { did, logged } = await renamed({ fails: true });
   expect(did).toEqual([]);
-  expect(logged.join()).toContain('a container has no name that is known: Docker does not answer');
+  expect(logged.join()).toContain(
+    'Cannot rename a container to the name that the routes use: Docker does not answer',
+  );
 });

@@ -38,8 +38,8 @@ it('tells once of each record here what a new commit could not have', async () =
   await tell(undefined);
   await Promise.all([tell(view), tell(view)]);
   expect(told).toEqual([
-    [{ app: 'old' }, expect.stringMatching(/served as it is.*options\.0: .*127\.0\.0\.1:8500/)],
-    [{ app: 'site' }, expect.stringMatching(/served as it is.*line 2, column 9: "\{query\.dir\}"/)],
-    [{ app: 'node' }, expect.stringMatching(/served as it is.*"192\.0\.2\.7:7702"/)],
+    [{ app: 'old' }, expect.stringMatching(/is still served.*options\.0: .*127\.0\.0\.1:8500/)],
+    [{ app: 'site' }, expect.stringMatching(/is still served.*line 2, column 9: "\{query\.dir\}"/)],
+    [{ app: 'node' }, expect.stringMatching(/is still served.*"192\.0\.2\.7:7702"/)],
   ]);
 });

@@ -117,7 +117,7 @@ describe.concurrent('of an app on several nodes one that is not its master', () 
   it('says what keeps it from that', async () => {
     expect(await follows(view(), { fails: 'n2 is away' })).toEqual({
       followed: [],
-      warnings: ['its services are not as recorded yet: n2 is away'],
+      warnings: ["Cannot update the app's services to the current release: n2 is away."],
     });
   });
 

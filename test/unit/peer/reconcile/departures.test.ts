@@ -158,7 +158,7 @@ describe.concurrent('of an app of another master a node', () => {
     const here = { projects: ['am1'], live: ['am1_data'], workingDir: '/deploy/a_m.1-now' };
     const { left, warnings } = await leaves(shown, here);
     expect(left).toEqual([]);
-    expect(warnings).toEqual([expect.stringContaining('its record names n2 as master, but')]);
+    expect(warnings).toEqual([expect.stringContaining('its record names n2 as the master, but')]);
   });
 
   it('lets no app that fails hinder another, and says so', async () => {

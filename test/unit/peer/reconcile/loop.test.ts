@@ -224,11 +224,11 @@ it.concurrent('an error is told once, however often it is tried again, and a loo
       images: async () => ({}),
     },
   });
-  await within(() => expect(logged).toEqual(['The apps could not be looked at: no such disk']));
+  await within(() => expect(logged).toEqual(['Cannot inspect the apps on this node: no such disk']));
   isBroken = false;
   await within(() => expect(done).toEqual(['try', 'try']));
   await end();
-  expect(logged.slice(1)).toEqual(['could not be brought in line with its record: no such image']);
+  expect(logged.slice(1)).toEqual(['Cannot start the app: no such image.']);
 });
 
 it.concurrent('who waits for the first look is let go where the peer stops before it', async () => {

@@ -129,7 +129,7 @@ it('a failure is told, tried again after a while or with the next release, and f
   await look([shows(), shows(), shows({}, 2), { ...shows(), apps: [] }]);
   expect(took).toEqual(['shop', 'shop']);
   expect(told).toEqual([{ shop: 'n1 is away' }, {}]);
-  expect(warnings).toEqual(['its release is not here yet, for a takeover: n1 is away']);
+  expect(warnings).toEqual(["Cannot fetch the app's release for failover: n1 is away."]);
 });
 
 it.each(['locked', 'cancelled'] as const)('nothing is told where it gives way (%s)', async (code) => {
@@ -142,5 +142,5 @@ it('what came and is not whole all the same is a failure, not a reason to go on 
   const { look, took, told } = await slave(['images'], 'nothing');
   await look([shows(), shows()]);
   expect(took).toEqual(['shop']);
-  expect(told).toEqual([{ shop: expect.stringContaining('is not whole, though all of the release came') }]);
+  expect(told).toEqual([{ shop: expect.stringContaining('is still incomplete after the transfer') }]);
 });

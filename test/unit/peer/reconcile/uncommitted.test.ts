@@ -93,7 +93,7 @@ describe('what a move has started before its commit', () => {
     await time.runTo(60_000);
     expect(done).toEqual(['35 stop shop_m.1 within 2']);
     expect(errors).toEqual([
-      "is stopped: its master is n1 until a move to this node is recorded, and neither Consul's leader nor n3, which moves it, can be reached",
+      "Stopped the app because the move to this node is not committed, so the app's master is still n1, and neither Consul's leader nor the coordinator n3 is reachable",
     ]);
     // Somebody starts it by hand.
     isRunning = true;
@@ -234,7 +234,7 @@ describe('what a deploy, a restore or a migrate has started on the app’s own m
   });
   const said = [
     expect.stringMatching(
-      /not recorded, and neither Consul's leader nor n3.*It goes on.*put aside as a snapshot/,
+      /uncommitted operation, and neither Consul's leader nor the coordinator n3.*keeps running.*safety snapshot/,
     ),
   ];
 

@@ -40,7 +40,7 @@ it('leaves those alone whose backup is new, and tries again what has failed', as
   const { made, said } = start({ ...none, every: DAY, last }, 'blog');
   await vi.waitFor(() => expect(made.length).toBeGreaterThan(2));
   expect(new Set(made)).toEqual(new Set(['blog']));
-  expect(said.join()).toContain('Not backed up: the store is away');
+  expect(said.join()).toContain('Cannot back up the app: the store is away');
 });
 
 it.each([[undefined], [none]])('makes none without a schedule: %j', (known) => {

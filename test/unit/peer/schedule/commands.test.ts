@@ -134,7 +134,7 @@ it.each([
   expect(await look()).toBe(`cron job mail of ${APP} failed: mail ended with exit status ${line}`);
   answer = fine;
   await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
-  expect(await look()).toBe('none has failed');
+  expect(await look()).toBe('no cron job or scheduled update has failed');
 });
 
 it('says so where its service does not run', async () => {

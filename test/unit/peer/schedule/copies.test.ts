@@ -72,7 +72,7 @@ it('a slave copies the certificates of its apps, and anew from another master', 
   const world = setUp(viewWith(shop()), { first: 300, every: 60_000, retry: 5 });
   world.give = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'kept' }];
   await expect.poll(() => world.said.length, { interval: 5 }).toBe(1);
-  expect(world.said[0]).toContain('Copied certificates');
+  expect(world.said[0]).toContain("Copied the app's certificates");
   world.give = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'is here' }];
   world.change(viewWith(shop({ branch: 'other' })));
   world.change(viewWith(shop({ master: 'node3' })));
@@ -93,7 +93,7 @@ it('tries again after a failure, and says it once', async () => {
   };
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);
   expect(world.failed).toHaveLength(1);
-  expect(world.failed[0]).toContain('Certificates are not copied: node1 is off');
+  expect(world.failed[0]).toContain("Cannot copy the app's certificates from its master: node1 is off");
 });
 
 it.each([

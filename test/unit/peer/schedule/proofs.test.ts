@@ -52,7 +52,7 @@ it('waits for its turn, and not as long as after a failure', async () => {
   const busy = start({ blog: good(6) }, new CoveyError('locked', 'another one is being proven'));
   await vi.waitFor(() => expect(busy.made).toEqual(['shop', 'shop']));
   const broken = start({ blog: good(6) }, new CoveyError('failed', 'it ended'));
-  await vi.waitFor(() => expect(broken.said.join()).toContain('The newest backup is not proven: it ended'));
+  await vi.waitFor(() => expect(broken.said.join()).toContain('Cannot verify the newest backup: it ended'));
   expect(broken.made).toEqual(['shop']);
 });
 

@@ -170,7 +170,7 @@ describe('the schedule of purges', () => {
     await expect.poll(() => purged.length).toBe(3);
     await expect.poll(() => times.of('fine')).toBeGreaterThan(Date.now() + DAY - MINUTE);
     expect([times.of('bad'), times.of('busy')]).toEqual([1, 2]);
-    expect(said).toEqual([expect.stringContaining('Not purged: no')]);
+    expect(said).toEqual([expect.stringContaining('Cannot purge snapshots: no')]);
   });
 
   it.each([

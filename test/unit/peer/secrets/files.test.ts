@@ -77,7 +77,7 @@ it('a tenant who deploys an app of a name that others had gets none of their sec
   await expect(start('anna')).rejects.toMatchObject({
     code: 'not-found',
     reason: 'missing-secret',
-    message: `${app} asks for the secret key, and there is none.`,
+    message: `${app} needs the secret key, which is not set.`,
   });
   // As it is told before anything is started.
   expect([await missing({ owner: 'anna' }), await missing({ owner: 'bert' })]).toEqual([['key'], []]);

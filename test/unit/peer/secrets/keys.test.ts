@@ -10,7 +10,7 @@ import { openKeyring } from '../../../../src/secrets/keyring.ts';
 const { signal } = new AbortController();
 
 it.each([
-  ['another key', newKey().bytes, 'node2 gave another key than the one with abc.'],
+  ['another key', newKey().bytes, 'node2 sent an encryption key that does not match the fingerprint abc.'],
   ['what is no key', Buffer.alloc(7), 'A key of secrets has 32 bytes, not 7.'],
 ])('does not take %s', async (_, key, message) => {
   const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as Others['channels'];

@@ -100,7 +100,7 @@ describe('a slave', () => {
     expect(taken).toEqual([]);
     await time.runTo(time.now() + 30_000);
     expect(taken).toEqual(['a from node1, x 2 at 11000']);
-    expect(told).toEqual(['is taken over: its master node1 is lost']);
+    expect(told).toEqual(['Failing over the app because its master node1 is lost']);
   });
 
   it('takes nothing over while the master renews its lease, or while Consul has it alive', async () => {
@@ -122,7 +122,7 @@ describe('a slave', () => {
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 60_000);
     expect(taken).toEqual([]);
-    expect(told).toEqual([expect.stringContaining('its peer was gone before it')]);
+    expect(told).toEqual([expect.stringContaining('only its peer may have failed')]);
   });
 
   it('begins nothing when Consul’s leader has a newer renewal than this node has seen', async () => {
@@ -138,7 +138,7 @@ describe('a slave', () => {
     memory.becomes(cluster('failed', { nodes: [{ name: 'node2', reachable: true }] }));
     await time.runTo(time.now() + 60_000);
     expect(taken).toEqual([]);
-    expect(told).toEqual(['is not taken over: there is no replica of a_db']);
+    expect(told).toEqual(['Cannot fail over the app: volume a_db has no replica']);
   });
 
   it('tries again when it could not', async () => {
@@ -175,7 +175,7 @@ describe('a slave', () => {
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 30_000);
     expect(taken).toEqual([]);
-    expect(told[0]).toContain('was at work on node3');
+    expect(told[0]).toContain('has run steps on node3');
     memory.becomes(
       cluster('failed', { members: [member('node1', 'failed'), member('node2'), member('node3')] }),
     );

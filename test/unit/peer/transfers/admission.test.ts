@@ -43,10 +43,10 @@ describe('a replica', () => {
       'for another slave',
       { ...record, slave: 'node3' },
       'refused',
-      /^The slave of shop is node3, not node2$/,
+      /^The slave of shop is node3, so node2 does not accept its replicas\.$/,
     ],
-    ['for no slave', { ...record, slave: null }, 'refused', /slave of shop is no node/],
-    ['of a volume that is not the app’s', { ...record, volumes: ['x'] }, 'refused', /db is no replicated/],
+    ['for no slave', { ...record, slave: null }, 'refused', /slave of shop is not set/],
+    ['of a volume that is not the app’s', { ...record, volumes: ['x'] }, 'refused', /db is not a replicated/],
     ['of an unreadable record', { ...record, master: 1 }, 'invalid', /app\/shop is not usable/],
     ['without Consul', new CoveyError('unavailable', 'no leader'), 'unavailable', /no leader/],
   ])('is refused %s', async (_, value, code, message) => {
