@@ -125,8 +125,8 @@ export function createClaims(consul: ConsulClient, node: string): Claims {
       const entry = await kv.get(PREFIX + eventId, { signal, consistent: true });
       const stored = entry && readStored(entry);
       if (!entry || !stored || stored.node !== node || stored.state === 'queued') {
-        const whose = stored ? `it is ${stored.state} on ${stored.node}` : 'nobody has claimed it';
-        throw new CoveyError('conflict', `event ${eventId} is not ${node}'s to finish: ${whose}`);
+        const whose = stored ? `its state is ${stored.state} on ${stored.node}` : 'no node has claimed it';
+        throw new CoveyError('conflict', `${node} cannot finish Consul event ${eventId}: ${whose}.`);
       }
       if (stored.state !== 'running') return;
       const why = error && { code: error.code, message: error.message.slice(0, MOST_OF_MESSAGE) };

@@ -4,6 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import Consul from 'consul';
 import { CoveyError } from '../errors.ts';
 import { hasCode } from '../files.ts';
+import { joinSentences } from '../output-block.ts';
 
 /** The local agent's HTTP API. */
 export interface ConsulOptions {
@@ -158,22 +159,25 @@ export function tokenOf({
 }
 
 function readToken(file: string): string | undefined {
-  const hint = 'On the node, in the folder of covey: node/install.sh writes it anew.';
+  const hint = 'Run `node/install.sh` in the covey directory on the node to write the token file again.';
   let token: string;
   try {
     token = readFileSync(file, 'utf8').trim();
   } catch (cause) {
     if (hasCode(cause, 'ENOENT')) return undefined;
-    throw new CoveyError('failed', `Can't read Consul's token in ${file}: ${String(cause)}`, { cause, hint });
+    throw new CoveyError('failed', `Cannot read the Consul token file ${file}: ${String(cause)}.`, {
+      cause,
+      hint,
+    });
   }
   // Who comes without one is shown less, not refused.
-  if (token === '') throw new CoveyError('failed', `There is no token for Consul in ${file}`, { hint });
+  if (token === '') throw new CoveyError('failed', `The Consul token file ${file} is empty.`, { hint });
   return token;
 }
 
 function aborted(address: string, signal: AbortSignal): CoveyError {
   if (signal.reason instanceof CoveyError) return signal.reason;
-  return new CoveyError('cancelled', `the request to Consul at ${address} was cancelled`, {
+  return new CoveyError('cancelled', `The request to Consul at ${address} was cancelled.`, {
     cause: signal.reason,
   });
 }
@@ -204,41 +208,48 @@ export function translate(thrown: unknown, address: string, timeoutMs: number, i
   const where = `Consul at ${address}`;
 
   if (error.isTimeout) {
-    const message = `${where} did not answer in ${timeoutMs / 1000} s`;
+    const message = `${where} did not respond within ${timeoutMs / 1000} s.`;
     return new CoveyError('unavailable', message, {
       cause,
-      hint: 'see `docker exec covey-consul consul info` and the load of this machine',
+      hint: 'Run `docker exec covey-consul consul info` on the node, and check its load.',
     });
   }
   if (!error.isResponse) {
-    if (!error.code) return new CoveyError('internal', `${where}: ${error.message}`, { cause });
-    const message = `${where} is not reachable (${error.code})`;
-    return new CoveyError('unavailable', message, { cause, hint: 'is the agent running on this node?' });
+    if (!error.code)
+      return new CoveyError('internal', joinSentences([`The request to ${where} failed: ${error.message}`]), {
+        cause,
+      });
+    const message = `${where} is unreachable (${error.code}).`;
+    return new CoveyError('unavailable', message, {
+      cause,
+      hint: 'Check that the Consul agent is running on the node.',
+    });
   }
   const said = String(body ?? error.message).trim();
+  const withReason = (what: string) => joinSentences([`${where} ${what}: ${said}`]);
   if (/acl not found/i.test(said) && !isKnown) {
-    const hint = 'It passes, mostly within a minute: the cluster is being closed to strangers.';
-    return new CoveyError('unavailable', `${where} does not know yet whom it lets in`, { cause, hint });
+    const hint = 'Try again in a minute. This is temporary while ACLs are being enabled on the cluster.';
+    return new CoveyError('unavailable', `${where} has not initialized its ACLs yet.`, { cause, hint });
   }
   if (status === 403 || /permission denied|acl not found/i.test(said)) {
     // A server looks in its own copy, and begins with what of it was kept on its disk.
     const hint = /acl not found/i.test(said)
-      ? 'a server that has just started learns its tokens within seconds; else check the ACL token in the configuration'
-      : 'check the ACL token in the configuration';
-    return new CoveyError('denied', `${where} denies it: ${said}`, { cause, hint });
+      ? 'If the Consul server has just started, try again in a few seconds. Otherwise, check the ACL token in the peer settings.'
+      : 'Check the ACL token in the peer settings.';
+    return new CoveyError('denied', withReason('denied the request'), { cause, hint });
   }
   if (/no cluster leader|no known consul servers|not the leader|leadership lost/i.test(said)) {
     const hint =
-      'changes wait until a majority of the servers is back; see `docker exec covey-consul consul members`';
-    return new CoveyError('unavailable', `${where} has no leader (no quorum): ${said}`, { cause, hint });
+      'Changes require a majority of the Consul servers. Run `docker exec covey-consul consul members` to see which are down.';
+    return new CoveyError('unavailable', withReason('has no leader (no quorum)'), { cause, hint });
   }
-  if (status === 404) return new CoveyError('not-found', `${where}: ${said}`, { cause });
+  if (status === 404) return new CoveyError('not-found', withReason('returned status 404'), { cause });
   if (status >= 400 && status < 500 && status !== 429) {
-    return new CoveyError('invalid', `${where} rejects the request: ${said}`, { cause });
+    return new CoveyError('invalid', withReason('rejected the request'), { cause });
   }
-  return new CoveyError('unavailable', `${where} failed with status ${status}: ${said}`, {
+  return new CoveyError('unavailable', withReason(`failed with status ${status}`), {
     cause,
-    hint: 'see the log of the agent on this node',
+    hint: 'Check the log of the Consul agent with `docker logs covey-consul` on the node.',
   });
 }
 

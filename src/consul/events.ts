@@ -59,7 +59,9 @@ export function createEvents(consul: ConsulClient): Events {
 
   const fire: Events['fire'] = async (name, payload, signal) => {
     if (name === '' || name.startsWith('_'))
-      throw new CoveyError('invalid', `not a name of a Consul event: "${name}"`);
+      throw new CoveyError('invalid', `"${name}" is not a valid Consul event name.`, {
+        hint: 'Use a name that is not empty and does not start with "_".',
+      });
     const sent = await consul
       .call((o) => event.fire({ ...o, name, payload }), { signal })
       .catch((error: unknown) => {
@@ -74,10 +76,10 @@ export function createEvents(consul: ConsulClient): Events {
 function tooLong(error: unknown, name: string, payload: string): unknown {
   if (!(error instanceof CoveyError) || !/exceeds.*limit/i.test(error.message)) return error;
   const bytes = Buffer.byteLength(payload);
-  const message = `the payload of event "${name}" has ${bytes} bytes: Consul takes 512 with the envelope, about 400 of payload`;
+  const message = `The payload of event "${name}" is too large (${bytes} bytes). Consul allows 512 bytes per event, which leaves about 400 for the payload.`;
   return new CoveyError('invalid', message, {
     cause: error,
-    hint: 'use the command or the gRPC call instead of an event',
+    hint: 'Use the CLI or the gRPC API instead of an event.',
   });
 }
 

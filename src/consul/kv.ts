@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient, ConsulFault } from './client.ts';
 
@@ -90,8 +91,13 @@ export function createKv(consul: ConsulClient): Kv {
   };
 
   const notWritten = (key: string, result: TransactionResult) => {
-    const why = result.ok ? 'it gave no index' : result.failures.map((failure) => failure.why).join('; ');
-    return new CoveyError('failed', `Consul at ${consul.address} did not write ${key}: ${why}`);
+    const why = result.ok
+      ? 'the response contains no index'
+      : result.failures.map((failure) => failure.why).join('; ');
+    return new CoveyError(
+      'failed',
+      joinSentences([`Consul at ${consul.address} did not write ${key}: ${why}`]),
+    );
   };
 
   async function* watch(prefix: string, signal: AbortSignal, callbacks?: WatchCallbacks) {
@@ -115,7 +121,7 @@ function mode(consistent: boolean | undefined) {
 
 function checked(key: string): string {
   if (key === '' || key.startsWith('/'))
-    throw new CoveyError('invalid', `not a key of Consul's store: "${key}"`);
+    throw new CoveyError('invalid', `"${key}" is not a valid Consul key: it is empty or starts with "/".`);
   return key;
 }
 
@@ -203,7 +209,10 @@ async function transact(
   signal?: AbortSignal,
 ): Promise<TransactionResult> {
   if (ops.length === 0 || ops.length > LIMIT) {
-    throw new CoveyError('invalid', `a Consul transaction takes 1 to ${LIMIT} operations, not ${ops.length}`);
+    throw new CoveyError(
+      'invalid',
+      `A Consul transaction must have 1 to ${LIMIT} operations, not ${ops.length}.`,
+    );
   }
   const { Results, Errors } = await send(consul, ops.map(wire), { signal });
   if (Errors?.length) {
@@ -212,8 +221,8 @@ async function transact(
     if (denied)
       throw new CoveyError(
         'denied',
-        `Consul at ${consul.address} denies writing ${denied.key}: ${denied.why}`,
-        { hint: 'check the ACL token in the configuration' },
+        joinSentences([`Consul at ${consul.address} denied write access to ${denied.key}: ${denied.why}`]),
+        { hint: 'Check the ACL token in the peer settings.' },
       );
     return { ok: false, failures };
   }
@@ -234,8 +243,9 @@ async function readByTransaction(
   const found = Results?.[0]?.KV;
   if (found) return found;
   // What the token may not read is left out of the results, without a word.
-  throw new CoveyError('denied', `Consul at ${consul.address} denies reading ${key}${why && `: ${why}`}`, {
-    hint: 'check the ACL token in the configuration',
+  const message = `Consul at ${consul.address} denied read access to ${key}${why && `: ${why}`}`;
+  throw new CoveyError('denied', joinSentences([message]), {
+    hint: 'Check the ACL token in the peer settings.',
   });
 }
 

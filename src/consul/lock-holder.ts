@@ -30,7 +30,7 @@ const doing: Record<string, string> = {
   deploy: 'being deployed',
   destroy: 'being destroyed',
   migrate: 'being migrated',
-  prove: 'being done',
+  prove: 'being run',
 };
 
 /** By the lock's value; undefined for one by hand, which holds it as well without a name. */

@@ -1,4 +1,5 @@
 import { CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { sleep } from '../sleep.ts';
 import { createWatched } from '../watched.ts';
 import type { ConsulClient } from './client.ts';
@@ -103,9 +104,13 @@ async function tryTake(kv: Kv, key: string, holder: LockHolder, session: Session
   if (result.ok) return result.indexes.get(key);
   const why = result.failures[0]?.why ?? '';
   if (/invalid session/i.test(why)) {
-    throw new CoveyError('unavailable', `Consul has ended the session for ${key}: ${why}`, {
-      hint: 'see `docker exec covey-consul consul members`, then repeat the request',
-    });
+    throw new CoveyError(
+      'unavailable',
+      joinSentences([`Consul invalidated the session for the lock ${key}: ${why}`]),
+      {
+        hint: 'Check the cluster with `docker exec covey-consul consul members`, then try again.',
+      },
+    );
   }
   return undefined;
 }
@@ -174,7 +179,8 @@ export async function waitForTurn<T>(
   const ticket = `${line(key)}${session.id}`;
   try {
     const drawn = await kv.transaction([{ op: 'lock', key: ticket, value: '', session: session.id }], signal);
-    if (!drawn.ok) throw new CoveyError('failed', `cannot queue for ${key}: ${drawn.failures[0]?.why}`);
+    if (!drawn.ok)
+      throw new CoveyError('failed', `Cannot queue for the lock ${key}: ${drawn.failures[0]?.why}.`);
     await untilFirst(kv, key, ticket, AbortSignal.any([signal, session.lost]));
     return await take();
   } finally {
@@ -205,13 +211,13 @@ function held(kv: Kv, key: string, fence: number, session: Session, givesWay: bo
       if (entries.find((one) => one.key === key)?.session === session.id) continue;
       const entry = await present(kv, key, quiet);
       if (quiet.aborted || entry?.session === session.id) continue;
-      const by =
+      const why =
         entry?.session === undefined
-          ? 'nobody holds it'
-          : `held by ${describeHolder(readHolder(entry.value))}`;
+          ? 'it was released or deleted in Consul'
+          : `${nameOf(key)} is now ${describeHolder(readHolder(entry.value))}`;
       return gone.abort(
-        new CoveyError('locked', `the lock ${key} was taken away from under this request: now ${by}`, {
-          hint: 'look at the app, then repeat the request',
+        new CoveyError('locked', `This operation lost the lock ${key}: ${why}.`, {
+          hint: 'Check the state of the app with `covey status`, then try again.',
         }),
       );
     }
@@ -221,7 +227,12 @@ function held(kv: Kv, key: string, fence: number, session: Session, givesWay: bo
   const giveWay = async () => {
     for await (const { entries } of kv.watch(line(key), quiet))
       if (entries.length > 0)
-        return gone.abort(new CoveyError('cancelled', `${nameOf(key)} is wanted by somebody else`));
+        return gone.abort(
+          new CoveyError(
+            'cancelled',
+            `Cancelled: another operation is waiting for the lock on ${nameOf(key)}.`,
+          ),
+        );
   };
   if (givesWay) void giveWay();
 
@@ -253,14 +264,14 @@ async function present(kv: Kv, key: string, signal: AbortSignal): Promise<KvEntr
 const nameOf = (key: string) => key.replace(/^lock\/(app\/)?/, '');
 
 function lockedError(key: string, holder: LockHolder | undefined): CoveyError {
-  return new CoveyError('locked', `${nameOf(key)} is ${describeHolder(holder)}`, {
-    hint: 'use --wait to queue behind it',
+  return new CoveyError('locked', `${nameOf(key)} is ${describeHolder(holder)}.`, {
+    hint: 'Use `--wait` to wait until the lock is released.',
   });
 }
 
 function stopped(key: string, signal: AbortSignal): CoveyError {
   if (signal.reason instanceof CoveyError) return signal.reason;
-  return new CoveyError('cancelled', `stopped waiting for the lock ${key}`, { cause: signal.reason });
+  return new CoveyError('cancelled', `Stopped waiting for the lock ${key}.`, { cause: signal.reason });
 }
 
 type Watch = (prefix: string, signal: AbortSignal) => ReturnType<Kv['watch']>;

@@ -72,9 +72,13 @@ export function createMembers(consul: ConsulClient): Members {
     const members = z.array(memberSchema).parse(body);
     // The agent is one itself, and leaves out what its caller may not see.
     if (members.length === 0) {
-      throw new CoveyError('denied', `Consul at ${consul.address} shows no member, not even itself`, {
-        hint: 'check the ACL token in the configuration',
-      });
+      throw new CoveyError(
+        'denied',
+        `Consul at ${consul.address} returned an empty member list, so the ACL token cannot read the nodes.`,
+        {
+          hint: 'Check the ACL token in the peer settings.',
+        },
+      );
     }
     return members;
   }

@@ -34,16 +34,18 @@ export async function openPlace(
     if (known)
       return token.parse(await consul.getJson(`/acl/token/${known.AccessorID}`, { signal })).SecretID;
     const made = { AccessorID: randomUUID(), SecretID: randomUUID(), Policies: [{ ID: policy.ID }] };
-    const about = { Description: `For a program that keeps what it agrees on below ${placeOf(name)}` };
+    const about = {
+      Description: `Created by covey for a program that stores its keys under ${placeOf(name)}`,
+    };
     await consul.putJson('/acl/token', { ...made, ...about }, { signal });
     return made.SecretID;
   } catch (thrown) {
     const { code, message, cause } = asCoveyError(thrown);
     if (/ACL support disabled/i.test(String((cause as ConsulFault | undefined)?.body))) return undefined;
     if (code !== 'denied') throw thrown;
-    throw new CoveyError('denied', `covey may make no token for Consul: ${message}`, {
+    throw new CoveyError('denied', `Cannot create a Consul token: ${message}`, {
       cause,
-      hint: 'Its own needs the rule acl = "write"; or make one by consul acl token create, and give that to covey secret set.',
+      hint: 'Add the rule `acl = "write"` to the token of the peer. Alternatively, create a token with `consul acl token create` and store it with `covey secret set`.',
     });
   }
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import type { ConsulClient } from './client.ts';
 
 interface HttpCheck {
@@ -107,10 +108,14 @@ export function createRegistration(consul: ConsulClient): Registration {
 function asRefusal(thrown: unknown): unknown {
   const { message, cause } = asCoveyError(thrown);
   if (!/\bdisabled on this agent\b/.test(message)) return thrown;
-  return new CoveyError('invalid', `The settings of the agent forbid it: ${message}`, {
-    cause,
-    hint: 'See enable_script_checks in the configuration of Consul.',
-  });
+  return new CoveyError(
+    'invalid',
+    `The configuration of the Consul agent does not allow this service definition: ${message}`,
+    {
+      cause,
+      hint: 'Check `enable_script_checks` in the Consul configuration.',
+    },
+  );
 }
 
 function describe({ id, name, checks }: ServiceSpec): Record<string, unknown> {
@@ -147,14 +152,15 @@ const definitionSchema = z
 
 /** Names everything that is wrong. */
 export function malformed(error: z.ZodError): CoveyError {
-  const issues = error.issues.map(({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`);
+  const issues = error.issues.map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`);
   return noDefinition(issues.join('; '), error);
 }
 
 function noDefinition(why: string, cause?: unknown): CoveyError {
-  return new CoveyError('invalid', `service.json is not a service definition of Consul: ${why}`, {
+  const message = joinSentences([`service.json is not a valid Consul service definition: ${why}`]);
+  return new CoveyError('invalid', message, {
     cause,
-    hint: 'it looks like {"service": {"name": "foo", "checks": [{"http": "http://…", "interval": "60s"}]}}',
+    hint: 'Use the form `{"service": {"name": "foo", "checks": [{"http": "http://…", "interval": "60s"}]}}`.',
   });
 }
 
@@ -167,10 +173,11 @@ export function fromServiceJson(text: string): ServiceDefinition {
   try {
     parsed = JSON.parse(text);
   } catch (error) {
-    throw noDefinition(`not JSON (${(error as Error).message})`, error);
+    throw noDefinition(`invalid JSON (${(error as Error).message})`, error);
   }
   const outer = asObject(parsed);
-  if ('services' in outer) throw noDefinition('"services" holds several; an app is one service');
+  if ('services' in outer)
+    throw noDefinition('"services" is not supported because an app registers only one service');
   const result = definitionSchema.safeParse(outer.service ?? parsed);
   if (!result.success) throw malformed(result.error);
   const { name, id = name, ...rest } = result.data;

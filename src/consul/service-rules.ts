@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../errors.ts';
 import { faultOfAsked } from '../node-ports.ts';
+import { joinSentences } from '../output-block.ts';
 import { fromServiceJson, malformed, plainKey } from './registration.ts';
 
 const text = z.string().optional();
@@ -12,7 +13,7 @@ const object = z.record(z.string(), z.unknown()).optional();
 /** As Go reads it; Consul takes numbers too, of nanoseconds. */
 const DURATION = /^[+-]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+)$/;
 const isDuration = (value: unknown) => typeof value === 'number' || DURATION.test(String(value));
-const duration = z.unknown().refine(isDuration, 'no duration of Consul, such as "60s"').optional();
+const duration = z.unknown().refine(isDuration, 'must be a duration such as "60s"').optional();
 
 const isAboveZero = (value: unknown) =>
   typeof value === 'number' ? value > 0 : /^[^-]*[1-9]/.test(String(value ?? ''));
@@ -46,13 +47,13 @@ const check = z
     const { interval } = fields;
     if (asked && !hasInterval && (interval === undefined || isDuration(interval)))
       refuse(
-        `${interval === undefined ? 'it is missing' : 'it has to be above 0'}, such as "60s"`,
+        `${interval === undefined ? 'is required' : 'must be greater than 0'}, for example "60s"`,
         'interval',
       );
     if (hasTtl && (asked || alias || hasInterval))
-      refuse(`a check with ttl waits to be told, and has no ${asked ?? alias ?? 'interval'}`, 'ttl');
-    if (asked && alias) refuse(`a check is either ${asked} or ${alias}`);
-    if (!asked && !alias && !hasTtl) refuse('it says nothing to check: http, tcp, grpc, args or ttl');
+      refuse(`cannot be combined with ${asked ?? alias ?? 'interval'}`, 'ttl');
+    if (asked && alias) refuse(`a check cannot have both ${asked} and ${alias}`);
+    if (!asked && !alias && !hasTtl) refuse('a check needs http, tcp, grpc, args or ttl');
   });
 
 /** As in Go, where what is not given is 0, false or empty. */
@@ -72,11 +73,14 @@ const service = z.strictObject({
   ...{ tags: texts, port: whole, ports: z.array(z.unknown()).optional(), enabletagoverride: flag },
   address: z
     .string()
-    .refine((address) => !['0.0.0.0', '::', '[::]'].includes(address), 'nobody can be reached there')
+    .refine((address) => !['0.0.0.0', '::', '[::]'].includes(address), 'must not be a wildcard address')
     .optional(),
   taggedaddresses: z.record(z.string(), z.record(z.string(), z.unknown())).optional(),
   meta: z
-    .record(z.string().regex(/^[\w-]{1,128}$/, 'a key has letters, digits, - and _'), z.string().max(512))
+    .record(
+      z.string().regex(/^[\w-]{1,128}$/, 'a key must have 1 to 128 letters, digits, "-" or "_"'),
+      z.string().max(512),
+    )
     .optional(),
   weights: weights
     .pipe(z.strictObject({ passing: weight.positive(), warning: weight.nonnegative().optional() }))
@@ -87,13 +91,13 @@ const service = z.strictObject({
   checks: z.array(check).optional(),
 });
 
-const OWN_HEALTH = 'say it by a healthcheck of the container, or have the app answer by HTTP';
+const OWN_HEALTH = 'use a container healthcheck or an HTTP check';
 
 /** What an agent would do for whoever writes the file, on the node and as the node. */
 const CLOSED: Readonly<Record<string, string>> = {
   ...{ args: OWN_HEALTH, scriptargs: OWN_HEALTH, shell: OWN_HEALTH, dockercontainerid: OWN_HEALTH },
   osservice: OWN_HEALTH,
-  ...{ proxyhttp: 'say http', proxygrpc: 'say grpc' },
+  ...{ proxyhttp: 'use http', proxygrpc: 'use grpc' },
 };
 
 /** What a check may say: where it asks is judged besides, and all else says how. */
@@ -110,7 +114,9 @@ function faultsOfCheck(fields: Readonly<Record<string, unknown>>): string[] {
   const closed = Object.entries(fields).flatMap(([field, value]) =>
     SAFE.has(field) || isNothing(value)
       ? []
-      : [`${field}: an app may not have it done on the node${CLOSED[field] ? `; ${CLOSED[field]}` : ''}`],
+      : [
+          `${field}: is not allowed because it would run on the node${CLOSED[field] ? ` (${CLOSED[field]})` : ''}`,
+        ],
   );
   const asked = ['http', 'tcp', 'udp', 'grpc', 'h2ping'].flatMap((kind) => {
     const target = fields[kind];
@@ -122,10 +128,12 @@ function faultsOfCheck(fields: Readonly<Record<string, unknown>>): string[] {
     ...closed,
     ...asked,
     ...(method && method !== 'GET' && method !== 'HEAD' && !disableredirects
-      ? [`method: ${method} could be led on to the node itself, and change it; say "disable_redirects": true`]
+      ? [
+          `method: ${method} requires "disable_redirects": true, because a redirect could send the request to the node itself`,
+        ]
       : []),
     ...Object.keys(header ?? {}).flatMap((name) =>
-      /^x-consul-/i.test(name) ? [`header.${name}: it is for Consul itself`] : [],
+      /^x-consul-/i.test(name) ? [`header.${name}: is reserved for Consul`] : [],
     ),
   ];
 }
@@ -142,10 +150,10 @@ function faultsOfConnect(connect: object = {}): string[] {
   return Object.entries(connect).flatMap(([key, value]) => {
     const name = plainKey(key);
     if (name === 'native') return [];
-    if (name !== 'sidecarservice') return [`connect.${key}: it is not known`];
+    if (name !== 'sidecarservice') return [`connect.${key}: is not a known field`];
     return Object.keys(value ?? {})
       .filter((field) => !SIDECAR.has(plainKey(field)))
-      .map((field) => `connect.${key}.${field}: it belongs to the service itself`);
+      .map((field) => `connect.${key}.${field}: is not allowed in a sidecar service`);
   });
 }
 
@@ -166,5 +174,10 @@ export function assertServiceJson(source: string, { isOld = false } = {}): void 
     ...faultsOfConnect(connect),
   ];
   // What Consul's agent may not do for an app, each with its path.
-  if (faults.length > 0) throw new CoveyError('invalid', `service.json asks too much: ${faults.join('; ')}`);
+  if (faults.length > 0)
+    throw new CoveyError(
+      'invalid',
+      joinSentences([`service.json has settings that are not allowed: ${faults.join('; ')}`]),
+      { hint: 'Correct these settings. See docs/guides/health-checks.md, "Custom service definition".' },
+    );
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../errors.ts';
+import { joinSentences } from '../output-block.ts';
 import { sleep } from '../sleep.ts';
 import type { ConsulClient } from './client.ts';
 import { createMembers } from './members.ts';
@@ -52,15 +53,14 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
     const left = sentAt + TTL_S * 1000 - performance.now();
     // A renewal may come back in the moment of the close.
     if (closed.signal.aborted) return;
-    deadline = setTimeout(() => lose(late(), lastError), Math.max(0, left));
+    deadline = setTimeout(() => lose(late, lastError), Math.max(0, left));
   };
-  const late = () =>
-    lastError ? `not renewed for ${TTL_S} s (${lastError.message})` : `not renewed for ${TTL_S} s`;
+  const late = `it was not renewed for ${TTL_S} s`;
   const lose = (why: string, cause: CoveyError | undefined) => {
     clearTimeout(deadline);
     closed.abort();
-    const hint = 'see `docker exec covey-consul consul members`, then repeat the request';
-    const message = `lost the Consul session "${name}": ${why}`;
+    const hint = 'Check the cluster with `docker exec covey-consul consul members`, then try again.';
+    const message = joinSentences([`Lost the Consul session "${name}": ${why}.`, cause?.message ?? '']);
     lost.abort(new CoveyError('unavailable', message, { cause, hint }));
   };
 
@@ -81,8 +81,7 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
       } catch (error) {
         if (closed.signal.aborted) return;
         lastError = asCoveyError(error);
-        if (lastError.code === 'not-found')
-          return lose(`Consul has ended it (${lastError.message})`, lastError);
+        if (lastError.code === 'not-found') return lose('Consul invalidated it', lastError);
         // No leader, or the agent restarts: the deadline decides how long that may last.
         pause = RETRY_MS;
       }

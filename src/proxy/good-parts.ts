@@ -83,7 +83,7 @@ export function goodPartsIn(folder: string, logger: Logger): GoodPartsStore {
     load: async () => {
       const kept = await loadState(path, {
         schema: stored,
-        loss: mayBeLost(logger, 'an app in quarantine has no last good part'),
+        loss: mayBeLost(logger, 'apps in quarantine lose their last working proxy configuration'),
       });
       const { caddy = [], haproxy = [], swarm = [], hosts = [] } = kept ?? {};
       return {

@@ -40,9 +40,13 @@ export function createPace(clock: Clock = realTime): Pace {
         try {
           await clock.pause(Math.ceil(left), outdated);
         } catch (cause) {
-          throw new CoveyError('cancelled', 'Something newer came while this waited for its turn.', {
-            cause,
-          });
+          throw new CoveyError(
+            'cancelled',
+            'A newer proxy configuration replaced this one before it was loaded.',
+            {
+              cause,
+            },
+          );
         }
       }
     },

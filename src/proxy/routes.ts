@@ -86,11 +86,12 @@ export function createRoutes(deps: {
       onChange?.();
       const told = JSON.stringify(quarantines);
       if (told !== reported)
-        for (const { app, part, error } of quarantines) logger.error({ app, part }, error);
+        for (const { app, part, error } of quarantines)
+          logger.error({ app, part }, `The configuration of ${app} is in quarantine: ${error}`);
       reported = told;
       return true;
     } catch (thrown) {
-      if (!ended.aborted) logger.warn(`The routes are not applied yet: ${asCoveyError(thrown).message}`);
+      if (!ended.aborted) logger.warn(`Cannot apply the routes, will retry: ${asCoveyError(thrown).message}`);
       return false;
     }
   };
@@ -134,7 +135,7 @@ export function createRoutes(deps: {
       lastKnown
         .save(sources)
         .catch((thrown) =>
-          logger.error(`What is known cannot be kept on disk: ${asCoveyError(thrown).message}`),
+          logger.error(`Cannot save the last known cluster state to disk: ${asCoveyError(thrown).message}`),
         );
       push(viewOf(sources));
     },

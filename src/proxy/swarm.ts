@@ -81,7 +81,10 @@ export function withoutRefused(
   const isRefused = (app: string, part: Part<HaproxyApp>) =>
     'value' in part && refused.has(app) && isDeepStrictEqual(part.value, refused.get(app));
   return new Map(
-    [...parts].map(([app, part]) => [app, isRefused(app, part) ? { error: 'HAProxy refuses it' } : part]),
+    [...parts].map(([app, part]) => [
+      app,
+      isRefused(app, part) ? { error: 'HAProxy rejected the configuration.' } : part,
+    ]),
   );
 }
 
@@ -115,7 +118,7 @@ function faultOf(mine: Claimant, claimed: readonly Claimant[]): string | undefin
 const told =
   (own: string) =>
   ({ kind, value, apps }: Clash): string =>
-    `${kind} ${value}, which ${apps.filter((name) => name !== own).join(', ')} has`;
+    `${kind === 'bind' ? 'port' : kind} ${value}, which is already used by ${apps.filter((name) => name !== own).join(', ')}`;
 
 /**
  * HAProxy itself lets two frontends have the same port, and shares the visitors out between them.
@@ -125,8 +128,6 @@ export function refuseClashes(parts: ReadonlyMap<string, HaproxyPart>): void {
   const [clash] = findClashes([...parts.values()].map(claimant));
   if (clash === undefined) return;
   const what = clash.kind === 'bind' ? 'port' : clash.kind;
-  throw new CoveyError(
-    'invalid',
-    `${clash.kind === 'domain' ? '' : 'HAPROXY: '}the ${what} ${clash.value} is claimed by ${clash.apps.join(' and ')}`,
-  );
+  const claim = `${what} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;
+  throw new CoveyError('invalid', clash.kind === 'domain' ? `The ${claim}.` : `HAPROXY: the ${claim}`);
 }

@@ -108,7 +108,10 @@ export function renderCaddyApp(app: CaddyApp, settings: CaddySettings): string {
 export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string {
   // the comment is one line, and no word of ours is a placeholder, whatever the record's key was
   if (/[\r\n{}]/.test(app.name))
-    throw new CoveyError('invalid', `an app's name holds a line end or a brace: ${JSON.stringify(app.name)}`);
+    throw new CoveyError(
+      'invalid',
+      `The app name ${JSON.stringify(app.name)} contains a line break or a brace.`,
+    );
   // what a snippet says is seen only where it is said, and the names of others' snippets are none
   // of its business
   const read = withoutSnippets(readCaddyfile(app.caddyfile));

@@ -15,6 +15,6 @@ export function readYaml(variable: string, source: string): unknown {
   } catch (cause) {
     // behind the first line, which ends with line and column, it draws the place
     const message = (cause instanceof Error ? cause.message : String(cause)).split('\n', 1)[0];
-    throw new CoveyError('invalid', `${variable} is neither YAML nor JSON: ${message}`, { cause });
+    throw new CoveyError('invalid', `${variable} is not valid YAML or JSON: ${message}`, { cause });
   }
 }

@@ -61,7 +61,7 @@ export async function snapshotSubvolume(
   { readonly, signal }: BtrfsOptions & { readonly: boolean },
 ): Promise<void> {
   await assertSubvolume(source);
-  if (await lstatOrNull(target)) throw new CoveyError('conflict', `${target} is already there`);
+  if (await lstatOrNull(target)) throw new CoveyError('conflict', `${target} already exists.`);
   await btrfs(['subvolume', 'snapshot', ...(readonly ? ['-r'] : []), source, target], { signal });
 }
 
@@ -76,10 +76,14 @@ export async function isSubvolume(target: string): Promise<boolean> {
 /** Errors: `not-found` if nothing is there, `conflict` if it is a plain folder or file. */
 export async function assertSubvolume(target: string): Promise<void> {
   if (await isSubvolume(target)) return;
-  if ((await lstatOrNull(target)) === null) throw new CoveyError('not-found', `${target} is not there`);
-  throw new CoveyError('conflict', `${target} is not a BTRFS subvolume, so covey leaves it alone`, {
-    hint: `Move it away, or move its content into a subvolume (btrfs subvolume create)`,
-  });
+  if ((await lstatOrNull(target)) === null) throw new CoveyError('not-found', `${target} does not exist.`);
+  throw new CoveyError(
+    'conflict',
+    `${target} is not a BTRFS subvolume, so covey does not use or change it.`,
+    {
+      hint: 'Move it elsewhere, or create a subvolume with `btrfs subvolume create` and move the content into it.',
+    },
+  );
 }
 
 /** Errors: as `assertSubvolume`. */
@@ -126,9 +130,9 @@ export async function syncFilesystem(folder: string, options: BtrfsOptions = {})
 export async function assertBtrfs(folder: string): Promise<void> {
   // The peer's container cannot see whether the host has a store that is only unmounted.
   const hint =
-    `If this node has a store, it is not mounted: run "mount ${folder}" on the host, and if that fails, ` +
-    `"dmesg | grep -i btrfs". Do not format or resize the store's file. On a new node, or one without ` +
-    'an entry in /etc/fstab, run "node/install.sh --storage-only", which keeps an existing store.';
+    `If this node already has a volume store, mount it: run \`mount ${folder}\` on the host. If that fails, ` +
+    "check `dmesg | grep -i btrfs`. Do not format or resize the store's file. On a new node, or one without " +
+    'an entry in /etc/fstab, run `node/install.sh --storage-only`, which preserves an existing store.';
   const type = await statfs(folder).then(
     (stat) => stat.type,
     (error: NodeJS.ErrnoException) => {
@@ -136,9 +140,9 @@ export async function assertBtrfs(folder: string): Promise<void> {
       throw error;
     },
   );
-  if (type === null) throw new CoveyError('refused', `The volume store ${folder} does not exist`, { hint });
+  if (type === null) throw new CoveyError('refused', `The volume store ${folder} does not exist.`, { hint });
   if (type !== BTRFS_MAGIC)
-    throw new CoveyError('refused', `The volume store ${folder} is not on BTRFS`, { hint });
+    throw new CoveyError('refused', `The volume store ${folder} is not on BTRFS.`, { hint });
 }
 
 /** The output of `btrfs subvolume show`. Exported for its test. */
@@ -152,7 +156,8 @@ export function parseShow(output: string, target: string): Subvolume {
       fields.set(match[1].toLowerCase(), match[2].trim());
   }
   const uuid = orNull(fields.get('uuid'));
-  if (uuid === null) throw new CoveyError('internal', `btrfs subvolume show ${target} gave no UUID`);
+  if (uuid === null)
+    throw new CoveyError('internal', `The output of \`btrfs subvolume show ${target}\` contains no UUID.`);
   return {
     path: target,
     id: Number(fields.get('subvolume id')),
@@ -187,7 +192,10 @@ export function parseList(output: string): Omit<Subvolume, 'readonly'>[] {
     };
   });
   if (found.length > 0) return found;
-  throw new CoveyError('internal', `btrfs subvolume list: cannot read ${JSON.stringify(entries[0])}`);
+  throw new CoveyError(
+    'internal',
+    `Cannot parse the output of \`btrfs subvolume list\`: ${JSON.stringify(entries[0])}.`,
+  );
 }
 
 /** `folder` from the top of its filesystem, as `btrfs subvolume list` writes paths. */
@@ -199,7 +207,7 @@ async function pathInFilesystem(folder: string): Promise<string> {
     // Of two mounts on one point the later covers the earlier, hence >=.
     if (holds && mount.point.length >= (best?.point.length ?? 0)) best = mount;
   }
-  if (!best) throw new CoveyError('internal', `No mount holds ${real}`);
+  if (!best) throw new CoveyError('internal', `Cannot find the mount that contains ${real}.`);
   return path.posix.join(best.root, path.posix.relative(best.point, real));
 }
 

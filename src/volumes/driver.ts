@@ -42,7 +42,7 @@ export function volumeDriver(
     const name = (message.url ?? '').replace(/^\//, '');
     const call = calls.get(name);
     if (!call || message.method !== 'POST') {
-      send(response, 404, { Err: `covey's volume driver has no ${message.method} /${name}` });
+      send(response, 404, { Err: `The covey volume driver does not support ${message.method} /${name}.` });
       return;
     }
     let volume: string | undefined;
@@ -65,7 +65,7 @@ export function volumeDriver(
 function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<string, Call> {
   const mountpoint = async (volume: string) => {
     if (await store.exists(volume)) return store.volumePath(volume);
-    throw new CoveyError('not-found', `There is no volume ${volume} on this node`);
+    throw new CoveyError('not-found', `Volume ${volume} does not exist on this node.`);
   };
   const calls: Record<string, Call> = {
     'Plugin.Activate': async () => ({ Implements: ['VolumeDriver'] }),
@@ -75,7 +75,7 @@ function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<strin
       const isMeant = readSwitch('empty', Opts?.empty ?? 'false');
       if (!isMeant && !(await store.exists(Name))) await mayCreate(Name);
       if (await store.create(Name, { copyOnWrite }))
-        log.info({ volume: Name, copyOnWrite }, 'volume created');
+        log.info({ volume: Name, copyOnWrite }, `Created volume ${Name}`);
       return {};
     },
     'VolumeDriver.Remove': async ({ Name }) => {
@@ -83,7 +83,7 @@ function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<strin
       const kept = await keepOnlyCopy(store, Name, REMOVED);
       // Docker asks for what it believes to exist: a volume that is gone is fine.
       if (await store.remove(Name))
-        log.info({ volume: Name, ...(kept && { kept }) }, 'volume removed, its snapshots stay');
+        log.info({ volume: Name, ...(kept && { kept }) }, `Removed volume ${Name} and kept its snapshots`);
       return {};
     },
     'VolumeDriver.Mount': async ({ Name }) => {
@@ -107,7 +107,10 @@ function readSwitch(option: string, value: string): boolean {
   const known: Record<string, boolean> = { true: true, '1': true, false: false, '0': false };
   const answer = known[value.trim().toLowerCase()];
   if (answer === undefined) {
-    throw new CoveyError('invalid', `Option ${option}=${JSON.stringify(value)}: true or false is expected`);
+    throw new CoveyError(
+      'invalid',
+      `The volume option \`${option}\` must be true or false, not ${JSON.stringify(value)}.`,
+    );
   }
   return answer;
 }
@@ -117,13 +120,13 @@ function parse(body: string): DriverRequest {
   try {
     json = body.trim() === '' ? {} : JSON.parse(body);
   } catch (error) {
-    throw new CoveyError('invalid', 'The request is not JSON', { cause: error });
+    throw new CoveyError('invalid', 'The request to the volume driver is not valid JSON.', { cause: error });
   }
   const result = request.safeParse(json ?? {});
   if (!result.success) {
     throw new CoveyError(
       'invalid',
-      `The request is not one of a volume driver: ${z.prettifyError(result.error)}`,
+      `The request to the volume driver is malformed: ${z.prettifyError(result.error)}`,
     );
   }
   return result.data;
@@ -140,7 +143,10 @@ async function readBody(message: IncomingMessage): Promise<string> {
     if (size > 16 * MAX_BODY_BYTES) message.destroy();
   }
   if (size > MAX_BODY_BYTES)
-    throw new CoveyError('invalid', `The request is larger than ${MAX_BODY_BYTES} bytes`);
+    throw new CoveyError(
+      'invalid',
+      `The request to the volume driver is larger than ${MAX_BODY_BYTES} bytes.`,
+    );
   return Buffer.concat(chunks).toString('utf8');
 }
 
@@ -193,15 +199,16 @@ export async function serveDriver(
 export function driverSocketPath(name: string, folder: string = DOCKER_PLUGINS): string {
   const parts = name.split('/');
   if (parts.length > 2 || !parts.every((part) => /^[A-Za-z0-9][A-Za-z0-9_.:-]*$/.test(part))) {
-    throw new CoveyError(
-      'invalid',
-      `${JSON.stringify(name)} cannot be the name of a volume driver (name or owner/name:tag)`,
-    );
+    throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid volume driver name.`, {
+      hint: 'Use the form NAME or OWNER/NAME:TAG.',
+    });
   }
   const socket = path.join(folder, `${name}.sock`);
   // The kernel's limit for the path of a unix socket, its closing zero included.
   if (Buffer.byteLength(socket) > 107)
-    throw new CoveyError('invalid', `${socket} is too long for the path of a socket`);
+    throw new CoveyError('invalid', `The path ${socket} is too long for a Unix socket.`, {
+      hint: 'Use a shorter name for the volume driver.',
+    });
   return socket;
 }
 
@@ -209,15 +216,19 @@ async function clearStale(socket: string, name: string): Promise<void> {
   const stat = await lstatOrNull(socket);
   if (stat === null) return;
   if (!stat.isSocket())
-    throw new CoveyError('conflict', `${socket} is in the way: it is not a socket`, {
-      hint: 'Move it away, and start again.',
-    });
+    throw new CoveyError(
+      'conflict',
+      `Cannot start the volume driver: ${socket} exists and is not a socket.`,
+      {
+        hint: 'Move the file elsewhere and start the peer again.',
+      },
+    );
   if (await answers(socket)) {
     throw new CoveyError(
       'conflict',
-      `Another process already serves the volume driver ${name} on ${socket}`,
+      `Another process already serves the volume driver ${name} on ${socket}.`,
       {
-        hint: 'Stop the other peer, or Buttervolume (docker plugin disable), and start again',
+        hint: 'Stop the other peer, or disable Buttervolume with `docker plugin disable`. Then start this peer again.',
       },
     );
   }

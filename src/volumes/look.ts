@@ -24,8 +24,8 @@ const PATH_ONLY = 0o10000000;
 export async function* lookAt(root: string, path: string): AsyncGenerator<Entry | Buffer, void, undefined> {
   const names = path.split('/').filter((name) => name !== '');
   if (names.some((name) => name === '.' || name === '..' || name.includes('\0'))) {
-    throw new CoveyError('invalid', `${JSON.stringify(path)} is no path in a volume.`, {
-      hint: 'Begin at its top, with the names of folders and "/" between them.',
+    throw new CoveyError('invalid', `${JSON.stringify(path)} is not a valid path in a volume.`, {
+      hint: 'Specify the path from the root of the volume, without "." or "..".',
     });
   }
   await using found = await find(root, names, path);
@@ -33,8 +33,8 @@ export async function* lookAt(root: string, path: string): AsyncGenerator<Entry 
   if (stats.isDirectory()) yield* entriesOf(placeOf(found));
   else if (stats.isFile()) yield* bytesOf(placeOf(found));
   else {
-    throw new CoveyError('refused', `${path} is neither a file nor a folder.`, {
-      hint: 'Links are not followed here; look at what they name.',
+    throw new CoveyError('refused', `${path} is not a regular file or a directory.`, {
+      hint: 'If it is a symbolic link, specify the path of its target. Links are not followed.',
     });
   }
 }
@@ -58,10 +58,11 @@ async function find(root: string, names: readonly string[], path: string): Promi
   } catch (cause) {
     await at?.close();
     const { code = '', message } = cause as NodeJS.ErrnoException;
-    const why = MISSING.includes(code) ? '' : `: ${message}`;
-    throw new CoveyError('not-found', `There is no ${path || 'such volume'} there${why}`, {
+    const what = path ? `${path} in the volume` : 'the volume';
+    const text = MISSING.includes(code) ? `Cannot find ${what}.` : `Cannot open ${what}: ${message}.`;
+    throw new CoveyError('not-found', text, {
       cause,
-      hint: 'It may have gone meanwhile. Look into the folder above it.',
+      hint: 'List the parent directory to check whether the path still exists.',
     });
   }
 }

@@ -69,9 +69,13 @@ export async function openPlaces(
       for (const leftover of [replaced(volume), staging(volume)]) {
         const trouble = failed.get(leftover);
         if (trouble) {
-          throw new CoveyError('conflict', `${leftover} is in the way of ${volume}: ${trouble.error}`, {
-            hint: HOW_TO_MEND,
-          });
+          throw new CoveyError(
+            'conflict',
+            `${leftover} is in the way of volume ${volume}: ${trouble.error}`,
+            {
+              hint: HOW_TO_MEND,
+            },
+          );
         }
       }
       try {

@@ -74,8 +74,8 @@ export function createPurger(deps: {
     const common = partner === null ? [] : pins.common(volume, partner);
     // Before the first replication, or without pins.json, any may be the only one in common.
     if (partner !== null && !all.some(({ name }) => common.includes(name)))
-      return held(`no snapshot is known yet that ${partner} has too`);
-    if (releases === null) return held('it is not known which releases the app can go back to');
+      return held(`this node and ${partner} have no known snapshot in common yet`);
+    if (releases === null) return held('the releases that the app can roll back to are unknown');
     const named = new Set([...replicas.snapshots(volume), ...releases]);
     const isProtected = (name: string) => named.has(name) || pins.isPinned(name);
     return {
@@ -135,7 +135,10 @@ export async function openPurgeTimes(folder: string, logger: Pick<Logger, 'error
   const file = await openStateFile(path.join(folder, 'purges.json'), {
     schema: stored,
     empty: {},
-    loss: mayBeLost(logger, 'each volume is purged within the next hour, by the same rules'),
+    loss: mayBeLost(
+      logger,
+      'every volume will be purged within the next hour, according to its retention pattern',
+    ),
   });
   const known = () => new Map(Object.entries(file.value()));
   return {
@@ -181,9 +184,9 @@ export function clockDoubt({
   const newest = newestOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
   const ahead = (newest?.at ?? 0) / 1000 - now;
   if (newest && ahead > LOCAL_TIME)
-    return `${newest.name} is dated ${formatDuration(ahead)} from now: the clock is wrong, or was`;
+    return `snapshot ${newest.name} is dated ${formatDuration(ahead)} in the future, so the clock is or was wrong`;
   if (witnesses > 0) return null;
-  if (hasOthers) return 'no other node has told the time yet';
+  if (hasOthers) return 'no other node has reported its time yet';
   if (now - dueAt <= OFF) return null;
-  return `by the clock the last purge is ${formatDuration(now - dueAt)} late, and there is no other node to compare with`;
+  return `the purge appears to be ${formatDuration(now - dueAt)} overdue, and there is no other node to check the clock against`;
 }

@@ -48,7 +48,7 @@ export async function openReplicas(
   const file = await openStateFile(path.join(folder, 'replication.json'), {
     schema: stored,
     empty: {},
-    loss: mayBeLost(logger, 'every volume is replicated once more, as an increment'),
+    loss: mayBeLost(logger, 'every volume will be replicated again, incrementally'),
   });
   const known = file.value;
   const of = (volume: string, peer: string) => known()[volume]?.[peer] ?? NOTHING;

@@ -117,38 +117,42 @@ export function assertVolumeName(name: string): void {
     name === ''
       ? 'it is empty'
       : name.includes('@')
-        ? '"@" is illegal in the name of a volume'
+        ? 'it contains "@"'
         : name.includes('/')
-          ? '"/" is illegal in the name of a volume'
+          ? 'it contains "/"'
           : name.startsWith('.')
             ? 'it starts with a dot'
             : hasControlCharacter(name)
-              ? 'it has a control character'
+              ? 'it contains a control character'
               : Buffer.byteLength(name) > 180
                 ? 'it is longer than 180 bytes'
                 : null;
-  if (problem !== null) throw new CoveyError('invalid', `Volume name ${JSON.stringify(name)}: ${problem}`);
+  if (problem !== null)
+    throw new CoveyError('invalid', `The volume name ${JSON.stringify(name)} is invalid: ${problem}.`);
 }
 
 /** A label of a snapshot put aside. Errors: `invalid`. */
 export function assertLabel(label: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,39}$/.test(label)) return;
-  throw new CoveyError(
-    'invalid',
-    `Snapshot label ${JSON.stringify(label)}: 1 to 40 letters, digits, ".", "_" or "-"`,
-  );
+  throw new CoveyError('invalid', `The snapshot label ${JSON.stringify(label)} is invalid.`, {
+    hint: 'Use 1 to 40 letters, digits, ".", "_" or "-", starting with a letter or digit.',
+  });
 }
 
 /** Accepts a snapshot's name from outside, if it stays inside the folder. Errors: `invalid`. */
 export function assertSnapshotName(name: string): SnapshotName {
   const parsed = parseSnapshotName(name);
   if (!parsed)
-    throw new CoveyError('invalid', `${JSON.stringify(name)} is not a snapshot's name (<volume>@<date>)`);
+    throw new CoveyError(
+      'invalid',
+      `${JSON.stringify(name)} is not a snapshot name of the form VOLUME@DATE.`,
+      { hint: 'Run `covey snapshots APP` to list the snapshots of an app.' },
+    );
   assertVolumeName(parsed.volume);
   if (name.includes('/') || hasControlCharacter(name) || Buffer.byteLength(name) > 255) {
     throw new CoveyError(
       'invalid',
-      `Snapshot name ${JSON.stringify(name)}: a slash, a control character or too long`,
+      `The snapshot name ${JSON.stringify(name)} contains a slash or a control character, or is longer than 255 bytes.`,
     );
   }
   return parsed;

@@ -123,8 +123,8 @@ export async function openStore(root: string): Promise<Store> {
   async function keep(volume: string, label: string | undefined, signal?: AbortSignal): Promise<string> {
     const source = volumePath(volume);
     if (!(await present(source)))
-      throw new CoveyError('not-found', `Volume ${volume} is missing from the BTRFS store of this node.`, {
-        hint: 'If the volume had the local driver before, deploy the app again to copy its data to BTRFS. If it was deleted, bring it back with covey restore. covey status shows which is the case.',
+      throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
+        hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore`.',
       });
     return keepAs(volume, source, label, signal);
   }
@@ -153,10 +153,12 @@ export async function openStore(root: string): Promise<Store> {
 
   async function pick(volume: string, snapshot: string | null): Promise<string> {
     const name = snapshot ?? (await newest(volume))?.name;
-    if (name === undefined) throw new CoveyError('not-found', `Volume ${volume} has no snapshot to restore`);
+    if (name === undefined) throw new CoveyError('not-found', `Volume ${volume} has no snapshot to restore.`);
     const source = snapshotPath(name);
     if (assertSnapshotName(name).kind === 'part' || !(await isSubvolume(source)))
-      throw new CoveyError('not-found', `There is no snapshot ${name} in ${snapshotsDir}`);
+      throw new CoveyError('not-found', `Snapshot ${name} does not exist in ${snapshotsDir}.`, {
+        hint: 'Run `covey snapshots APP` to list the snapshots on each node.',
+      });
     return name;
   }
 
@@ -177,7 +179,12 @@ export async function openStore(root: string): Promise<Store> {
       return locked(volume, async () => {
         if (await present(target)) return false;
         await places.appear(volume, async (staging) => {
-          if (await present(target)) throw new CoveyError('conflict', `${volume} has just come back`);
+          if (await present(target))
+            throw new CoveyError(
+              'conflict',
+              `Cannot create volume ${volume}: it was just recovered from an interrupted operation.`,
+              { hint: 'Try again to use the recovered volume.' },
+            );
           await createSubvolume(staging, { signal });
           if (!copyOnWrite) await endCopyOnWrite(staging, signal);
         });
@@ -267,7 +274,7 @@ export async function openStore(root: string): Promise<Store> {
       const source = volumePath(volume);
       const target = volumePath(to);
       await locked(to, async () => {
-        if (await present(target)) throw new CoveyError('conflict', `Volume ${to} is already there`);
+        if (await present(target)) throw new CoveyError('conflict', `Volume ${to} already exists.`);
         await places.appear(to, (staging) => copyWhole(source, staging, { signal }));
       });
     },

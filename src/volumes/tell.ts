@@ -6,4 +6,4 @@ export interface Trouble {
 }
 
 export const HOW_TO_MEND =
-  'Look whether anything in it is still needed, then move it out of the volume store, or remove it: btrfs subvolume delete removes a subvolume, rm -r a folder.';
+  'Move the path out of the volume store. If you do not need its contents, delete it instead: use `btrfs subvolume delete` for a subvolume and `rm -r` for a directory.';

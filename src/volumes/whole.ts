@@ -34,9 +34,13 @@ export async function copyWhole(source: string, copy: string, options: BtrfsOpti
     const live = Buffer.from(await realpath(source));
     if (await fillHollows({ live, snapshot: copy, filled: Buffer.from(copy), copy }, options)) return;
     if (tries === MOST_TRIES) {
-      throw new CoveyError('conflict', `Subvolumes in ${source} are moved while it is copied`, {
-        hint: 'Try again with the app stopped: covey snapshot --stop stops it for the moment of a snapshot.',
-      });
+      throw new CoveyError(
+        'conflict',
+        `Cannot copy ${source}: its nested subvolumes keep moving during the copy.`,
+        {
+          hint: 'Try again with the app stopped. `covey snapshot APP --stop` stops it only while the snapshot is taken.',
+        },
+      );
     }
     await deleteSubvolume(copy, options);
   }
@@ -82,7 +86,8 @@ export async function assertCopyable(
   if (2 * bytes > bavail * bsize)
     throw new CoveyError(
       'refused',
-      `A copy of ${folder} would take more than half of the room in the store.`,
+      `A copy of ${folder} would use more than half of the free space in the volume store.`,
+      { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
     );
   const devices = new Set<string>();
   const onLine = (line: string) => {

@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import { z } from 'zod';
 import { CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 
 /** What Caddy's admin API answers. */
 export interface Answer {
@@ -21,9 +22,9 @@ export function askCaddy(
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(
-        new CoveyError('unavailable', `Caddy does not answer on ${socketPath}.`, {
+        new CoveyError('unavailable', `Caddy is not responding on ${socketPath}.`, {
           cause,
-          hint: 'Is its container running?',
+          hint: 'Check that the container covey-caddy is running on the node.',
         }),
       );
     const call = request(
@@ -54,7 +55,12 @@ export function askCaddy(
 
 /** @throws CoveyError `invalid` with Caddy's own words where it has refused */
 export function assertTaken({ status, body }: Answer): void {
-  if (status >= 300) throw new CoveyError('invalid', `Caddy refuses the configuration: ${reason(body)}`);
+  if (status >= 300) throw rejectedByCaddy(reason(body));
+}
+
+/** Returns the error for a configuration that Caddy rejected for the given reason. */
+export function rejectedByCaddy(why: string): CoveyError {
+  return new CoveyError('invalid', joinSentences([`Caddy rejected the configuration: ${why}`]));
 }
 
 /** Caddy answers `{"error": "..."}`. */
@@ -81,7 +87,7 @@ export function refusalIn(printed: string): string {
     return [[logged.msg, logged.error].filter(Boolean).join(': ')];
   });
   const others = read.flatMap(({ line, logged }) => (logged ? [] : [line.trim()]));
-  return [...new Set(said.length > 0 ? said : others)].join('; ') || 'it does not say why';
+  return [...new Set(said.length > 0 ? said : others)].join('; ') || 'no reason was given';
 }
 
 const logLine = z.object({ level: z.string(), msg: z.string().default(''), error: z.string().default('') });

@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, type CoveyError } from '../../errors.ts';
 import { caddyPaths } from '../../render/caddy.ts';
 import { withBraces } from '../../render/caddyfile/braces.ts';
 import type { Exec } from '../exec.ts';
 import { createPace, type Pace } from '../pace.ts';
 import { together } from '../together.ts';
 import { createAdapter, type Pieces } from './adapter.ts';
-import { askCaddy, assertTaken, refusalIn } from './admin.ts';
+import { askCaddy, assertTaken, refusalIn, rejectedByCaddy } from './admin.ts';
 import {
   addressesOf,
   atSlot,
@@ -193,8 +193,7 @@ export function createCaddy({
         caddyfile,
       );
       if (exitCode === 0) return;
-      const said = withBraces(refusalIn(`${stdout}\n${stderr}`));
-      throw new CoveyError('invalid', `Caddy refuses the configuration: ${said}`);
+      throw rejectedByCaddy(withBraces(refusalIn(`${stdout}\n${stderr}`)));
     },
     load: (caddyfile, signal, outdated = signal) =>
       alone(async () => {

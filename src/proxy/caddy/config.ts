@@ -46,9 +46,9 @@ export function configOf({ body }: Answer): CaddyConfig {
   try {
     return adaptation.parse(withProxies(JSON.parse(body))).result;
   } catch (cause) {
-    throw new CoveyError('unavailable', 'Caddy does not answer with a configuration.', {
+    throw new CoveyError('unavailable', 'Caddy did not return a valid configuration for the Caddyfile.', {
       cause,
-      hint: 'Look at the log of its container.',
+      hint: 'Run `docker logs covey-caddy` on the node to find the cause.',
     });
   }
 }

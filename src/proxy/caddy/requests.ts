@@ -41,9 +41,9 @@ export function requestsIn({ body }: Answer): Requests[] {
     const unknown = shared - sum(told.filter(({ address }) => !address.includes('{')));
     return unknown > 0 ? [...hosts, { host: undefined, kind: 'requests', count: unknown }] : hosts;
   } catch (cause) {
-    throw new CoveyError('unavailable', 'Caddy does not tell which requests are under way.', {
+    throw new CoveyError('unavailable', 'Caddy did not return a valid list of in-flight requests.', {
       cause,
-      hint: 'Look at the log of its container.',
+      hint: 'Run `docker logs covey-caddy` on the node to find the cause.',
     });
   }
 }

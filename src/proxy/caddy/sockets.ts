@@ -103,7 +103,11 @@ function pointTo(target: string, path: string): void {
     renameSync(temporary, path);
   } catch (cause) {
     rmSync(temporary, { force: true });
-    throw new CoveyError('failed', `Can't lead HAProxy to Caddy by ${path}: ${String(cause)}`, { cause });
+    throw new CoveyError(
+      'failed',
+      `Cannot update the link ${path}, which connects HAProxy to Caddy: ${String(cause)}.`,
+      { cause },
+    );
   }
 }
 
@@ -116,9 +120,9 @@ async function next(signal: AbortSignal): Promise<void> {
 }
 
 export function notOpen(cause?: unknown): CoveyError {
-  return new CoveyError('unavailable', 'Caddy does not listen at its sockets.', {
+  return new CoveyError('unavailable', 'Caddy is not listening on its sockets.', {
     cause,
-    hint: 'Look at the log of its container.',
+    hint: 'Run `docker logs covey-caddy` on the node to find the cause.',
   });
 }
 

@@ -52,7 +52,7 @@ export function createFolders(root: string, move = rename): Folders {
     try {
       return await work();
     } catch (cause) {
-      throw new CoveyError('failed', `Can't ${what} ${at(path)}: ${String(cause)}`, { cause });
+      throw new CoveyError('failed', `Cannot ${what} ${at(path)}: ${String(cause)}.`, { cause });
     }
   }
 
@@ -122,7 +122,7 @@ export function createFolders(root: string, move = rename): Folders {
         return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
       } catch (cause) {
         if (hasCode(cause, 'ENOENT')) return [];
-        throw new CoveyError('failed', `Can't read ${at(path)}: ${String(cause)}`, { cause });
+        throw new CoveyError('failed', `Cannot read ${at(path)}: ${String(cause)}.`, { cause });
       }
     },
     read: async (...path) => {
@@ -130,7 +130,7 @@ export function createFolders(root: string, move = rename): Folders {
         return await readFile(at(path), 'utf8');
       } catch (cause) {
         if (hasCode(cause, 'ENOENT')) return undefined;
-        throw new CoveyError('failed', `Can't read ${at(path)}: ${String(cause)}`, { cause });
+        throw new CoveyError('failed', `Cannot read ${at(path)}: ${String(cause)}.`, { cause });
       }
     },
     put: (path, files) =>
@@ -159,7 +159,7 @@ export function createFolders(root: string, move = rename): Folders {
       }),
     remove: (...path) => guarded('remove', path, () => rm(at(path), { recursive: true, force: true })),
     sweep: () =>
-      guarded('sweep', [STAGING], async () => {
+      guarded('clean up', [STAGING], async () => {
         for (const name of (await exists(at([STAGING]))) ? await readdir(at([STAGING])) : [])
           await putBack(at([STAGING, name]));
         await rm(at([STAGING]), { recursive: true, force: true });

@@ -68,6 +68,6 @@ export function checkedNames(given: SiteCertificate, hosts: readonly string[]): 
   const where = JSON.stringify(`${issuer}/${host}`.slice(0, 100));
   throw new CoveyError(
     'invalid',
-    `What another node gave for ${where} is no certificate that was asked for.`,
+    `Another node sent the certificate ${where}, which is invalid or was not requested.`,
   );
 }

@@ -36,7 +36,10 @@ export function rootOf({ certificate, key }: KeyPair): Root | undefined {
 export function checkedRoot(pair: KeyPair, fingerprint: string): Root {
   const found = rootOf(pair);
   if (found?.fingerprint === fingerprint) return found;
-  throw new CoveyError('invalid', `It is not the root with the fingerprint ${fingerprint}, and its key.`);
+  throw new CoveyError(
+    'invalid',
+    `The received certificate and key are not those of the root CA with the fingerprint ${fingerprint}.`,
+  );
 }
 
 /**

@@ -244,10 +244,10 @@ async function inFolder<T>(run: string, work: () => Promise<T>): Promise<T> {
   } catch (cause) {
     throw new CoveyError(
       'failed',
-      `Can't lead requests aside, or clear up after it, in ${run}: ${String(cause)}`,
+      `Cannot update the files in ${run} that control request holding: ${String(cause)}.`,
       {
         cause,
-        hint: 'See that the peer may write there.',
+        hint: 'Make sure that the peer can write to that directory.',
       },
     );
   }

@@ -21,10 +21,14 @@ export async function serveQuestions(
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) =>
       reject(
-        new CoveyError('unavailable', `Requests cannot wait: ${host}:${port} is not free.`, {
-          cause,
-          hint: 'Another program listens there; stop it.',
-        }),
+        new CoveyError(
+          'unavailable',
+          `Cannot listen on ${host}:${port}, which the peer needs to hold requests.`,
+          {
+            cause,
+            hint: 'Stop the program that is using this port.',
+          },
+        ),
       ),
     );
     server.listen({ host, port }, resolve);

@@ -82,6 +82,9 @@ export function placeOf(
     return leadsTo === master && !waits && !ports ? undefined : { standing, ...longer };
   const address = members.find(({ name }) => name === passesTo)?.address;
   if (address === undefined)
-    throw new CoveyError('invalid', `${app.name} is passed on to ${passesTo}, of which no address is known.`);
+    throw new CoveyError(
+      'invalid',
+      `Cannot forward requests for ${app.name} to ${passesTo}: the address of that node is unknown.`,
+    );
   return { standing, address, ...longer };
 }

@@ -37,10 +37,10 @@ export async function serveNames(
       reject(
         new CoveyError(
           'unavailable',
-          `The names of containers cannot be served on ${listen.host}:${listen.port}/udp.`,
+          `Cannot listen on ${listen.host}:${listen.port}/udp, where the peer resolves container names for HAProxy.`,
           {
             cause,
-            hint: 'Another program listens there; stop it.',
+            hint: 'Stop the program that is using this port.',
           },
         ),
       ),

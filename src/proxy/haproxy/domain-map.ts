@@ -1,5 +1,6 @@
 import { CoveyError } from '../../errors.ts';
 import { writeIfChanged } from '../../files.ts';
+import { joinSentences } from '../../output-block.ts';
 import { AWAY } from '../../render/haproxy/domains.ts';
 import { together } from '../together.ts';
 import type { Command } from './runtime.ts';
@@ -32,7 +33,11 @@ export function createDomainMap(path: string, runtime: Command): DomainMapContro
     const tell = async () => {
       for (const line of lines(mapCommands(path, live, entries))) {
         const answer = await runtime(line, signal);
-        if (answer !== '') throw new CoveyError('failed', `HAProxy refuses a change of its map: ${answer}`);
+        if (answer !== '')
+          throw new CoveyError(
+            'failed',
+            joinSentences([`HAProxy rejected an update of the domain map: ${answer}`]),
+          );
       }
     };
     // No visitor waits for the disk. The file is written also where HAProxy stops answering in the

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, CoveyError } from '../../errors.ts';
 import { readIfThere, writeIfChanged } from '../../files.ts';
+import { joinSentences } from '../../output-block.ts';
 import { keptServerState } from '../../render/haproxy/state.ts';
 import type { Exec } from '../exec.ts';
 import { createPace, type Pace } from '../pace.ts';
@@ -85,8 +86,8 @@ export function createHaproxy(options: {
     const bound = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_DEADLINE)]);
     while ((await liveConfig(runtime, signal)) !== wanted) {
       if (bound.aborted) {
-        throw new CoveyError('unavailable', 'HAProxy did not take the new configuration in time.', {
-          hint: 'Look at the log of its container.',
+        throw new CoveyError('unavailable', 'HAProxy did not load the new configuration in time.', {
+          hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
         });
       }
       await pause(20);
@@ -160,5 +161,6 @@ function alerts(said: string, candidate: string): string {
     .filter((line) => line.includes('[ALERT]'))
     .map((line) => line.replace(/^\[ALERT\]\s*\(\d+\)\s*:\s*/, '').replaceAll(candidate, 'haproxy.cfg'))
     .filter((line) => !/Fatal errors found|Error\(s\) found|Some protocols failed/.test(line));
-  return `HAProxy refuses the configuration: ${found.join('; ') || said.trim() || basename(candidate)}`;
+  const why = found.join('; ') || said.trim() || basename(candidate);
+  return joinSentences([`HAProxy rejected the configuration: ${why}`]);
 }

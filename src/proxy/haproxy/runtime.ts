@@ -17,15 +17,15 @@ export function commandSocket(path: string): Command {
       const bounded = AbortSignal.any([signal, AbortSignal.timeout(within)]);
       const fail = (cause: unknown) =>
         reject(
-          new CoveyError('unavailable', `HAProxy does not answer on ${path}.`, {
+          new CoveyError('unavailable', `HAProxy is not responding on ${path}.`, {
             cause,
-            hint: 'Is its container running?',
+            hint: 'Check that the container covey-haproxy is running on the node.',
           }),
         );
       if (bounded.aborted) return fail(bounded.reason);
       const socket = connect(path);
       const chunks: Buffer[] = [];
-      const stop = () => socket.destroy(new Error('no answer in time'));
+      const stop = () => socket.destroy(new Error('timed out waiting for a response'));
       bounded.addEventListener('abort', stop, { once: true });
       socket.on('data', (chunk) => chunks.push(chunk));
       socket.on('error', fail);

@@ -24,19 +24,20 @@ const ownPort = { http: 80, https: 443 } as const;
 export function parseAddress({ text, position }: Pick<Word, 'text' | 'position'>): Address {
   const fail = (why: string, hint?: string) =>
     caddyfileError(position, `the site address "${text}" ${why}`, hint);
-  if (text.includes('{')) throw fail('holds a placeholder', 'Write the host out.');
+  if (text.includes('{')) throw fail('contains a placeholder', 'Use a literal hostname.');
   const match = /^(?:([^:/]*):\/\/)?(\[[^\]]*\]|[^:/]*)(?::([^/]*))?(\/.*)?$/s.exec(text);
-  if (match === null) throw fail('is none');
+  if (match === null) throw fail('is not valid');
   const [, written, rawHost = '', rawPort, path] = match;
   const named = written?.toLowerCase();
   if (named !== undefined && named !== 'http' && named !== 'https')
-    throw fail('is neither http:// nor https://');
+    throw fail('has a scheme other than http:// or https://');
   const port = rawPort === undefined ? undefined : Number(rawPort);
   if (port !== undefined && !(/^\d{1,5}$/.test(rawPort ?? '') && port > 0 && port < 65536)) {
-    throw fail(`has no usable port: "${rawPort}"`, 'A port is a number from 1 to 65535.');
+    throw fail(`has the invalid port "${rawPort}"`, 'Use a port from 1 to 65535.');
   }
   const scheme = named ?? (port === 80 ? 'http' : 'https');
-  if (port === ownPort[scheme === 'http' ? 'https' : 'http']) throw fail(`joins ${scheme} with port ${port}`);
+  if (port === ownPort[scheme === 'http' ? 'https' : 'http'])
+    throw fail(`cannot use ${scheme} on port ${port}`);
   return {
     scheme,
     host: readHost(rawHost, fail),
@@ -46,15 +47,16 @@ export function parseAddress({ text, position }: Pick<Word, 'text' | 'position'>
 }
 
 function readHost(raw: string, fail: (why: string, hint?: string) => Error): string {
-  if (raw === '' || raw === '*') throw fail("would take every host's traffic", 'Name the host.');
-  if (raw.includes('*')) throw fail('is a pattern', 'Name each host: routes are by exact name.');
+  if (raw === '' || raw === '*') throw fail('matches every host', 'Specify a hostname.');
+  if (raw.includes('*'))
+    throw fail('contains a wildcard', 'List each hostname, because covey routes requests by exact name.');
   const lower = raw.toLowerCase();
   // the URL standard's conversion drops line ends and decodes "%", so it sees only names that need
   // it
   const isAscii = /^[\x20-\x7e]*$/.test(lower);
   const host = isAscii || /[\s%]/.test(lower) ? lower : domainToASCII(lower);
   if (/^\[[0-9a-f:.]+\]$/.test(host)) return host;
-  if (host.length > 253 || !hostname.test(host)) throw fail(`has no valid host name: "${raw}"`);
+  if (host.length > 253 || !hostname.test(host)) throw fail(`has the invalid hostname "${raw}"`);
   return host;
 }
 

@@ -44,7 +44,7 @@ function contentOf(written: string, isRaw: boolean): string {
 export function expression({ name, args }: Directive, constants: Constants): void {
   const position = (args[0] ?? name).position;
   const refuse = (why: string) => {
-    const hint = 'Say it by matchers of their own, such as: file { … }, header, vars.';
+    const hint = 'Use separate matchers instead, such as `file { … }`, `header` or `vars`.';
     return caddyfileError(position, `this expression ${why}`, hint);
   };
   // Caddy puts a call with a string of its own in the place of a placeholder.
@@ -63,15 +63,16 @@ export function expression({ name, args }: Directive, constants: Constants): voi
     const content = contentOf(written, raw !== undefined);
     checkWord(content, position);
     if (content.replace(/\{[^{}]*\}/g, '').includes('{'))
-      throw refuse('has a string with half a placeholder');
+      throw refuse('contains a string with an incomplete placeholder');
     tokens.push({ text: content, kind: 'string' });
   }
   const calls = tokens.filter(({ kind }, index) => kind === 'name' && tokens[index + 1]?.text === '(');
   const unknown = calls.find(({ text }) => !CALLS.has(text));
-  if (unknown) throw refuse(`calls "${unknown.text}", which is not known to be safe`);
+  if (unknown) throw refuse(`calls "${unknown.text}", which is not an allowed function`);
   if (!calls.some(({ text }) => text === 'file')) return;
   filesOfNode({ name: { ...name, text: 'file', position }, args: [] }, constants);
-  if (!tokens.every(isPlainKey)) throw refuse('says where files are looked for');
+  if (!tokens.every(isPlainKey))
+    throw refuse('could set the directory or file system that `file()` searches');
 }
 
 /** Whether what stands before a colon is a name for `file` that has nothing to do with folders. */

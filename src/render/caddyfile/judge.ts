@@ -67,15 +67,19 @@ function judgeLine(line: Directive, table: Table, judgement: Judgement): void {
   const { name, block } = line;
   const rule = ruleOf(table, name.text);
   if (rule === undefined) {
-    const hint = 'The page of the manual on sites lists that.';
-    throw caddyfileError(name.position, `"${name.text}" is not among what a CADDYFILE may have here`, hint);
+    const hint = 'See docs/reference/proxy-rules.md for the allowed configuration.';
+    throw caddyfileError(name.position, `"${name.text}" is unknown or not allowed here`, hint);
   }
   if (rule.instead !== undefined)
-    throw caddyfileError(name.position, `"${name.text}" could reach what is not the app's`, rule.instead);
+    throw caddyfileError(
+      name.position,
+      `"${name.text}" is not allowed because it could access resources outside the app`,
+      rule.instead,
+    );
   const rest = rule === MATCHER ? matcherOf(line) : restOf(line);
   if (rule.line && rest) judgeLine(rest, rule.line, judgement);
   else if (rule.block) judgeAll(block ?? [], rule.block, judgement);
-  else if (block?.length) throw caddyfileError(name.position, `"${name.text}" has no block`);
+  else if (block?.length) throw caddyfileError(name.position, `"${name.text}" does not accept a block`);
   rule.args?.(line, judgement.constants);
   if (table !== 'site' && table !== 'variables' && !rule.takesAll) judgeBehind(rest, table, judgement);
 }

@@ -47,7 +47,7 @@ const lines = <R>(names: string, rule: R): Record<string, R> =>
 const texts = (names: string) => lines(names, {});
 const blocks = (names: string) => lines(names, { block: 'any' } as const);
 
-const noFileSystem = { instead: 'Files below /srv need none.' };
+const noFileSystem = { instead: 'Remove the line. Files below /srv do not need it.' };
 
 const proxy = {
   ...texts(
@@ -104,13 +104,13 @@ export const known = tables({
     tls: { args: certificates, block: 'tls' },
     try_files: { args: filesOfNode, block: 'any' },
     vars: { args: variable, block: 'variables' },
-    acme_server: { instead: 'Run a certificate authority in a container of the app.' },
-    bind: { instead: 'Name the site in its address.' },
+    acme_server: { instead: 'Run the CA in one of the containers of the app.' },
+    bind: { instead: 'Remove the line, and specify the hostname in the site address.' },
     fs: noFileSystem,
-    invoke: { instead: 'Use a snippet: (name) { … }, and import it.' },
+    invoke: { instead: 'Define a snippet with `(name) { … }` and import it.' },
     templates: {
       instead:
-        'Have a container of the app write its pages, and ask it by reverse_proxy. For pages of errors: respond "{err.status_code} {err.status_text}", or a file for each.',
+        'Render the pages in a container of the app and use `reverse_proxy`. For error pages, use `respond "{err.status_code} {err.status_text}"` or one file per status code.',
     },
     ...plugins,
   },
@@ -191,8 +191,8 @@ export const known = tables({
     client_auth: { block: 'visitors' },
     get_certificate: { line: 'managers' },
     issuer: { line: 'issuers' },
-    insecure_secrets_log: { instead: 'Look at the requests where they come to the app.' },
-    load: { instead: 'Name the files: tls CERTIFICATE KEY.' },
+    insecure_secrets_log: { instead: 'Inspect the requests in the app instead.' },
+    load: { instead: 'Specify the files with `tls CERTIFICATE KEY`.' },
   },
   managers: { http: { args: fetched } },
   issuers: { ...blocks('internal zerossl'), acme: { args: fetched, block: 'acme' } },

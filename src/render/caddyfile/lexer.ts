@@ -171,7 +171,7 @@ function readHeredoc(source: Cursor, start: Position, marker: string): string {
   if (!/^[A-Za-z0-9_-]+$/.test(marker)) {
     throw caddyfileError(
       start,
-      `"<<${marker}" needs a marker of letters, digits, "-" and "_", such as <<EOF`,
+      `"<<${marker}" is not a valid heredoc marker (use letters, digits, "-" and "_", as in <<EOF)`,
     );
   }
   while (source.next() !== '\n');

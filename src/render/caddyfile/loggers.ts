@@ -38,7 +38,11 @@ export function checkLoggers(file: Caddyfile): void {
     const hostnames = (item.block ?? []).filter(({ name }) => name.text === 'hostnames');
     for (const { text, position } of hostnames.flatMap(({ args }) => args)) {
       if (own.has(text.toLowerCase())) continue;
-      throw caddyfileError(position, `"${text}" is no host of this CADDYFILE`, 'A log is for its own hosts.');
+      throw caddyfileError(
+        position,
+        `"${text}" is not a host of this CADDYFILE`,
+        'List only hosts from the site addresses in `hostnames`.',
+      );
     }
     return item;
   });

@@ -16,14 +16,15 @@ const hidden = [sockets, '/data/caddy', '/config/caddy', '/etc/covey', '/proc'];
 
 /** @throws CoveyError `invalid` for a word that gives a site what belongs to the node */
 export function checkWord(text: string, position: Position): void {
-  if (text.includes(sockets)) throw caddyfileError(position, `"${text}" is a path of the node's own`);
+  if (text.includes(sockets))
+    throw caddyfileError(position, `"${text}" contains a path that is reserved for the node`);
   const [, kind] = /\{(file|env)\./.exec(text) ?? [];
   if (kind === undefined) return;
-  const what = kind === 'file' ? 'a file' : 'a variable';
+  const what = kind === 'file' ? 'a file' : 'an environment variable';
   throw caddyfileError(
     position,
-    `"${text}" would show ${what} of the node's Caddy, not of the app`,
-    "Write the value out, or let compose fill in a variable of the app's .env.",
+    `"${text}" would expose ${what} of the node's Caddy`,
+    "Use a literal value, or a Compose variable from the app's .env file.",
   );
 }
 
@@ -34,7 +35,7 @@ export function checkWord(text: string, position: Position): void {
 export function checkPaths(directives: readonly Directive[], within = ''): void {
   for (const { name, args, block } of directives) {
     for (const { text, position } of pathsIn(name.text, within) ? args : []) {
-      if (isHidden(text)) throw caddyfileError(position, `"${text}" holds what is the node's own`);
+      if (isHidden(text)) throw caddyfileError(position, `"${text}" contains private files of the node`);
     }
     if (block !== undefined) checkPaths(block, name.text);
   }

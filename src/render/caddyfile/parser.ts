@@ -18,7 +18,7 @@ export function parseCaddyfile(text: string): Caddyfile {
       if (options !== undefined || snippets.length > 0 || sites.length > 0) {
         throw caddyfileError(
           token.position,
-          'a block without a site address; global options stand first in the file',
+          'this block has no site address, and a global options block must come first in the file',
         );
       }
       options = readBlock(stream);
@@ -45,7 +45,7 @@ export function parseCaddyfile(text: string): Caddyfile {
 function importedSites(item: Directive, snippets: readonly Snippet[]): Site[] {
   return expandAll([item], snippets).map(({ name, args, block }) => {
     if (block !== undefined) return { addresses: [name, ...args].flatMap(splitAddress), directives: block };
-    throw caddyfileError(name.position, `"${name.text}" is no site: there is no block behind it`);
+    throw caddyfileError(name.position, `"${name.text}" is not a site because no block follows it`);
   });
 }
 
@@ -79,13 +79,13 @@ function readAddresses(stream: Stream): Word[] {
   let comma: Position | undefined;
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
     if (isBrace(token, '{')) break;
-    if (isBrace(token, '}')) throw caddyfileError(token.position, 'this "}" closes no block');
+    if (isBrace(token, '}')) throw caddyfileError(token.position, 'this "}" has no matching "{"');
     if (addresses.length > 0 && token.startsLine && comma === undefined) break;
     stream.next();
     addresses.push(...splitAddress(asWord(token)));
     comma = token.text.endsWith(',') ? token.position : undefined;
     if (token.text.endsWith('{')) {
-      throw caddyfileError(token.position, `put a space between "${token.text.slice(0, -1)}" and "{"`);
+      throw caddyfileError(token.position, `a space is missing between "${token.text.slice(0, -1)}" and "{"`);
     }
   }
   if (comma !== undefined) throw caddyfileError(comma, 'another site address is expected after this comma');
@@ -96,7 +96,7 @@ function readSite(stream: Stream, isLater: boolean): Directive[] {
   const token = stream.peek();
   if (token === undefined) return [];
   if (isBrace(token, '{')) return readBlock(stream);
-  if (isLater) throw caddyfileError(token.position, 'a file with several sites needs braces around each');
+  if (isLater) throw caddyfileError(token.position, 'each site needs braces if the file has several sites');
   return readDirectives(stream, undefined);
 }
 
@@ -127,7 +127,7 @@ function readDirectives(stream: Stream, open: Position | undefined): Directive[]
   const directives: Directive[] = [];
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
     if (isBrace(token, '}')) {
-      if (open === undefined) throw caddyfileError(token.position, 'this "}" closes no block');
+      if (open === undefined) throw caddyfileError(token.position, 'this "}" has no matching "{"');
       return directives;
     }
     directives.push(readDirective(stream));
@@ -154,6 +154,6 @@ const asWord = ({ text, quote, position }: Token): Word => ({ text, quote, posit
 function readName(stream: Stream): Word {
   const name = asWord(stream.next() as Token);
   if (name.text !== '{' && name.text !== '}') return name;
-  const hint = 'A block opens at the end of a line.';
-  throw caddyfileError(name.position, `a lone "${name.text}" can't be a directive`, hint);
+  const hint = 'Put the opening brace at the end of the line that starts the block.';
+  throw caddyfileError(name.position, `expected a directive, but found "${name.text}"`, hint);
 }

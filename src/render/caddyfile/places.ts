@@ -40,22 +40,22 @@ const folders = {
 
 const instead = {
   sites:
-    'Files are served from below /srv; for folders by host use a map. The folder of a PHP is said by root in the block of php_fastcgi.',
-  certificates: 'Put certificate and key below /srv or /etc/ssl of the node’s Caddy.',
-  authorities: 'Put the certificate below /srv or /etc/ssl of the node’s Caddy.',
+    'Serve files from a directory below /srv. To select the directory by host, use `map`. For PHP, set `root` inside the `php_fastcgi` block.',
+  certificates: "Put the certificate and key below /srv or /etc/ssl in the node's Caddy container.",
+  authorities: "Put the certificate below /srv or /etc/ssl in the node's Caddy container.",
   logs: 'Write to a file below /var/log, or to stdout.',
 };
 
-const OWN_FILES = 'Have a container of the app serve its files, and ask it by reverse_proxy.';
+const OWN_FILES = 'Serve the files from a container of the app and use `reverse_proxy`.';
 
 const isIn = (kind: keyof typeof folders, path: string): boolean =>
   /^[\p{L}\p{N} _.,:+=@~&()'!#%$/-]*$/u.test(path) && folders[kind].test(posix.resolve(WORKING_FOLDER, path));
 
 function checkPath({ text, position }: Word, kind: keyof typeof instead, constants: Constants): void {
-  if (constants.isOwnHost) throw caddyfileError(position, `"${text}" is a path of the node's`, OWN_FILES);
+  if (constants.isOwnHost) throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES);
   const paths = constants.all(text);
   if (paths?.every((path) => isIn(kind, path))) return;
-  const why = paths ? 'is not among the folders for it' : 'is a path that a visitor could choose';
+  const why = paths ? 'is outside the allowed directories' : 'lets a client choose the path';
   throw caddyfileError(position, `"${text}" ${why}`, instead[kind]);
 }
 
@@ -63,7 +63,7 @@ type Check = (line: Directive, constants: Constants) => void;
 
 /** Without a `root` Caddy looks for files in its own folder. */
 export const filesOfNode: Check = ({ name: { text, position } }, { isOwnHost: isOwn }) => {
-  if (isOwn) throw caddyfileError(position, `"${text}" looks for files of the node's`, OWN_FILES);
+  if (isOwn) throw caddyfileError(position, `"${text}" reads files on the node`, OWN_FILES);
 };
 
 /** `[matcher] FOLDER`; with one argument alone that is no matcher. */
@@ -89,7 +89,11 @@ export const ownNameOrFiles: Check = (line, constants) => {
   const [name, ...more] = line.args;
   if (name === undefined || more.length > 0) certificates(line, constants);
   else if (!constants.hosts.includes(name.text)) {
-    throw caddyfileError(name.position, `"${name.text}" is no host of this CADDYFILE`, instead.certificates);
+    throw caddyfileError(
+      name.position,
+      `"${name.text}" is not a host of this CADDYFILE`,
+      instead.certificates,
+    );
   }
 };
 
@@ -103,9 +107,9 @@ const URL_OF = new RegExp(
 /** Below folders of sites: the others hold the node's own. */
 const SOCKET = /^unix(?:\+h2c)?\/(\/.*)$/;
 
-const ASK = 'Ask a container or a host by NAME:PORT; to choose one by the request, use a map.';
-const ASK_OWN = 'Send requests to $CONTAINER, and let that ask others.';
-const FOREIGN = 'is no container of this app on cluster_default';
+const ASK = 'Specify a container or an external host as NAME:PORT. To select one per request, use `map`.';
+const ASK_OWN = 'Send requests to $CONTAINER, and connect to other hosts from that container.';
+const FOREIGN = 'is not a container of this app on the network cluster_default';
 
 /**
  * Whether an address is neither Caddy's own nor one of the ports behind which nodes believe
@@ -131,8 +135,8 @@ function checkHost({ text, position }: Word, form: RegExp, constants: Constants)
   if (all?.every(isKnown)) return;
   if (constants.isOwnHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, ASK_OWN);
   const why = all
-    ? 'is no address of a container or of a host elsewhere'
-    : 'is an address that a visitor could choose';
+    ? 'is not the address of a container or an external host'
+    : 'lets a client choose the address';
   throw caddyfileError(position, `"${text}" ${why}`, ASK);
 }
 
@@ -160,16 +164,22 @@ export const fetched: Check = ({ args }, constants) => {
     if (text === 'none') continue;
     if (isElsewhere(text, URL_OF, constants)) continue;
     if (constants.isOwnHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, ASK_OWN);
-    throw caddyfileError(position, `"${text}" is no URL of a container or of a host elsewhere`, ASK);
+    throw caddyfileError(position, `"${text}" is not the URL of a container or an external host`, ASK);
   }
 };
 
 /** Others than Docker could say that the name of a container is any address. */
 export const otherResolvers: Check = ({ name: { text, position } }, { isOwnHost: isOwn }) => {
-  if (isOwn) throw caddyfileError(position, `"${text}" would have others say where containers are`, ASK_OWN);
+  if (isOwn)
+    throw caddyfileError(position, `"${text}" would let another DNS server resolve container names`, ASK_OWN);
 };
 
 /** It tells of all sites, and of the containers behind them. */
 export const ofAllApps: Check = ({ name: { text, position } }, { isOwnHost: isOwn }) => {
-  if (isOwn) throw caddyfileError(position, `"${text}" tells of all apps`, 'Have the app count by itself.');
+  if (isOwn)
+    throw caddyfileError(
+      position,
+      `"${text}" exposes data about all apps`,
+      'Collect metrics in the app instead.',
+    );
 };

@@ -51,7 +51,10 @@ export function printWord({ text, quote }: Word): string {
     const written = writers[way](text);
     if (written !== undefined) return written;
   }
-  throw new CoveyError('invalid', `CADDYFILE: no kind of quotes can hold ${JSON.stringify(text)}`);
+  throw new CoveyError(
+    'invalid',
+    `CADDYFILE: the text ${JSON.stringify(text)} cannot be quoted in Caddyfile syntax`,
+  );
 }
 
 function isBare(text: string): boolean {

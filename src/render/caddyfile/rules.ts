@@ -17,11 +17,11 @@ export function checkRules(file: Caddyfile): void {
     const position = option?.name.position ?? { line: 1, column: 1 };
     throw caddyfileError(
       position,
-      'global options would be those of all apps',
-      'Remove the block without an address.',
+      'global options are not allowed because they would apply to all apps',
+      'Remove the block that has no site address.',
     );
   }
-  if (file.sites.length === 0) throw caddyfileError({ line: 1, column: 1 }, 'there is no site address');
+  if (file.sites.length === 0) throw caddyfileError({ line: 1, column: 1 }, 'the file has no site address');
   checkAddresses(file);
   checkImports(file);
   const { sites } = withoutSnippets(file);
@@ -29,7 +29,11 @@ export function checkRules(file: Caddyfile): void {
   for (const { directives } of [...file.snippets, ...sites]) {
     for (const { name } of directives) {
       if (name.text === 'bind')
-        throw caddyfileError(name.position, '"bind" is set by the cluster', 'Remove the line.');
+        throw caddyfileError(
+          name.position,
+          '"bind" is not allowed because covey sets it',
+          'Remove the line.',
+        );
     }
     checkWords(directives);
     checkPaths(directives);
@@ -44,13 +48,13 @@ function checkAddresses(file: Caddyfile): void {
       throw caddyfileError(
         address.position,
         'named routes are not supported',
-        'Use a snippet: (name) { … }.',
+        'Define a snippet with `(name) { … }` and import it.',
       );
     }
     const canonical = formatAddress(parseAddress(address));
     const before = seen.get(canonical);
     if (before !== undefined) {
-      throw caddyfileError(address.position, `${canonical} is declared twice, first in line ${before}`);
+      throw caddyfileError(address.position, `${canonical} is declared twice, first on line ${before}`);
     }
     seen.set(canonical, address.position.line);
   }
@@ -70,12 +74,12 @@ function checkWords(directives: readonly Directive[]): void {
 function checkText(text: string, position: Position): void {
   checkWord(text, position);
   if (hasStandIn(text))
-    throw caddyfileError(position, 'here is a character that no text holds (U+FDD0, U+FDD1)');
+    throw caddyfileError(position, 'the reserved characters U+FDD0 and U+FDD1 are not allowed');
   if (text.includes('{$') && !staysOneWord(text)) {
     throw caddyfileError(
       position,
-      `"${text}" could become something else than one word, by the environment of the node's Caddy`,
-      "Write the value out, or let compose fill in a variable of the app's .env.",
+      `"${text}" might not remain a single token after the node's Caddy expands its environment variables`,
+      "Use a literal value, or a Compose variable from the app's .env file.",
     );
   }
 }

@@ -20,7 +20,7 @@ export function expandAll(directives: readonly Directive[], snippets: readonly S
   let length = 0;
   const grow = (by: number, { position }: Word) => {
     length += by;
-    if (length > MOST) throw caddyfileError(position, 'with its snippets in place the file is too long');
+    if (length > MOST) throw caddyfileError(position, 'the file is too long after its snippets are expanded');
   };
   const expanded = (items: readonly Directive[], within: readonly string[]): Directive[] =>
     items.flatMap((item) => {
@@ -39,12 +39,12 @@ export function expandAll(directives: readonly Directive[], snippets: readonly S
 }
 
 function noSnippet(wanted: string, position: Position): Error {
-  const hint = 'Only snippets of the same CADDYFILE can be imported.';
-  return caddyfileError(position, `"import ${wanted}" names no snippet`, hint);
+  const hint = 'Import only snippets that are defined in the same CADDYFILE.';
+  return caddyfileError(position, `"import ${wanted}" refers to an undefined snippet`, hint);
 }
 
 function inCircle(wanted: string, position: Position): Error {
-  return caddyfileError(position, `"import ${wanted}" names no snippet but one that it is a part of`);
+  return caddyfileError(position, `"import ${wanted}" creates an import cycle`);
 }
 
 /** What an `import` has besides the name. */
@@ -75,7 +75,7 @@ function insertedBy({ name, args, block }: Directive, given: Given): readonly Di
   const word = [name, ...args].find(({ text }) => /^\{block\}$|^\{blocks\..*\}$/s.test(text));
   if (word === undefined) return undefined;
   if (args.length > 0 || block !== undefined) {
-    throw caddyfileError(word.position, `"${word.text}" has to be a line of its own`);
+    throw caddyfileError(word.position, `"${word.text}" must be on its own line`);
   }
   given.grow(given.block.length, word);
   if (word.text === '{block}') return given.block;
@@ -111,7 +111,7 @@ function filledWord(word: Word, { args, grow }: Given): Word[] {
     },
   );
   if (/^[{}]$/.test(text) && word.quote === 'none')
-    throw caddyfileError(word.position, `"${word.text}" could become a lone brace`);
+    throw caddyfileError(word.position, `"${word.text}" could expand to a single brace`);
   return [text === word.text ? word : { ...word, text }];
 }
 

@@ -10,8 +10,8 @@ import { served } from './places.ts';
  */
 export function checkVariables({ text, position }: Word): void {
   if (!text.includes('{$')) return;
-  const hint = "Write the value out, or let compose fill in a variable of the app's .env.";
-  throw caddyfileError(position, `"${text}" would show a variable of the node's Caddy, not of the app`, hint);
+  const hint = "Use a literal value, or a Compose variable from the app's .env file.";
+  throw caddyfileError(position, `"${text}" would expose an environment variable of the node's Caddy`, hint);
 }
 
 /** `vars [matcher] NAME VALUE` */
@@ -29,18 +29,19 @@ export function variableOfBlock({ name, args }: Directive, constants: Constants)
 function checkVariable(name: Word, args: readonly Word[], constants: Constants): void {
   if (name.text === 'root') served({ name, args }, constants);
   if (/^(?!covey|fs$)(?:http\.[\w.-]+|[a-z][\w-]*)$/i.test(name.text)) return;
-  const hint = 'Give it a name of letters, digits, "-" and "_".';
-  throw caddyfileError(name.position, `"${name.text}" is no variable for an app to set`, hint);
+  const hint = 'Use letters, digits, "-" and "_". The name "fs" and the prefix "covey" are reserved.';
+  throw caddyfileError(name.position, `"${name.text}" is not an allowed variable name`, hint);
 }
 
 /** A template of one's own for lists of files could read any file. */
 export function noTemplate({ args }: Directive): void {
   const [template] = args;
   if (template === undefined) return;
-  const hint = 'Leave it out: Caddy has a page of its own. Another one can come from a container of the app.';
+  const hint =
+    'Remove the template to use the built-in listing page, or serve the listing from a container of the app.';
   throw caddyfileError(
     template.position,
-    `the template "${template.text}" could read files of the node`,
+    `the template "${template.text}" could read files on the node`,
     hint,
   );
 }
@@ -48,11 +49,21 @@ export function noTemplate({ args }: Directive): void {
 /** Ends of names, such as `.sha256`. */
 export function suffixes({ args }: Directive): void {
   const odd = args.find(({ text }) => !/^\.?[\w.-]+$/.test(text) || text.includes('..'));
-  if (odd) throw caddyfileError(odd.position, `"${odd.text}" is no end of a file's name`, 'Such as: .sha256');
+  if (odd)
+    throw caddyfileError(
+      odd.position,
+      `"${odd.text}" is not a valid file extension`,
+      'Use an extension such as `.sha256`.',
+    );
 }
 
 /** Names of headers, as `FROM>TO` too. */
 export function copied({ name, args }: Directive): void {
   const odd = [name, ...args].find(({ text }) => !/^[\w-]+(?:>[\w-]+)?$/.test(text));
-  if (odd) throw caddyfileError(odd.position, `"${odd.text}" is no name of a header`, 'Such as: Remote-User');
+  if (odd)
+    throw caddyfileError(
+      odd.position,
+      `"${odd.text}" is not a valid header name`,
+      'Use a name such as `Remote-User`.',
+    );
 }

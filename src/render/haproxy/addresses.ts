@@ -4,7 +4,7 @@ import { isOwnHost, plainHost } from '../hosts.ts';
 import { type Line, type Reader, refusal } from './words.ts';
 
 const PUBLISHED =
-  'run it in a container on cluster_default and name that, or have it listen on an address of the network';
+  'run the server in a container on cluster_default and use its name, or make it listen on a network address';
 
 /** Where something leads: a host, and the port if it has one. */
 interface Target {
@@ -16,7 +16,9 @@ interface Target {
 function readTarget(text: string): Target {
   const rest = text.replace(/^(?:(?:tcp|udp)[46]?|ip(?:v[46])?)@/, '');
   if (!/^[\w.:[\]*+-]+$/.test(rest))
-    throw refusal(`leads to "${text}": only addresses and names with a port are possible, and no sockets`);
+    throw refusal(
+      `"${text}" is not an allowed target (use an IP address or a name with a port, not a socket)`,
+    );
   const [, host = rest, port] = /^(.*):([^:\]]*)$/.exec(rest) ?? [];
   return { host: host.replace(/^\[(.*)\]$/, '$1'), port };
 }
@@ -24,10 +26,12 @@ function readTarget(text: string): Target {
 /** A port that is named here, and is none of those behind which the node believes everybody. */
 function openPort(text: string | undefined, to: string): void {
   const port = Number(/^\d{1,5}$/.exec(text ?? '')?.[0] ?? 0);
-  if (port < 1 || port > 65_535) throw refusal(`leads to "${to}": an address needs its port, such as :8080`);
+  if (port < 1 || port > 65_535) throw refusal(`"${to}" needs a valid port, such as :8080`);
   const owner = doorOf(port);
   if (owner !== undefined)
-    throw refusal(`leads to port ${port}, which is the node's own: ${owner}. Give yours another port`);
+    throw refusal(
+      `the target port ${port} is reserved on the node for ${owner}, so the server must use another port`,
+    );
 }
 
 /**
@@ -39,7 +43,7 @@ function assertOutside(text: string, { host, port }: Target, owner: Line['owner'
   const name = /^[*_]/.test(host) ? undefined : plainHost(host);
   const isOwn = name === undefined || isOwnHost(name);
   const isPublished = owner === 'swarm' && /^127\./.test(host);
-  if (isOwn && !isPublished) throw refusal(`leads to "${text}", which is the node itself: ${PUBLISHED}`);
+  if (isOwn && !isPublished) throw refusal(`"${text}" points to the node itself (${PUBLISHED})`);
   openPort(port, text);
 }
 

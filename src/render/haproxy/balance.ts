@@ -55,7 +55,7 @@ const APART = 4;
 export function balancedBackend(app: string): string {
   const name = `${BALANCED}${escaped(app, /[^A-Za-z0-9_.-]/g, ':')}`;
   if (isIdentifier(`${name}-https`)) return name;
-  throw new CoveyError('invalid', `${app}: the name is too long for a backend of HAProxy`);
+  throw new CoveyError('invalid', `The app name ${app} is too long for an HAProxy backend name.`);
 }
 
 /**

@@ -22,15 +22,18 @@ const bind = z.string().superRefine((value, context) => {
 const port = z.preprocess(
   (value) => (typeof value === 'string' && /^\d{1,5}$/.test(value) ? Number(value) : value),
   z
-    .number({ error: 'a port from 1 to 65535 is expected' })
+    .number({ error: 'must be a port from 1 to 65535' })
     .refine(
       (value) => Number.isInteger(value) && value > 0 && value < 65536,
-      'a port from 1 to 65535 is expected',
+      'must be a port from 1 to 65535',
     ),
 );
 const name = z
   .string()
-  .refine(isIdentifier, 'only letters, digits, "-", "_", "." and ":" are possible in a name, 255 at most');
+  .refine(
+    isIdentifier,
+    'a name must have 1 to 255 characters and contain only letters, digits, "-", "_", "." and ":"',
+  );
 // YAML takes a name of digits for a number
 const identifier = z.preprocess((value) => (typeof value === 'number' ? String(value) : value), name);
 
@@ -98,7 +101,7 @@ function readPart(value: unknown, owner: HaproxyOwner): HaproxyPart {
   const parsed = part.safeParse(value ?? {});
   if (!parsed.success) {
     throw invalid(
-      parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'the whole'}: ${message}`),
+      parsed.error.issues.map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`),
     );
   }
   const faults = Object.entries(parsed.data).flatMap(([key, entry]) =>
@@ -117,9 +120,11 @@ function faultsOfBackend(
 ): string[] {
   const faults: string[] = [];
   if (isBuiltIn(key) && !hasCondition(use_backend_option ?? '')) {
-    faults.push(`use_backend_option: without a condition ("if …") it would take all the traffic of ${key}`);
+    faults.push(
+      `use_backend_option: needs a condition ("if …"), or the backend would receive all traffic of ${key}`,
+    );
   }
-  if (owner === 'app' && item.peer_port === undefined) faults.push('peer_port: it is missing');
+  if (owner === 'app' && item.peer_port === undefined) faults.push('peer_port: is required');
   return faults;
 }
 
@@ -137,7 +142,7 @@ export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): Haprox
   const definition = complete(readPart(value, owner));
   const faults = Object.entries(definition).flatMap(([key, { backends }]) =>
     backends.flatMap(({ ct }, index) =>
-      ct === undefined ? [`${key}.backends.${index}.ct: it is missing`] : [],
+      ct === undefined ? [`${key}.backends.${index}.ct: is required`] : [],
     ),
   );
   if (faults.length > 0) throw invalid(faults);
@@ -181,7 +186,7 @@ function joinFrontends(
     return only === undefined ? {} : { frontend: only };
   }
   if (one.mode !== undefined && two.mode !== undefined && one.mode !== two.mode) {
-    throw invalid([`${key}.frontend.mode: one service says ${one.mode}, another ${two.mode}`]);
+    throw invalid([`${key}.frontend.mode: one service sets ${one.mode} and another sets ${two.mode}`]);
   }
   const mode = one.mode ?? two.mode;
   const options = unique([...(one.options ?? []), ...(two.options ?? [])]);
@@ -206,8 +211,8 @@ function complete(merged: HaproxyPart): HaproxyDefinition {
       continue;
     }
     const { mode, bind: binds, options } = given ?? {};
-    if (mode === undefined) throw invalid([`${key}.frontend.mode: it is missing (tcp or http)`]);
-    if (binds === undefined) throw invalid([`${key}.frontend.bind: it is missing, such as ["*:2222"]`]);
+    if (mode === undefined) throw invalid([`${key}.frontend.mode: is required (tcp or http)`]);
+    if (binds === undefined) throw invalid([`${key}.frontend.bind: is required, for example ["*:2222"]`]);
     definition[key] = {
       frontend: { mode, bind: binds, ...(options === undefined ? {} : { options }) },
       backends,

@@ -40,7 +40,7 @@ export function nodeBackend(node: string): string {
   if (!isIdentifier(node)) {
     throw new CoveyError(
       'invalid',
-      `the node name "${shortened(node)}" has characters that HAProxy can't take in a name, or more than 255`,
+      `The node name "${shortened(node)}" is longer than 255 characters or contains characters that HAProxy does not allow.`,
     );
   }
   return `node-${node}`;
@@ -64,7 +64,7 @@ export function hostsOf(owner: string, domains: readonly string[]): string[] {
   for (const host of hosts) {
     // a longer one would be no name, and more than a command of HAProxy's runtime API can hold
     if (/^(\[[0-9a-f:.]+\]|[a-z0-9_.-]+)$/.test(host) && host.length <= 253) continue;
-    throw new CoveyError('invalid', `${owner}: "${shortened(host)}" in domains is no host name`);
+    throw new CoveyError('invalid', `The domain "${shortened(host)}" of ${owner} is not a valid hostname.`);
   }
   return [...new Set(hosts)];
 }

@@ -18,7 +18,7 @@ const TEXT = /\.(?:acl|html?|http|json|list|lst|map|txt)$/;
 export function textFile(path: string): void {
   if (isBelow(path, ERRORS) || (TEXT.test(path) && OWN.some((folder) => isBelow(path, folder)))) return;
   throw refusal(
-    `reads the file "${path}": HAProxy reads such files for apps below ${ERRORS} of its container, where an operator may mount them, and those named .lst, .map, .txt, .http and the like below ${OWN.join(' and ')}`,
+    `the file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below ${ERRORS}, or below ${OWN.join(' or ')} if its name ends in .lst, .map, .txt, .http or similar)`,
   );
 }
 
@@ -26,6 +26,6 @@ export function textFile(path: string): void {
 export function certificateFile(path: string): void {
   if (path === '@system-ca' || CERTIFICATES.some((folder) => isBelow(path, folder))) return;
   throw refusal(
-    `reads the file "${path}": HAProxy reads certificates for apps below /etc/ssl of its container, where an operator may mount them, or below ${CERTIFICATES.filter((folder) => folder !== '/etc/ssl').join(', ')}`,
+    `the certificate file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below /etc/ssl, or below one of ${CERTIFICATES.filter((folder) => folder !== '/etc/ssl').join(', ')})`,
   );
 }

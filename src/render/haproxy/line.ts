@@ -23,11 +23,12 @@ const nodePaths = ['/run/covey', '/var/lib/covey'];
 /** Why this text can't be part of a line; undefined if it can. */
 export function faultOfText(text: string): string | undefined {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
-  if (/[\u0000-\u001f\u007f\u0085\u2028\u2029]/.test(text)) return 'holds a line end or a control character';
+  if (/[\u0000-\u001f\u007f\u0085\u2028\u2029]/.test(text))
+    return 'contains a line break or a control character';
   // quotes and escapes are as good as nothing in the middle of a word
   const path = nodePaths.find((one) => text.replace(/["'\\]/g, '').includes(one));
-  if (path !== undefined) return `names ${path}, which is the node's own`;
-  if (text.trimEnd().endsWith('\\')) return 'ends with a backslash, which would take the next line along';
+  if (path !== undefined) return `refers to ${path}, which is reserved for the node`;
+  if (text.trimEnd().endsWith('\\')) return 'ends with a backslash, which would join it with the next line';
   return undefined;
 }
 
@@ -38,8 +39,8 @@ export function faultOfLine(text: string): string | undefined {
   const first = /^\s*(\S*)/.exec(text)?.[1] ?? '';
   // quotes and escapes (`\x62ackend`) could spell a section's name; `.if` and `.notice` are of the
   // preprocessor
-  if (!/^[A-Za-z][A-Za-z0-9_-]*$/.test(first)) return 'does not begin with a keyword';
-  if (sections.has(first.toLowerCase())) return `begins with "${first}", which opens a section`;
+  if (!/^[A-Za-z][A-Za-z0-9_-]*$/.test(first)) return 'does not start with a keyword';
+  if (sections.has(first.toLowerCase())) return `starts with "${first}", which would open a new section`;
   if (first !== 'bind') return undefined;
   const ranges = readBind(text.trim().slice(first.length));
   return typeof ranges === 'string' ? ranges : undefined;
@@ -93,11 +94,11 @@ export function readBind(text: string): PortRange[] | string {
     if (match === null) return `"${address}" is not of the form [address]:port[-port]`;
     const first = Number(match[2]);
     const last = Number(match[3] ?? match[2]);
-    if (first < 1 || last > 65535 || last < first) return `"${address}" has no usable port`;
+    if (first < 1 || last > 65535 || last < first) return `"${address}" has an invalid port or port range`;
     for (const [port, owner] of nodePorts) {
       // Version 0.2.0 accepted this port, so only new commits are rejected for it, by `judge`.
       if (port === CONSUL_GRPC_PORT && !INCLUDES_LOOPBACK.test(address)) continue;
-      if (port >= first && port <= last) return `port ${port} is taken by the node itself: ${owner}`;
+      if (port >= first && port <= last) return `port ${port} is reserved on the node for ${owner}`;
     }
     ranges.push([first, last]);
   }

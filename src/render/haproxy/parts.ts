@@ -184,6 +184,7 @@ function join(...words: readonly (string | undefined)[]): string {
 /** An IP address as it stands before a port. */
 export function hostOf(address: string, owner: string): string {
   const version = isIP(address);
-  if (version === 0) throw new CoveyError('invalid', `${owner}: "${address}" is no IP address`);
+  if (version === 0)
+    throw new CoveyError('invalid', `The address "${address}" of ${owner} is not a valid IP address.`);
   return version === 6 ? `[${address}]` : address;
 }

@@ -33,18 +33,18 @@ export const options = (entries: Readonly<Record<string, Reader>>): Reader => {
 
 /** How an honest user gets what he is refused. */
 const INSTEAD: readonly (readonly [names: RegExp, what: string])[] = [
-  [/^lua\b/, 'run the program in a container'],
-  [/^(?:add|del|set)-(?:map|acl)$/, 'keep what changes in a stick-table of your own (sc-set-gpt0)'],
-  [/^(?:option )?(?:transparent|http_proxy|dispatch)$/, 'name the servers by "server"'],
-  [/^(?:option )?external-check$/, 'check by "option httpchk" or "option tcp-check"'],
-  [/^stats admin$/, 'an operator tells HAProxy on the node, by /run/covey/haproxy.sock'],
-  [/^peers$/, 'the table of each node is its own'],
-  [/^errorfiles$/, 'name each page by "errorfile"'],
+  [/^lua\b/, 'run the program in a container instead'],
+  [/^(?:add|del|set)-(?:map|acl)$/, 'store changing data in your own stick-table with `sc-set-gpt0`'],
+  [/^(?:option )?(?:transparent|http_proxy|dispatch)$/, 'list the servers in `server` lines'],
+  [/^(?:option )?external-check$/, 'use `option httpchk` or `option tcp-check`'],
+  [/^stats admin$/, 'an operator can control HAProxy through /run/covey/haproxy.sock on the node'],
+  [/^peers$/, 'each node has its own stick-table'],
+  [/^errorfiles$/, 'specify each page with `errorfile`'],
 ];
 
 export function unknown(what: string): Error {
   const [, instead] = INSTEAD.find(([names]) => names.test(what)) ?? [];
-  return refusal(`has "${what}", which is not among what apps may say${instead ? `: ${instead}` : ''}`);
+  return refusal(`"${what}" is unknown or not allowed${instead ? ` (${instead})` : ''}`);
 }
 
 /**

@@ -42,7 +42,7 @@ export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean)
     const refer = (name: string) => {
       if (own === undefined || own.has(name)) return;
       const names = [...own].join(', ');
-      faults.push(`${path}: refers to "${name}", which is no section of its own: ${names}`);
+      faults.push(`${path}: refers to "${name}", which is not one of its own sections (${names})`);
     };
     return attempt(path, text, () => readText(kind, text, { owner, refer, server }));
   };
@@ -56,7 +56,7 @@ export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean)
     // A rule of the shared frontends is there on the master too, at the ports for other nodes.
     const isShared = isBuiltIn(key) && [1080, 1443].includes(peer_port ?? 0);
     if (isWhole && door !== undefined && !isShared && !isBound(peer_port ?? 0))
-      faults.push(`${path}.peer_port: port ${peer_port} is taken by the node itself: ${door}`);
+      faults.push(`${path}.peer_port: port ${peer_port} is reserved on the node for ${door}`);
     // Which container it is shows once all services are joined.
     const at = `${ct ?? 'container'}:${port}`;
     attempt(`${path}.ct`, undefined, () => serverAt(at, owner, false));
@@ -71,7 +71,7 @@ export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean)
     const { bind, options } = frontend ?? {};
     // A swarm key is exempt: a fault would stop it from being served.
     if (owner === 'app' && bindsPort(frontend, CONSUL_GRPC_PORT))
-      faults.push(`${key}.frontend: port ${CONSUL_GRPC_PORT} is taken by the node itself: Consul`);
+      faults.push(`${key}.frontend: port ${CONSUL_GRPC_PORT} is reserved on the node for Consul`);
     return [
       key,
       {

@@ -51,7 +51,7 @@ const COMPARED = /_(?:beg|dir|dom|end|len|reg|sub)$/;
 /** Variables end with what they are of; those of the whole process are shared by all apps. */
 export function ownVariable(name: string): void {
   if (/^(?:sess|txn|req|res|check)\.[\w.]+$/.test(name)) return;
-  throw refusal(`sets "${name}", which other apps see too: take a variable that begins with txn. or sess.`);
+  throw refusal(`the variable "${name}" could be shared with other apps (use the scope txn or sess)`);
 }
 
 /** Where the arguments of `name(…)` end, and what they are, as in HAProxy's `src/arg.c`. */
@@ -92,8 +92,9 @@ function readCall(text: string, start: number, names: (name: string) => boolean,
 }
 
 function unknown(name: string): Error {
-  if (name === 'env') return refusal('reads the environment of HAProxy: write the value itself');
-  return refusal(`asks for "${name}", which is not among what apps may ask HAProxy for`);
+  if (name === 'env')
+    return refusal('reading environment variables of HAProxy is not allowed (use a literal value)');
+  return refusal(`the sample fetch or converter "${name}" is unknown or not allowed`);
 }
 
 /** An expression such as `hdr(host),lower`. @returns where it ends in the text */
@@ -114,7 +115,7 @@ function readConverters(text: string, start: number, line: Line): number {
 }
 
 function assertEnd(text: string, end: number): void {
-  if (end < text.length) throw refusal(`"${text.slice(end)}" does not belong behind "${text.slice(0, end)}"`);
+  if (end < text.length) throw refusal(`unexpected "${text.slice(end)}" after "${text.slice(0, end)}"`);
 }
 
 /** HAProxy takes the next words for converters too, as far as they are some. */
@@ -147,7 +148,7 @@ export const format: Reader = (line) => {
     at += begin.length;
     if (text.charAt(at) !== '[' || /%.*%$/.test(begin)) continue;
     at = readExpression(text, at + 1, line);
-    if (text.charAt(at) !== ']') throw refusal(`"${text}" has a "%[" without its "]"`);
+    if (text.charAt(at) !== ']') throw refusal(`"${text}" has a "%[" that is not closed`);
   }
 };
 
@@ -166,7 +167,9 @@ export const criterion: Reader = (line) => {
     if (flag === '-f') textFile(line.next());
     else if (flag === '-m' || flag === '-u') line.next();
     else if (!['-i', '-n', '-M'].includes(flag))
-      throw refusal(`has "${flag}" where a pattern is expected: write -- before patterns that begin with -`);
+      throw refusal(
+        `expected a pattern, but found "${flag}" (put "--" before a pattern that starts with "-")`,
+      );
   }
   while (line.peek() !== undefined) line.next();
 };
@@ -180,7 +183,7 @@ export const condition: Reader = (line) => {
     if (word !== '{') continue; // the name of an acl, "or", or the sign alone
     const inner: string[] = [];
     while (line.peek() !== undefined && line.peek() !== '}') inner.push(line.next());
-    if (line.next() !== '}') throw refusal('has a condition whose "{" is not closed');
+    if (line.next() !== '}') throw refusal('a "{" in the condition is not closed');
     criterion(lineOf(inner, line));
   }
 };

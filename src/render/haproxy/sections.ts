@@ -68,7 +68,8 @@ export function frontendName(key: string, swarm: boolean): string {
  */
 export function backendName(key: string, { name, ct }: HaproxyBackend, swarm: boolean): string {
   const own = name ?? ct;
-  if (own === undefined) throw new CoveyError('invalid', `HAPROXY ${key}: a backend has neither name nor ct`);
+  if (own === undefined)
+    throw new CoveyError('invalid', `HAPROXY ${key}: a backend needs either "name" or "ct"`);
   if (isBuiltIn(key)) return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${own}`;
   return `${swarm ? 'swarm-' : ''}backend-${own}`;
 }

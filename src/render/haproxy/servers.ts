@@ -42,7 +42,9 @@ function asksNode(ways: string): boolean {
   const all = ways.split(',');
   const other = all.find((way) => !['last', 'libc', 'none', ''].includes(way));
   if (other !== undefined)
-    throw refusal(`begins with the address "${other}" for a name: write the address in place of the name`);
+    throw refusal(
+      `init-addr cannot use the fixed address "${other}" (put the address in place of the server's hostname)`,
+    );
   return all.includes('libc');
 }
 
@@ -59,8 +61,7 @@ function readServer(line: Line): boolean {
     else if (name === 'init-addr') isResolved = asksNode(line.next()) || isResolved;
     else {
       const read = SERVER.get(name);
-      if (read === undefined)
-        throw refusal(`says "${said}" of a server, which is not among what apps may say`);
+      if (read === undefined) throw refusal(`the server option "${said}" is unknown or not allowed`);
       read(line);
     }
   }
@@ -75,7 +76,7 @@ export const serverOptions: Reader = (line) => {
   if (!readServer(line)) return;
   if (line.server === undefined)
     throw refusal(
-      'has others than covey look up where containers are: say resolvers and init-addr in server_option, or of a server of its own',
+      'would let another resolver look up container names (set `resolvers` and `init-addr` in `server_option` or on a `server` line)',
     );
   serverAt(line.server, line.owner, true);
 };
@@ -108,7 +109,7 @@ export const bind: Reader = (line) => {
   while (line.peek() !== undefined) {
     const name = line.next();
     const read = BIND.get(name);
-    if (read === undefined) throw refusal(`says "${name}" of a bind, which is not among what apps may say`);
+    if (read === undefined) throw refusal(`the bind option "${name}" is unknown or not allowed`);
     read(line);
   }
 };

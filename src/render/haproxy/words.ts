@@ -33,24 +33,24 @@ export function readWords(text: string): string[] {
       word = undefined;
     } else if (quote === '"' && sign === '$') {
       throw refusal(
-        'reads the environment of HAProxy by "$…": write the value itself, which compose fills in, or \\$ for the sign',
+        'reading environment variables of HAProxy with "$…" is not allowed (use a literal value, a Compose variable, or \\$ for a dollar sign)',
       );
     } else {
       add(sign);
     }
   }
-  if (quote !== '') throw refusal(`has a ${quote} that is not closed`);
+  if (quote !== '') throw refusal(`a quote (${quote}) is not closed`);
   return word === undefined ? words : [...words, word];
 }
 
 /** How many characters behind a backslash belong to it, and what is meant. */
 function readEscape(rest: string, quote: string): [length: number, meant: string] {
   const next = rest.charAt(0);
-  if (next === '') throw refusal('ends with a backslash, which would take the next line along');
+  if (next === '') throw refusal('ends with a backslash, which would join it with the next line');
   if (next === 'x') {
     const code = Number.parseInt(/^x([0-9a-f]{2})/i.exec(rest)?.[1] ?? '', 16);
     if (code > 0 && code < 128) return [3, String.fromCharCode(code)];
-    throw refusal(`has \\${rest.slice(0, 3)}: two digits from \\x01 to \\x7f are expected`);
+    throw refusal(`the escape \\${rest.slice(0, 3)} is not valid (expected \\x01 to \\x7f)`);
   }
   if (SIGNS[next] !== undefined) return [1, SIGNS[next]];
   if (' \\#"\''.includes(next) || (next === '$' && quote === '"')) return [1, next];

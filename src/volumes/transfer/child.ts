@@ -96,13 +96,9 @@ function check(
   const said = lastLines(`${result.stderr ?? ''}`);
   const isFull = /no space left on device|disk quota exceeded/i.test(said);
   if (isFull && result.exitCode !== 0 && !result.isCanceled) {
-    throw new CoveyError(
-      'refused',
-      withOutput(`The disk of the volume store is full, so ${label} failed.`, said),
-      {
-        hint: 'Make room there, for example by removing old snapshots, and give the command again.',
-      },
-    );
+    throw new CoveyError('refused', withOutput(`The volume store is full, so \`${label}\` failed.`, said), {
+      hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/disk-space.md.',
+    });
   }
   assertEndedWell(result, { file: 'btrfs', label, signal });
 }

@@ -42,14 +42,14 @@ sub heard {
     my $line = '';
     while ($line !~ /\n\z/) {
         # Who has started this is gone.
-        sysread($control, $line, 65536, length $line) or fail(FAILED, 'nobody asks for this any more');
+        sysread($control, $line, 65536, length $line) or fail(FAILED, 'the peer that started this transfer has exited');
     }
     return $line;
 }
 
 sub report {
     my ($line) = @_;
-    syswrite($control, "$line\n") or fail(FAILED, 'nobody asks for this any more');
+    syswrite($control, "$line\n") or fail(FAILED, 'the peer that started this transfer has exited');
 }
 
 my $job = decode_json(heard());
@@ -70,7 +70,7 @@ sub certificates {
 sub why {
     my @said;
     while (my $code = Net::SSLeay::ERR_get_error()) { push @said, Net::SSLeay::ERR_error_string($code) }
-    return @said ? join('; ', @said) : $! || 'the connection ended';
+    return @said ? join('; ', @said) : $! || 'the connection was closed';
 }
 
 sub context {
@@ -83,7 +83,7 @@ sub context {
     Net::SSLeay::BIO_write($bio, $job->{key});
     my $key = Net::SSLeay::PEM_read_bio_PrivateKey($bio);
     ($own && $key && Net::SSLeay::CTX_use_certificate($context, $own) && Net::SSLeay::CTX_use_PrivateKey($context, $key))
-        or fail(FAILED, "the certificate of this node can't be used: " . why());
+        or fail(FAILED, "cannot use the certificate of this node: " . why());
     Net::SSLeay::CTX_set_verify($context,
         Net::SSLeay::VERIFY_PEER() | Net::SSLeay::VERIFY_FAIL_IF_NO_PEER_CERT(), undef);
     return $context;
@@ -97,7 +97,7 @@ sub check {
         (Net::SSLeay::NID_commonName(), Net::SSLeay::NID_organizationalUnitName());
     s/\0\z// for $name, $role;
     return if $name eq $other && $role eq 'peer';
-    fail(FAILED, qq(the other end is "$name" ($role) by its certificate, not the node "$other"));
+    fail(FAILED, qq(expected the certificate of node "$other", but received that of "$name" ($role)));
 }
 
 my ($socket, $tls);
@@ -113,7 +113,7 @@ sub patience {
 sub connected {
     if ($job->{ticket}) {
         $socket = IO::Socket::IP->new(PeerHost => $job->{host}, PeerPort => $job->{port}, Timeout => 3)
-            or fail(CUT, "can't connect to $other ($job->{host}, port $job->{port}): $@");
+            or fail(CUT, "cannot connect to $other ($job->{host}, port $job->{port}): $@");
         $socket->blocking(1);
         $socket->setsockopt(IPPROTO_TCP, TCP_NODELAY, 1);
         # At the end this only waits. Then it is the kernel that finds, within 30 s, that the way to
@@ -134,7 +134,7 @@ sub connected {
         my $answer = '';
         while (length($answer) < 3) {
             my $got = sysread($socket, $answer, 3 - length $answer, length $answer);
-            fail(CUT, "$other does not take this connection; does something between the nodes let only TLS pass?")
+            fail(CUT, "$other did not accept the connection, possibly because a firewall between the nodes allows only TLS")
                 if !$got;
         }
     }
@@ -143,7 +143,7 @@ sub connected {
     my $made = $job->{ticket} ? Net::SSLeay::connect($tls) : Net::SSLeay::accept($tls);
     # Unless it is for a certificate, the connection broke off.
     my $is_trusted = Net::SSLeay::get_verify_result($tls) == Net::SSLeay::X509_V_OK();
-    fail($is_trusted ? CUT : FAILED, "no TLS with $other: " . why()) if $made != 1;
+    fail($is_trusted ? CUT : FAILED, "the TLS handshake with $other failed: " . why()) if $made != 1;
     check($tls);
     patience($job->{idle});
 }
@@ -151,7 +151,7 @@ sub connected {
 sub put {
     my ($type, $bytes) = @_;
     my $frame = pack('CN', $type, length $bytes) . $bytes;
-    fail(CUT, "the connection with $other broke off: " . why())
+    fail(CUT, "lost the connection to $other: " . why())
         if Net::SSLeay::write($tls, $frame) != length $frame;
 }
 
@@ -211,7 +211,7 @@ sub send_packed {
     }
     my $fed = readline($counted);
     waitpid($feeder, 0);
-    fail(FAILED, 'zstd failed; is it installed on this node?') if $? != 0 || !defined $fed;
+    fail(FAILED, 'zstd failed or is not installed on this node') if $? != 0 || !defined $fed;
     chomp $fed;
     put(UNPACKED, $fed);
     return ($fed + 0, $crossed);
@@ -221,7 +221,7 @@ sub send_packed {
 # as that or the tickets of TLS, takes back what is still on its way.
 sub await_end {
     Net::SSLeay::read($tls, 1);
-    fail(CUT, "the connection with $other broke off at its end: " . why())
+    fail(CUT, "lost the connection to $other at the end of the transfer: " . why())
         if !(Net::SSLeay::get_shutdown($tls) & Net::SSLeay::RECEIVED_SHUTDOWN());
 }
 
@@ -234,7 +234,7 @@ sub send_all {
     report('0 0');
     for (;;) {
         await_input($control);
-        my ($way, $size) = heard() =~ /^(plain|packed|quick) (\d+)$/ or fail(FAILED, 'asked for what it does not know');
+        my ($way, $size) = heard() =~ /^(plain|packed|quick) (\d+)$/ or fail(FAILED, 'received an unknown command from the peer');
         ($sent, $crossed) = $way eq 'plain' ? send_plain($size) : send_packed($size, $LEVELS{$way});
         $total += $sent;
         last if $sent < $size;
@@ -267,8 +267,8 @@ sub take {
         my $bytes = Net::SSLeay::read($tls, 16384);
         if (!defined $bytes || $bytes eq '') {
             my $silent = $!{EAGAIN} && !(Net::SSLeay::get_shutdown($tls) & Net::SSLeay::RECEIVED_SHUTDOWN());
-            fail(SILENT, "$other said nothing for $job->{idle} s") if $silent;
-            fail(CUT, "the connection with $other broke off: " . why());
+            fail(SILENT, "$other sent nothing for $job->{idle} s") if $silent;
+            fail(CUT, "lost the connection to $other: " . why());
         }
         $come .= $bytes;
     }
@@ -279,7 +279,7 @@ sub receive_all {
     my ($total, $zstd) = (0);
     for (;;) {
         my ($type, $length) = unpack('CN', take(5));
-        fail(FAILED, "$other sent a frame of $length bytes") if $length > PIECE;
+        fail(FAILED, "$other sent an oversized frame of $length bytes") if $length > PIECE;
         my $bytes = take($length);
         if ($type == DATA) {
             write_all(*STDOUT, $bytes) or fail(CUT, "btrfs receive: $!");
@@ -288,14 +288,14 @@ sub receive_all {
             if (!$zstd) { open($zstd, '|-', 'zstd', '-d', '-q', '-c') or fail(FAILED, "zstd is not installed on this node: $!") }
             write_all($zstd, $bytes) or fail(CUT, "zstd: $!");
         } elsif ($type == UNPACKED) {
-            ($zstd && close $zstd) or fail(CUT, 'zstd could not unpack what came');
+            ($zstd && close $zstd) or fail(CUT, 'zstd could not decompress the received data');
             undef $zstd;
             $total += $bytes;
         } elsif ($type == LAST) {
-            fail(FAILED, "of $bytes bytes $total came") if $bytes != $total;
+            fail(FAILED, "received $total of $bytes bytes") if $bytes != $total;
             last;
         } elsif ($type != PING) {
-            fail(FAILED, "$other sent a frame of type $type");
+            fail(FAILED, "$other sent a frame of unknown type $type");
         }
     }
     await_end();

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { abortError, baseEnvironment, lastLines } from '../../command.ts';
 import { CoveyError } from '../../errors.ts';
+import { joinSentences } from '../../output-block.ts';
 import type { Pace } from './pace.ts';
 import { createJudge } from './packing.ts';
 
@@ -112,9 +113,13 @@ function start(
   });
   child.on('error', () => undefined); // told here, or by how it ends; unheard it would end the peer
   if (child.stdio === undefined) {
-    throw new CoveyError('unavailable', 'This node has too many files open to start perl', {
-      hint: 'See what holds them, and whether the limit of the peer (ulimit -n) is very low.',
-    });
+    throw new CoveyError(
+      'unavailable',
+      'Cannot start perl for the transfer: too many files are open on this node.',
+      {
+        hint: 'Check which process has them open, and whether the limit of the peer (`ulimit -n`) is too low.',
+      },
+    );
   }
   const control = child.stdio[3] as Duplex;
   const lines = createInterface({ input: control });
@@ -161,21 +166,27 @@ function start(
 
 /** Why crossing.pl ended, by its exit status and what it said. Exported for its test. */
 export function failure(status: number | null, said: string, other: string): CoveyError {
-  if (status === CUT) return new CoveyError('unavailable', `The data's connection failed: ${said}`);
+  if (status === CUT)
+    return new CoveyError('unavailable', joinSentences([`The data channel of the transfer failed: ${said}`]));
   if (status === SILENT) {
-    return new CoveyError('timeout', `The data's connection was silent: ${said}`, {
-      hint: 'See whether both nodes are up and reach each other, then try again.',
+    return new CoveyError('timeout', joinSentences([`The data channel of the transfer timed out: ${said}`]), {
+      hint: 'Check that both nodes are up and can reach each other, then try again.',
     });
   }
   if (said.includes("Can't locate Net/SSLeay")) return withoutPerl();
-  const why = said || `crossing.pl ended with ${status ?? 'a signal'}`;
-  return new CoveyError('failed', `The data did not cross between this node and ${other}: ${why}`);
+  const why =
+    said ||
+    (status === null ? 'crossing.pl was killed by a signal' : `crossing.pl exited with status ${status}`);
+  return new CoveyError(
+    'failed',
+    joinSentences([`Cannot transfer the data between this node and ${other}: ${why}`]),
+  );
 }
 
 /** Not `unavailable`, which both ends keep to themselves for a while: the other may know better. */
 function withoutPerl(): CoveyError {
-  return new CoveyError('refused', 'Perl with Net::SSLeay is not installed on this node', {
-    hint: 'Install it (Debian: libnet-ssleay-perl), or use the image of the peer, which has it.',
+  return new CoveyError('refused', 'Perl with Net::SSLeay is not installed on this node.', {
+    hint: "Install it (the Debian package is libnet-ssleay-perl), or use the peer's Docker image, which includes it.",
   });
 }
 

@@ -40,7 +40,7 @@ export async function sendResumably({
       if (signal?.aborted) throw thrown;
       log.warn(
         { err: asCoveyError(thrown), snapshot },
-        'Sent in one piece, since no parts could be made of it',
+        `Sending snapshot ${snapshot} in one piece because it could not be split into parts`,
       );
       return;
     }
@@ -62,7 +62,10 @@ export async function sendResumably({
       // A lost connection, a full disk or a refusal is no fault of the parts. And one that got
       // further leaves the rest to the next try.
       if (error.code !== 'failed' || !isOfParts || events.has('landed')) throw error;
-      log.warn({ err: error, snapshot }, 'Sent from the start, since it does not go on from a part');
+      log.warn(
+        { err: error, snapshot },
+        `Sending snapshot ${snapshot} from the start because the transfer could not be resumed`,
+      );
       await clearParts(options, await all());
       return sendVolume(options);
     }

@@ -38,7 +38,7 @@ export function messageFrame(message: object): Buffer {
   if (body.length > MAX_MESSAGE_BYTES) {
     throw new CoveyError(
       'invalid',
-      `A message of ${body.length} bytes is too long, the limit is ${MAX_MESSAGE_BYTES}`,
+      `A transfer message of ${body.length} bytes exceeds the limit of ${MAX_MESSAGE_BYTES} bytes.`,
     );
   }
   return Buffer.concat([frameHeader(frameType.message, body.length), body]);
@@ -107,15 +107,19 @@ function checkHeader(type: number, length: number): void {
   };
   const most = limit[type];
   if (most !== undefined && length <= most) return;
-  throw new CoveyError('invalid', `A frame of type ${type} with ${length} bytes is not one of a transfer`, {
-    hint: 'The other peer may run another version of covey.',
-  });
+  throw new CoveyError(
+    'invalid',
+    `Received an invalid transfer frame of type ${type} with ${length} bytes.`,
+    {
+      hint: 'Check whether the other node runs a different version of covey.',
+    },
+  );
 }
 
 function parseJson(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString('utf8'));
   } catch (cause) {
-    throw new CoveyError('invalid', 'A message of a transfer is not JSON', { cause });
+    throw new CoveyError('invalid', 'Received a transfer message that is not valid JSON.', { cause });
   }
 }

@@ -108,7 +108,7 @@ export function createLink(
   });
 
   function take(chunk: Buffer): void {
-    if (!sink) throw new CoveyError('invalid', `${other} sends data that nobody asked for`);
+    if (!sink) throw new CoveyError('invalid', `${other} sent data that was not requested.`);
     bytesReceived += chunk.length;
     // Whose end it is, its owner knows and says better.
     if (sink.destroyed) return;
@@ -127,10 +127,10 @@ export function createLink(
     }
   });
   const lost = (why: string, cause?: unknown) =>
-    breakOff(new CoveyError('unavailable', `The connection with ${other} ${why}`, { cause }));
+    breakOff(new CoveyError('unavailable', `The connection to ${other} ${why}.`, { cause }));
   socket.on('error', (error) => lost(`failed: ${error.message}`, error));
-  socket.on('end', () => lost('ended in the middle of a transfer'));
-  socket.on('close', () => lost('was cut in the middle of a transfer'));
+  socket.on('end', () => lost('was closed during a transfer'));
+  socket.on('close', () => lost('was lost during a transfer'));
 
   const onCallerAbort = () => {
     if (options.signal) breakOff(abortError(options.signal, `The transfer with ${other}`));
@@ -142,9 +142,13 @@ export function createLink(
     const silence = Date.now() - heard;
     if (silence > times.idle) {
       breakOff(
-        new CoveyError('timeout', `${other} said nothing for ${(silence / 1000).toFixed(1)} s`, {
-          hint: 'See whether it is up and the nodes reach each other, then try again.',
-        }),
+        new CoveyError(
+          'timeout',
+          `The transfer timed out: ${other} sent nothing for ${(silence / 1000).toFixed(1)} s.`,
+          {
+            hint: 'Check that both nodes are up and can reach each other, then try again.',
+          },
+        ),
       );
     } else if (!signal.aborted && !socket.writableNeedDrain) {
       socket.write(pingFrame());
@@ -199,7 +203,10 @@ export function createLink(
       sink = undefined;
       inbox.set(inbox.get().slice(1));
       if (message.kind === kind) return message as MessageOf<K>;
-      throw new CoveyError('invalid', `${other} sent "${message.kind}" where "${kind}" was expected`);
+      throw new CoveyError(
+        'invalid',
+        `${other} sent the transfer message "${message.kind}" instead of "${kind}".`,
+      );
     },
 
     sendAll: (source, onBytes, packs = false) => sendFrames(socket, source, { signal, pace, packs, onBytes }),

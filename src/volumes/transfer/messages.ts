@@ -142,8 +142,8 @@ const MAX_TEXT = 4_000;
 export function readMessage(json: unknown): Message {
   const result = message.safeParse(json);
   if (result.success) return result.data;
-  throw new CoveyError('invalid', `A message of a transfer is malformed: ${z.prettifyError(result.error)}`, {
-    hint: 'The other peer may run another version of covey.',
+  throw new CoveyError('invalid', `Received a malformed transfer message: ${z.prettifyError(result.error)}`, {
+    hint: 'Check whether the other node runs a different version of covey.',
   });
 }
 

@@ -22,7 +22,7 @@ export function unpack(packed: Buffer): Buffer {
   try {
     return zlib.zstdDecompressSync(packed, { maxOutputLength: MAX_DATA_BYTES });
   } catch (cause) {
-    throw new CoveyError('invalid', 'A packed part of a stream can not be unpacked', { cause });
+    throw new CoveyError('invalid', 'Cannot decompress a part of the transferred data.', { cause });
   }
 }
 

@@ -92,7 +92,10 @@ export async function makeParts(
     // By such an identity the other node would take the part for the whole. BTRFS gives none to
     // what can be written to.
     if ((await showSubvolume(part, { signal })).receivedUuid !== null)
-      throw new CoveyError('failed', `${name} has the identity of another snapshot`);
+      throw new CoveyError(
+        'failed',
+        `The partial snapshot ${name} has the received UUID of another snapshot.`,
+      );
     from = part;
   }
 }
@@ -121,7 +124,10 @@ export async function clearParts(
   for (const { name, kind } of snapshots) {
     if (kind !== 'part' || deps.pins.isPinned(name)) continue;
     await deps.store.removeSnapshot(name).catch((thrown: unknown) => {
-      deps.log.warn({ err: asCoveyError(thrown), snapshot: name }, 'A part of a first copy stays for now');
+      deps.log.warn(
+        { err: asCoveyError(thrown), snapshot: name },
+        `Cannot delete the partial snapshot ${name}; a later purge will delete it`,
+      );
     });
   }
 }

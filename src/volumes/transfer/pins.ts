@@ -44,7 +44,10 @@ export async function openPins(folder: string, logger: Pick<Logger, 'error'>): P
   const file = await openStateFile(path.join(folder, 'pins.json'), {
     schema: stored,
     empty: {},
-    loss: mayBeLost(logger, 'nothing of a replicated volume is purged until it was sent once more'),
+    loss: mayBeLost(
+      logger,
+      'the snapshots of each replicated volume will not be purged until it has been replicated again',
+    ),
   });
   const pinned = file.value;
   const held = new Map<string, number>();

@@ -67,14 +67,14 @@ export type ReceiveVolume = (
 export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
   const { store, pins, guard, admit, log, times, keys } = deps;
   for (const { leftover, error } of await sweepStaging(store)) {
-    if (error) log.warn({ leftover, err: error }, 'What a transfer that broke off has left stays');
-    else log.info({ leftover }, 'Removed a transfer that broke off');
+    if (error) log.warn({ leftover, err: error }, 'Cannot remove the leftovers of an interrupted transfer');
+    else log.info({ leftover }, 'Removed the leftovers of an interrupted transfer');
   }
   const increments = await findsParents(store);
   if (!increments) {
     log.warn(
       { store: store.root },
-      'Volumes are received as full copies only: the store is a plain folder of a BTRFS filesystem, mounted here. Make it a subvolume',
+      'This node can receive volumes only as full copies, because the volume store is mounted from a plain BTRFS directory. Make the store a subvolume.',
     );
   }
   const newest = await newestToReceive();
@@ -84,14 +84,14 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     const link = createLink(socket, { other: caller.name, signal, times });
     try {
       if (caller.role !== 'peer') {
-        throw new CoveyError('denied', `${caller.name} (${caller.role}) may not send volumes`, {
-          hint: 'It takes a certificate with the role peer.',
+        throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to send volumes.`, {
+          hint: 'Use a certificate with the role peer.',
         });
       }
       const hello = await link.receive('hello');
       const { app, fence, operation, volume, snapshot } = hello;
       if (assertSnapshotName(snapshot).volume !== volume) {
-        throw new CoveyError('invalid', `${snapshot} is no snapshot of the volume ${volume}`);
+        throw new CoveyError('invalid', `Snapshot ${snapshot} does not belong to volume ${volume}.`);
       }
       const admitted = () => admit({ app, fence, operation, volume, snapshot, from: caller.name });
       await admitted();
@@ -147,7 +147,10 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     if (!passing) await pins.add(snapshot, from);
     link.send({ kind: 'verdict', landed: snapshot, identity });
     const settled = await link.receive('settled').catch((error: unknown) => {
-      log.warn({ err: error, snapshot, from }, 'Received whole, but the sender may not know it');
+      log.warn(
+        { err: error, snapshot, from },
+        `Received snapshot ${snapshot} completely, but ${from} did not confirm the end of the transfer`,
+      );
     });
     if (settled && !passing) await pins.settle(snapshot, from);
     return { snapshot, from, bytes, parent };
@@ -163,9 +166,13 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     const namesake = all.find(({ name }) => name === snapshot);
     if (namesake) {
       if (whole.includes(namesake) && withIdentity([namesake], identity)) return true;
-      throw new CoveyError('conflict', `${snapshot} is there with another content`, {
-        hint: 'Look at it, and remove it if it is not needed; or send another snapshot.',
-      });
+      throw new CoveyError(
+        'conflict',
+        `Snapshot ${snapshot} already exists on the receiving node with different content.`,
+        {
+          hint: 'Inspect that snapshot and delete it if you do not need its data, or send a different snapshot.',
+        },
+      );
     }
     // Parts are in `whole` as what increments start from; no state is made of one.
     const alike = withIdentity(
@@ -242,7 +249,7 @@ async function feed(
   const child = startReceive(folder, signal);
   const into = setsNoCopy ? withoutCopyOnWrite(folder, child.stream, signal) : child.stream;
   const early = child.done.then(() => {
-    throw new CoveyError('failed', 'btrfs receive ended before the stream did');
+    throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
   });
   // The beginning of a stream that is held back for a moment has to be seen here.
   const invitation = setsNoCopy ? undefined : beside?.invite(signal);
@@ -269,7 +276,7 @@ async function feed(
     if (bytes !== came) {
       throw new CoveyError(
         'failed',
-        `A part of the stream was lost: ${bytes} bytes were sent, but ${came} came`,
+        `Part of the stream was lost: ${bytes} bytes were sent, but ${came} were received.`,
       );
     }
     into.end();

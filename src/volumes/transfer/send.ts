@@ -96,11 +96,18 @@ async function converse(
 ): Promise<Sent | { send: () => Promise<Sent> }> {
   const { store, pins, to, signal, meter, inParts } = options;
   const snapshot = all.find(({ name }) => name === options.snapshot);
-  if (!snapshot) throw new CoveyError('not-found', `There is no snapshot ${options.snapshot} on this node`);
-  if (!snapshot.subvolume.readonly) {
-    throw new CoveyError('conflict', `${options.snapshot} is writable, so it is no finished snapshot`, {
-      hint: 'It may be what a broken transfer left behind. Send another one.',
+  if (!snapshot)
+    throw new CoveyError('not-found', `Snapshot ${options.snapshot} does not exist on this node.`, {
+      hint: 'Run `covey snapshots APP` to list the snapshots on each node.',
     });
+  if (!snapshot.subvolume.readonly) {
+    throw new CoveyError(
+      'conflict',
+      `Snapshot ${options.snapshot} is writable, so it may be incomplete and cannot be sent.`,
+      {
+        hint: 'Use a different snapshot. An interrupted transfer may have left this one behind.',
+      },
+    );
   }
   const offered = candidates(await untouched(all, signal), snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
@@ -133,7 +140,10 @@ async function converse(
     const answer = await link.receive('answer');
     const { have, parent, stream: version = 1, unpacks = false, ticket } = answer;
     if (parent !== null && !offered.some(({ name }) => name === parent)) {
-      throw new CoveyError('invalid', `${to} asks for an increment from ${parent}, which was not offered`);
+      throw new CoveyError(
+        'invalid',
+        `${to} requested an incremental transfer from snapshot ${parent}, which this node did not offer.`,
+      );
     }
     if (!have) {
       const since = all.find(({ name }) => name === parent) ?? null;
@@ -168,7 +178,7 @@ async function converse(
     if (verdict.landed !== snapshot.name || verdict.identity !== identity) {
       throw new CoveyError(
         'failed',
-        `${to} has ${verdict.landed} (${verdict.identity}) instead of ${snapshot.name}`,
+        `${to} confirmed snapshot ${verdict.landed} (${verdict.identity}) instead of ${snapshot.name}.`,
       );
     }
     // First here, then there: at every moment one state is pinned on both sides.
@@ -208,7 +218,7 @@ async function cutsOf(
     signal.throwIfAborted();
     log.warn(
       { err: asCoveyError(thrown), snapshot },
-      'Sent in one piece, since it is not known how to part it',
+      `Sending snapshot ${snapshot} in one piece because its split points could not be determined`,
     );
     return [];
   }

@@ -33,7 +33,7 @@ export async function openStaging(store: Place): Promise<Staging> {
       if (entry === undefined || entries.length > 1) {
         throw new CoveyError(
           'failed',
-          `The stream for ${name} held ${entries.length} snapshots instead of one`,
+          `The stream for snapshot ${name} contained ${entries.length} snapshots instead of one.`,
         );
       }
       const received = path.join(folder, entry);
@@ -41,7 +41,7 @@ export async function openStaging(store: Place): Promise<Staging> {
       if (!readonly || receivedUuid !== identity) {
         throw new CoveyError(
           'failed',
-          `What came for ${name} is ${receivedUuid ?? 'not whole'}, but ${identity} was announced`,
+          `The data received for snapshot ${name} ${receivedUuid === null ? 'is incomplete' : `has the UUID ${receivedUuid}`}, but the sender announced the UUID ${identity}.`,
         );
       }
       // A read-only subvolume can't be moved to another folder, and its snapshot keeps the received

@@ -34,4 +34,4 @@ export function readChangedAt(head: Buffer): number | undefined {
 }
 
 export const unknownHead = () =>
-  new CoveyError('failed', 'The stream of btrfs send does not begin with a snapshot');
+  new CoveyError('failed', 'The output of `btrfs send` does not start with a snapshot.');

@@ -68,11 +68,11 @@ describe('claims', () => {
     expect(await one.claim('bare')).toMatchObject({ state: 'mine' });
     await expect(two.finish('bare', 'done')).rejects.toMatchObject({
       code: 'conflict',
-      message: "event bare is not node2's to finish: it is running on node1",
+      message: 'node2 cannot finish Consul event bare: its state is running on node1.',
     });
     await expect(two.finish('never', 'done')).rejects.toMatchObject({
       code: 'conflict',
-      message: "event never is not node2's to finish: nobody has claimed it",
+      message: 'node2 cannot finish Consul event never: no node has claimed it.',
     });
     await one.finish('bare', 'done');
   });

@@ -128,7 +128,7 @@ it('a cluster is closed node by node, and takes each write', async () => {
     await expect(createKv(stranger).list('app/')).rejects.toMatchObject({ code: 'denied' });
     await expect(createMembers(stranger).list()).rejects.toMatchObject({
       code: 'denied',
-      message: expect.stringContaining('shows no member, not even itself'),
+      message: expect.stringContaining('returned an empty member list'),
     });
     stranger.close();
   }

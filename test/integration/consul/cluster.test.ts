@@ -119,7 +119,7 @@ describe('access control', () => {
       await expect(place.put(key, '2')).rejects.toMatchObject({ code: 'denied' });
     await expect(openPlace(program, 'mine', signal)).rejects.toMatchObject({
       code: 'denied',
-      message: expect.stringContaining('covey may make no token for Consul'),
+      message: expect.stringContaining('Cannot create a Consul token'),
     });
     program.close();
     client.close();
@@ -127,7 +127,7 @@ describe('access control', () => {
     await expect(createKv(consul.client).put('app/foo', '2')).rejects.toMatchObject({ code: 'denied' });
     await expect(createKv(consul.client).get('app/v1+2')).rejects.toMatchObject({
       code: 'denied',
-      message: `Consul at 127.0.0.1:${consul.port} denies reading app/v1+2`,
+      message: `Consul at 127.0.0.1:${consul.port} denied read access to app/v1+2.`,
     });
     const wrong = createConsulClient({ host: consul.host, port: consul.port, token: 'a-wrong-one' });
     const error: unknown = await createKv(wrong)

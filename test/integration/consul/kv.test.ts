@@ -41,7 +41,7 @@ describe('get, put, list and remove', () => {
   it.each(['', '/app'])('refuses the key "%s"', async (key) => {
     await expect(kv.put(key, 'x')).rejects.toMatchObject({
       code: 'invalid',
-      message: `not a key of Consul's store: "${key}"`,
+      message: `"${key}" is not a valid Consul key: it is empty or starts with "/".`,
     });
   });
 });
@@ -84,7 +84,7 @@ describe('transactions', () => {
     const ops = Array.from({ length: 65 }, (_, i) => ({ op: 'set' as const, key: `many/${i}`, value: '' }));
     await expect(kv.transaction(ops)).rejects.toMatchObject({
       code: 'invalid',
-      message: 'a Consul transaction takes 1 to 64 operations, not 65',
+      message: 'A Consul transaction must have 1 to 64 operations, not 65.',
     });
   });
 });
@@ -149,7 +149,7 @@ describe('watch', () => {
     await until(() => errors.length > 1);
     expect(errors.at(-1)).toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining('is not reachable'),
+      message: expect.stringContaining('is unreachable'),
     });
     await consul.start();
     await until(() => recovered > 0);
@@ -164,7 +164,7 @@ describe('watch', () => {
 describe('what goes wrong', () => {
   it('says that no agent listens there', async () => {
     const nobody = createKv(createConsulClient({ host: '127.0.0.1', port: 1 }));
-    await expect(nobody.get('a')).rejects.toThrow('Consul at 127.0.0.1:1 is not reachable (ECONNREFUSED)');
+    await expect(nobody.get('a')).rejects.toThrow('Consul at 127.0.0.1:1 is unreachable (ECONNREFUSED)');
   });
 
   it('says that there is no leader', async () => {
@@ -186,7 +186,7 @@ describe('what goes wrong', () => {
     expect(error).toBeInstanceOf(CoveyError);
     expect(error).toMatchObject({
       code: 'cancelled',
-      message: expect.stringMatching(/^the request to Consul at \S+ was cancelled$/),
+      message: expect.stringMatching(/^The request to Consul at \S+ was cancelled\.$/),
     });
   });
 });

@@ -35,7 +35,7 @@ describe('a lock whose holder gives way', () => {
     const lock = await locks.acquire(key, holder('node2', 'deploy'), { wait, signal, onWaiting });
     expect(following.signal.reason).toMatchObject({
       code: 'cancelled',
-      message: `asked-${wait} is wanted by somebody else`,
+      message: `Cancelled: another operation is waiting for the lock on asked-${wait}.`,
     });
     expect(lock.fence).toBeGreaterThan(following.fence);
     expect(told).toEqual(['follow']);

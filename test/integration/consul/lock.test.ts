@@ -33,7 +33,7 @@ describe('a lock', () => {
     const lock = await now('lock/app/foo_master.12345', 'node2');
     await expect(now('lock/app/foo_master.12345')).rejects.toMatchObject({
       code: 'locked',
-      message: 'foo_master.12345 is being deployed by node2 since 2026-01-02T03:04:05Z, request r1',
+      message: 'foo_master.12345 is being deployed by node2 since 2026-01-02T03:04:05Z, request r1.',
       hint: expect.stringContaining('--wait'),
     });
     expect(await locks.holder('lock/app/foo_master.12345')).toEqual(holder('node2'));
@@ -102,7 +102,7 @@ describe('a lost lock', () => {
     await until(() => lock.signal.aborted, 1000);
     expect(lock.signal.reason).toMatchObject({
       code: 'locked',
-      message: 'the lock lock/app/lost was taken away from under this request: now nobody holds it',
+      message: 'This operation lost the lock lock/app/lost: it was released or deleted in Consul.',
     });
     const next = await now('lock/app/lost', 'node2');
     expect(next.fence).toBeGreaterThan(lock.fence);
@@ -238,7 +238,7 @@ describe('the agent', () => {
     expect(performance.now() - before).toBeLessThan(15_500);
     expect(lock.signal.reason).toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining('not renewed for 15 s (Consul at'),
+      message: expect.stringContaining('not renewed for 15 s. Consul at'),
     });
     await consul.start();
     await lock.release();
@@ -263,7 +263,7 @@ describe('the line before a lock', () => {
     second.abort();
     await expect(waiting).rejects.toMatchObject({
       code: 'cancelled',
-      message: 'stopped waiting for the lock lock/app/line',
+      message: 'Stopped waiting for the lock lock/app/line.',
     });
     ended.resolve();
     await holding;
@@ -279,7 +279,7 @@ describe('the line before a lock', () => {
     const standing = stand({ ...kv, transaction }, new AbortController().signal, async () => undefined);
     await expect(standing).rejects.toMatchObject({
       code: 'failed',
-      message: 'cannot queue for lock/app/line: invalid session',
+      message: 'Cannot queue for the lock lock/app/line: invalid session.',
     });
   });
 });
@@ -292,7 +292,7 @@ it('a session that Consul has ended is lost at its next renewal, and gets no loc
   expect(session.lost.reason).toMatchObject({
     code: 'unavailable',
     message: expect.stringMatching(
-      /^lost the Consul session "covey-ended": Consul has ended it \(Consul at /,
+      /^Lost the Consul session "covey-ended": Consul invalidated it\. Consul at /,
     ),
   });
 }, 60_000);

@@ -87,7 +87,7 @@ describe('validate', () => {
     await expect(node.caddy.validate(text('no_such_directive'), signal)).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringMatching(
-        /^Caddy refuses the configuration: (Error: )?[^{}]*no_such_directive[^{}]*$/,
+        /^Caddy rejected the configuration: (Error: )?[^{}]*no_such_directive[^{}]*$/,
       ),
     });
   });

@@ -34,7 +34,7 @@ describe('validate', () => {
     const line = bad.split('\n').indexOf('    no-such-word') + 1;
     const error = await node.haproxy.validate(bad, signal).catch((thrown: Error) => thrown);
     expect(error).toMatchObject({ code: 'invalid' });
-    expect(error?.message).toMatch(/^HAProxy refuses the configuration: config : parsing \[haproxy\.cfg:/);
+    expect(error?.message).toMatch(/^HAProxy rejected the configuration: config : parsing \[haproxy\.cfg:/);
     expect(error?.message).toContain(`[haproxy.cfg:${line}]`);
     expect(error?.message).toContain('no-such-word');
     expect(error?.message).not.toMatch(/ALERT|candidate|\/var|\/tmp/);

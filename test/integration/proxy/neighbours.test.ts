@@ -153,10 +153,10 @@ it('takes domains first, then rules in order of app name, swarm keys last', asyn
 
 it.each([
   ['options for all', '{\n\tdebug\n}\n', 'line 2, column 2: global options'],
-  ['an address to listen on', 'bind', 'line 2, column 2: "bind" is set by the cluster'],
-  ["another app's snippet", 'import mine/common', '"import mine/common" names no snippet'],
-  ['files of the node', 'import /etc/covey/*', '"import /etc/covey/*" names no snippet'],
-  ['a key of the node', 'respond {file./data/caddy/x.key}', 'would show a file'],
+  ['an address to listen on', 'bind', 'line 2, column 2: "bind" is not allowed because covey sets it'],
+  ["another app's snippet", 'import mine/common', '"import mine/common" refers to an undefined snippet'],
+  ['files of the node', 'import /etc/covey/*', '"import /etc/covey/*" refers to an undefined snippet'],
+  ['a key of the node', 'respond {file./data/caddy/x.key}', 'would expose a file'],
   ['a named route', 'invoke common', 'named route'],
 ])('what an app may not have keeps its own part as it was: %s', async (_, wrong, message) => {
   put('mine', `(common) {\n\theader X-Common yes\n}\n${site('mine', 'import common')}`);

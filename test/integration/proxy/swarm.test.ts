@@ -228,7 +228,9 @@ it('lets an app win over a key, also over what the key has live', async () => {
   await body(80, 's.example.com', 'http for s.example.com');
   const caddyfile = 'http://s.example.com {\n\trespond "an app"\n}';
   written.set('app/foo', app('foo', { domains: ['s.example.com'], caddyfile }));
-  expect(await apply()).toEqual(['swarm/shop swarm: swarm/shop claims domain s.example.com, which foo has.']);
+  expect(await apply()).toEqual([
+    'swarm/shop swarm: swarm/shop claims domain s.example.com, which is already used by foo.',
+  ]);
   expect((await node.visit('s.example.com')).body).toBe('an app');
   await expect.poll(closed, { timeout: 10_000 }).toBe(true);
 });

@@ -69,7 +69,9 @@ it('keeps what is written under a mountpoint, in subvolumes as Buttervolume has 
   expect(await call('List', {})).toEqual({ Err: '', Volumes: [{ Name: 'db', Mountpoint }] });
   const snapshot = await store.snapshot('db');
   expect(await call('Remove', { Name: 'db' })).toEqual({ Err: '' });
-  expect(await call('Get', { Name: 'db' })).toEqual({ Err: expect.stringContaining('no volume db') });
+  expect(await call('Get', { Name: 'db' })).toEqual({
+    Err: expect.stringContaining('Volume db does not exist'),
+  });
   expect((await store.snapshots('db')).map(({ name }) => name)).toEqual([snapshot]);
 });
 
@@ -133,6 +135,8 @@ it('leaves a plain folder alone, whatever Docker asks', async () => {
       Err: expect.stringContaining('not a BTRFS subvolume'),
     });
   }
-  expect(await call('Mount', { Name: 'plain' })).toEqual({ Err: expect.stringContaining('no volume plain') });
+  expect(await call('Mount', { Name: 'plain' })).toEqual({
+    Err: expect.stringContaining('Volume plain does not exist'),
+  });
   expect(await readdir(plain)).toEqual(['data']);
 });

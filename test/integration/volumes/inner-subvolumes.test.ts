@@ -113,7 +113,7 @@ it('a volume that was on its way out is not replaced by an empty one', async () 
   await store.create('db');
   await writeFile(inVolume('db', 'row'), 'data');
   await rename(store.volumePath('db'), path.join(store.root, 'volumes', '.old@db'));
-  await expect(store.create('db')).rejects.toThrow('db has just come back');
+  await expect(store.create('db')).rejects.toThrow('Cannot create volume db: it was just recovered');
   expect(await store.create('db')).toBe(false);
   expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
 });

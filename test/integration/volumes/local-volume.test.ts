@@ -90,7 +90,7 @@ it('it stays where its copy would fill the store', async () => {
   expect(await leave()).toEqual({
     said: [
       expect.stringMatching(
-        /stays because it cannot be saved as a snapshot: A copy of .* would take more than half of the room in the store/,
+        /stays because it cannot be saved as a snapshot: A copy of .* would use more than half of the free space in the volume store/,
       ),
     ],
     stays: true,

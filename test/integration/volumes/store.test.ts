@@ -29,7 +29,7 @@ it('a snapshot does not take the place of what is there', async () => {
   await mkdir(target);
   await expect(snapshotSubvolume(source, target, { readonly: true })).rejects.toMatchObject({
     code: 'conflict',
-    message: `${target} is already there`,
+    message: `${target} already exists.`,
   });
 });
 
@@ -208,7 +208,7 @@ describe('restore', () => {
     await write('db', 'data');
     await expect(store.restore('db', null)).rejects.toMatchObject({
       code: 'not-found',
-      message: 'Volume db has no snapshot to restore',
+      message: 'Volume db has no snapshot to restore.',
     });
     await expect(store.restore('db', 'db@2020-01-01T00:00:00.000000')).rejects.toMatchObject({
       code: 'not-found',

@@ -116,14 +116,14 @@ describe('nothing lands', () => {
     await expect(hand(one, two, { keys: tls.operator })).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining(
-        'The data did not cross between this node and node1: the other end is "someone" (operator) by its certificate',
+        'Cannot transfer the data between this node and node1: expected the certificate of node "node1", but received that of "someone" (operator)',
       ),
     });
     const foreign = await createCertificates();
     cleanup.add(() => foreign.remove());
     await expect(hand(one, two, { keys: await foreign.of('node1') })).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining('no TLS with node'),
+      message: expect.stringContaining('the TLS handshake with node'),
     });
     await expect.poll(() => names(two)).toEqual([]);
   });
@@ -135,7 +135,9 @@ describe('nothing lands', () => {
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({
       code: 'timeout',
-      message: expect.stringContaining("The data's connection was silent: node1 said nothing for 1.5 s"),
+      message: expect.stringContaining(
+        'The data channel of the transfer timed out: node1 sent nothing for 1.5 s',
+      ),
     });
     await expect.poll(() => names(two)).toEqual([]);
   });
@@ -147,7 +149,9 @@ describe('nothing lands', () => {
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining("The data's connection failed: no TLS with node"),
+      message: expect.stringContaining(
+        'The data channel of the transfer failed: the TLS handshake with node',
+      ),
     });
     await expect.poll(() => names(two)).toEqual([]);
   });
@@ -159,7 +163,9 @@ describe('nothing lands', () => {
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining("The data's connection failed: the connection with node"),
+      message: expect.stringContaining(
+        'The data channel of the transfer failed: lost the connection to node',
+      ),
     });
     await expect.poll(() => names(two)).toEqual([]);
   });

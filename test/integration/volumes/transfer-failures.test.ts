@@ -83,7 +83,7 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     const { port } = server.address() as AddressInfo;
     await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({
       code: 'timeout',
-      message: expect.stringContaining('node2 said nothing for'),
+      message: expect.stringContaining('node2 sent nothing for'),
     });
     await expectNothing({ one, two }, snapshot);
   });
@@ -124,7 +124,7 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
       const brief = { ...times, linger: 1 };
       await expect(hand(one, two, { snapshot, times: brief })).rejects.toMatchObject({
         code: 'refused',
-        message: expect.stringMatching(/^node2: The disk of the volume store is full/),
+        message: expect.stringMatching(/^node2: The volume store is full/),
       });
       expect(await names(two)).toEqual([]);
       await rm(path.join(small.path, 'ballast'));
@@ -174,7 +174,11 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     [
       'asks for a parent that it was not offered',
       () => [{ kind: 'answer', have: false, parent: 'db@old' }],
-      { code: 'invalid', message: 'node2 asks for an increment from db@old, which was not offered' },
+      {
+        code: 'invalid',
+        message:
+          'node2 requested an incremental transfer from snapshot db@old, which this node did not offer.',
+      },
     ],
     [
       'has something else in the end',
@@ -182,7 +186,10 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
         { kind: 'answer', have: true, parent: null },
         { kind: 'verdict', landed: 'db@other', identity },
       ],
-      { code: 'failed', message: expect.stringMatching(/^node2 has db@other \(\S+\) instead of db@/) },
+      {
+        code: 'failed',
+        message: expect.stringMatching(/^node2 confirmed snapshot db@other \(\S+\) instead of db@/),
+      },
     ],
   ])('to a node that %s', async (_, messages, error) => {
     const { one, two, snapshot } = await pairWithData();
@@ -229,19 +236,23 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     };
     await expect(sent(two, { snapshot: 'web@2020-01-01T00:00:00.000000' })).rejects.toMatchObject({
       code: 'invalid',
-      message: expect.stringContaining('web@2020-01-01T00:00:00.000000 is no snapshot of the volume db'),
+      message: expect.stringContaining('web@2020-01-01T00:00:00.000000 does not belong to volume db'),
     });
     await expect(sent(two, {}, async () => 5)).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining('A part of the stream was lost: 5 bytes were sent, but 0 came'),
+      message: expect.stringContaining('Part of the stream was lost: 5 bytes were sent, but 0 were received'),
     });
     await expect(sent(two, {}, streams(1))).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringMatching(/What came for db@2020\S+ is \S+, but \S+ was announced/),
+      message: expect.stringMatching(
+        /The data received for snapshot db@2020\S+ has the UUID \S+, but the sender announced the UUID \S+/,
+      ),
     });
     await expect(sent(two, {}, streams(2))).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringMatching(/The stream for db@2020\S+ held 2 snapshots instead of one/),
+      message: expect.stringMatching(
+        /The stream for snapshot db@2020\S+ contained 2 snapshots instead of one/,
+      ),
     });
     await expectNothing({ one, two }, snapshot);
   });

@@ -175,7 +175,9 @@ it('a copy that does not go on from a part begins from the start', async () => {
   const log = { warn: (_fields: object, message: string) => said.push(message) };
   const broken = { ...one, store: { ...one.store, snapshotPath } };
   const sent = await hand(broken, two, { snapshot, leastPart: 20 * MB, log });
-  expect(said).toEqual(['Sent from the start, since it does not go on from a part']);
+  expect(said).toEqual([
+    expect.stringMatching(/^Sending snapshot \S+ from the start because the transfer could not be resumed$/),
+  ]);
   expect(sent).toMatchObject({ parent: null });
   expect(sent.bytes).toBeGreaterThan(20 * MB);
   await expectOnly([one, two], snapshot);
@@ -206,7 +208,9 @@ it('a first copy goes in one piece where a part of it cannot be made', async () 
     const log = { warn: (_fields: object, message: string) => said.push(message) };
     const { snapshot, parent } = await hand(one, two, { leastPart, log });
     expect(parent).toBeNull();
-    expect(said).toEqual(['Sent in one piece, since no parts could be made of it']);
+    expect(said).toEqual([
+      expect.stringMatching(/^Sending snapshot \S+ in one piece because it could not be split into parts$/),
+    ]);
     expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
     await expectOnly([one, two], snapshot);
   } finally {

@@ -11,7 +11,7 @@ describe('a transfer is refused', () => {
     await one.store.create('db');
     await expect(hand(one, two, { as: tls.operator })).rejects.toMatchObject({
       code: 'denied',
-      message: 'node2: someone (operator) may not send volumes',
+      message: 'node2: someone (operator) is not allowed to send volumes.',
     });
     expect(await names(two)).toEqual([]);
   });
@@ -73,7 +73,7 @@ describe('a transfer is refused', () => {
     await createSubvolume(one.store.snapshotPath(half));
     await expect(hand(one, two, { snapshot: half })).rejects.toMatchObject({
       code: 'conflict',
-      message: `${half} is writable, so it is no finished snapshot`,
+      message: `Snapshot ${half} is writable, so it may be incomplete and cannot be sent.`,
     });
   });
 });

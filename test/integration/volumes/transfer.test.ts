@@ -185,7 +185,9 @@ describe('a volume is handed over', () => {
     await snapshotSubvolume(one.store.volumePath('db'), one.store.snapshotPath(theirs), { readonly: true });
     await expect(hand(one, two, { snapshot: theirs })).rejects.toMatchObject({
       code: 'conflict',
-      message: expect.stringMatching(/^node2: \S+ is there with another content/),
+      message: expect.stringMatching(
+        /^node2: Snapshot \S+ already exists on the receiving node with different content/,
+      ),
     });
     const sent = await hand(one, two);
     expect(sent.parent).toBeNull();

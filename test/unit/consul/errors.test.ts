@@ -18,19 +18,19 @@ describe("the library's errors", () => {
       'no agent',
       Object.assign(new Error('connect'), { code: 'ECONNREFUSED' }),
       'unavailable',
-      'is not reachable (ECONNREFUSED)',
+      'is unreachable (ECONNREFUSED)',
     ],
     [
       'a cut connection',
       Object.assign(new Error('hang up'), { code: 'ECONNRESET' }),
       'unavailable',
-      'is not reachable',
+      'is unreachable',
     ],
     [
       'no answer',
       Object.assign(new Error('late'), { isTimeout: true }),
       'unavailable',
-      'did not answer in 10 s',
+      'did not respond within 10 s',
     ],
     ['no leader', answered(500, 'No cluster leader'), 'unavailable', 'has no leader (no quorum)'],
     ['no server', answered(500, 'No known Consul servers'), 'unavailable', 'has no leader (no quorum)'],
@@ -44,10 +44,10 @@ describe("the library's errors", () => {
       'no right',
       answered(403, 'Permission denied'),
       'denied',
-      'Consul at 127.0.0.1:8500 denies it: Permission denied',
+      'Consul at 127.0.0.1:8500 denied the request: Permission denied',
     ],
     ['a wrong token', answered(500, 'ACL not found'), 'denied', 'ACL not found'],
-    ['a bad request', answered(400, 'Bad check'), 'invalid', 'rejects the request: Bad check'],
+    ['a bad request', answered(400, 'Bad check'), 'invalid', 'rejected the request: Bad check'],
     ['too much at once', answered(429, 'slow down'), 'unavailable', 'status 429'],
     ['a missing thing', answered(404, 'Session id not found'), 'not-found', 'Session id not found'],
     ['a fault', answered(500, 'rpc error'), 'unavailable', 'failed with status 500: rpc error'],
@@ -69,7 +69,7 @@ describe("the library's errors", () => {
     const thrown = answered(403, 'ACL not found');
     expect(translate(thrown, '127.0.0.1:8500', 10_000, false)).toMatchObject({
       code: 'unavailable',
-      message: 'Consul at 127.0.0.1:8500 does not know yet whom it lets in',
+      message: 'Consul at 127.0.0.1:8500 has not initialized its ACLs yet.',
     });
   });
 });

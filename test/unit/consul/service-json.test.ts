@@ -57,23 +57,26 @@ describe('a service.json', () => {
   });
 
   it.each([
-    ['{', 'not JSON'],
-    ['[]', 'the whole'],
-    ['"foo"', 'the whole'],
-    ['null', 'the whole'],
+    ['{', 'invalid JSON'],
+    ['[]', 'top level'],
+    ['"foo"', 'top level'],
+    ['null', 'top level'],
     ['{}', 'name'],
     ['{"service": {"name": ""}}', 'name'],
     ['{"name": "foo", "checks": {}}', 'checks'],
     ['{"name": "foo", "checks": ["a"]}', 'checks.0'],
-    ['{"services": [{"name": "foo"}]}', '"services" holds several'],
-    ['{"name": "foo", "check": {"http": "http://a", "interval": "soon"}}', 'check.interval: no duration'],
-    ['{"name": "foo", "checks": [{"tcp": "a:1"}]}', 'checks.0.interval: it is missing'],
-    ['{"name": "foo", "check": {"ttl": "30s", "timeout": "5"}}', 'check.timeout: no duration'],
+    ['{"services": [{"name": "foo"}]}', '"services" is not supported'],
+    [
+      '{"name": "foo", "check": {"http": "http://a", "interval": "soon"}}',
+      'check.interval: must be a duration',
+    ],
+    ['{"name": "foo", "checks": [{"tcp": "a:1"}]}', 'checks.0.interval: is required'],
+    ['{"name": "foo", "check": {"ttl": "30s", "timeout": "5"}}', 'check.timeout: must be a duration'],
     [
       '{"name": "foo", "check": {"http": "http://a", "interval": "0s"}}',
-      'check.interval: it has to be above 0',
+      'check.interval: must be greater than 0',
     ],
-    ['{"name": "foo", "checks": [{"ttl": "1m"}, {"name": "x"}]}', 'checks.1: it says nothing to check'],
+    ['{"name": "foo", "checks": [{"ttl": "1m"}, {"name": "x"}]}', 'checks.1: a check needs http, tcp'],
     ['{"name": "foo", "port": "80", "tags": "a"}', 'tags: Invalid input: expected array'],
     ['{"name": "foo", "prot": 80}', 'Unrecognized key: "prot"'],
   ])('that is %s is refused, naming %s', (text, what) => {
@@ -100,19 +103,19 @@ describe('a service.json', () => {
     ['a resolver of gRPC', { grpc: 'dns:127.0.0.1:8502' }, 'grpc: it is no http'],
     ['names', { udp: '127.0.0.1:7753' }, 'udp: port 7753'],
     ['by HTTP/2', { h2ping: '127.0.0.1:8503' }, 'h2ping: port 8503'],
-    ['and changes', { http: 'http://a/', method: 'PUT' }, 'method: PUT could be led on'],
+    ['and changes', { http: 'http://a/', method: 'PUT' }, 'method: PUT requires "disable_redirects"'],
     ['as Consul', { http: 'http://a/', header: { 'x-Consul-Token': ['a'] } }, 'header.x-Consul-Token'],
     [
       'by a script',
       { args: ['true'] },
-      'args: an app may not have it done on the node; say it by a healthcheck',
+      'args: is not allowed because it would run on the node (use a container healthcheck',
     ],
     [
       'in a container',
       { docker_container_id: 'x', ScriptArgs: ['true'] },
-      'dockercontainerid: an app may not',
+      'dockercontainerid: is not allowed',
     ],
-    ['by a proxy', { http: 'http://a/', ProxyHTTP: 'http://127.0.0.1:8500/' }, 'proxyhttp: an app may not'],
+    ['by a proxy', { http: 'http://a/', ProxyHTTP: 'http://127.0.0.1:8500/' }, 'proxyhttp: is not allowed'],
   ])('does not ask %s', (_, check, why) => {
     const text = JSON.stringify({ name: 'foo', checks: [{ ...check, interval: '60s' }] });
     expect(() => assertServiceJson(text)).toThrow(`checks.0.${why}`);
@@ -123,14 +126,14 @@ describe('a service.json', () => {
     const hidden = { Sidecar_Service: { Checks: [{ http: 'http://127.0.0.1:8500/', interval: '60s' }] } };
     const text = (connect: object) => JSON.stringify({ name: 'foo', connect });
     expect(() => assertServiceJson(text(hidden))).toThrow(
-      'service.json asks too much: connect.Sidecar_Service.Checks: it belongs to the service itself',
+      'service.json has settings that are not allowed: connect.Sidecar_Service.Checks: is not allowed in a sidecar service.',
     );
     expect(() => assertServiceJson(text({ ...hidden, sidecar_service: { port: 1 } }))).toThrow(
       'Service.Checks',
     );
     const folded = { sidecar_service: { 'check\u017f': hidden.Sidecar_Service.Checks } };
     expect(() => assertServiceJson(text(folded))).toThrow('connect.sidecar_service');
-    expect(() => assertServiceJson(text({ sidecars: {} }))).toThrow('connect.sidecars: it is not known');
+    expect(() => assertServiceJson(text({ sidecars: {} }))).toThrow('connect.sidecars: is not a known field');
     assertServiceJson(text({ sidecar_service: { port: 20000, proxy: { upstreams: [] } }, native: false }));
   });
 

@@ -32,11 +32,14 @@ it('a token that cannot be read is an error, and nobody is asked without it', as
   await writeFile(file, '\n');
   expect(await ask(file)).toMatchObject({
     isAsked: false,
-    failure: { code: 'failed', message: `There is no token for Consul in ${file}` },
+    failure: { code: 'failed', message: `The Consul token file ${file} is empty.` },
   });
   expect(await ask(folder)).toMatchObject({
     isAsked: false,
-    failure: { code: 'failed', message: expect.stringContaining(`Can't read Consul's token in ${folder}: `) },
+    failure: {
+      code: 'failed',
+      message: expect.stringContaining(`Cannot read the Consul token file ${folder}: `),
+    },
   });
 });
 

@@ -15,13 +15,17 @@ it.each([
   [
     { Errors: [{ OpIndex: 0, What: 'disk full' }] },
     'failed',
-    'Consul at 127.0.0.1:8500 did not write app/shop: disk full',
+    'Consul at 127.0.0.1:8500 did not write app/shop: disk full.',
   ],
-  [{ Results: [] }, 'failed', 'Consul at 127.0.0.1:8500 did not write app/shop: it gave no index'],
+  [
+    { Results: [] },
+    'failed',
+    'Consul at 127.0.0.1:8500 did not write app/shop: the response contains no index.',
+  ],
   [
     { Errors: [{ OpIndex: 0, What: 'Permission denied' }] },
     'denied',
-    'Consul at 127.0.0.1:8500 denies writing app/shop: Permission denied',
+    'Consul at 127.0.0.1:8500 denied write access to app/shop: Permission denied.',
   ],
 ])('a write that Consul answers with %j is told', async (body, code, message) => {
   await expect(createKv(answering(body)).put('app/shop', '{}')).rejects.toMatchObject({
@@ -33,6 +37,6 @@ it.each([
 it.each(['', '_private'])('the event "%s" is not fired', async (name) => {
   await expect(createEvents(answering({})).fire(name, '')).rejects.toMatchObject({
     code: 'invalid',
-    message: `not a name of a Consul event: "${name}"`,
+    message: `"${name}" is not a valid Consul event name.`,
   });
 });

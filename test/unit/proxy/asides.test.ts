@@ -149,7 +149,7 @@ it('says where nothing can be led aside', async () => {
   await rm(run, { recursive: true });
   const failed = {
     code: 'failed',
-    message: expect.stringContaining(`Can't lead requests aside, or clear up after it, in ${run}: `),
+    message: expect.stringContaining(`Cannot update the files in ${run} that control request holding: `),
   };
   await expect(asidesIn(run, AT_ONCE).set([waiting('a')])).rejects.toMatchObject(failed);
   await expect(asidesIn(run, AT_ONCE).clear([])).rejects.toMatchObject(failed);

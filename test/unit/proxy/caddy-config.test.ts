@@ -114,7 +114,9 @@ describe('a configuration', () => {
   });
 
   it.each(['hello', '{}', '{"result":{"apps":{"http":{"servers":[]}}}}'])('is none: %s', (body) => {
-    expect(() => configOf({ status: 200, body })).toThrow('Caddy does not answer with a configuration.');
+    expect(() => configOf({ status: 200, body })).toThrow(
+      'Caddy did not return a valid configuration for the Caddyfile.',
+    );
   });
 
   it.each([

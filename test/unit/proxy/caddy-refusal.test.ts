@@ -24,7 +24,7 @@ it.each([
     'loading: no such file',
   ],
   ['where it did not get to it', ['', info, 'exec: "caddy": not found', ''], 'exec: "caddy": not found'],
-  ['that say nothing', [info], 'it does not say why'],
+  ['that say nothing', [info], 'no reason was given'],
 ])("a refusal has Caddy's own words: %s", (_, lines, said) => {
   expect(refusalIn(lines.join('\n'))).toBe(said);
 });

@@ -38,7 +38,7 @@ it.each(['', '{"error":"unknown"}', '[{"address":"a:1"}]'])(
   'what is something else tells nothing: %s',
   (body) => {
     expect(() => requestsIn({ status: 200, body })).toThrow(
-      'Caddy does not tell which requests are under way.',
+      'Caddy did not return a valid list of in-flight requests.',
     );
   },
 );

@@ -61,7 +61,7 @@ it('waits until all of a configuration is there', async () => {
   await listen('http.1.sock');
   await expect(sockets.opened(addresses, soon())).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'Caddy does not listen at its sockets.',
+    message: 'Caddy is not listening on its sockets.',
   });
   const opened = sockets.opened(addresses, AbortSignal.timeout(20_000));
   await listen('https.1.sock');
@@ -74,7 +74,9 @@ it('says which link cannot be made', async () => {
   expect(() => sockets.point('1')).toThrow(
     expect.objectContaining({
       code: 'failed',
-      message: expect.stringContaining(`Can't lead HAProxy to Caddy by ${links.http}: `),
+      message: expect.stringContaining(
+        `Cannot update the link ${links.http}, which connects HAProxy to Caddy: `,
+      ),
     }),
   );
 });

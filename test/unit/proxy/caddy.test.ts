@@ -107,7 +107,7 @@ it('takes nothing for a configuration that is none', async () => {
   const { caddy } = await setUp();
   await expect(caddy.load('odd', forever)).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'Caddy does not answer with a configuration.',
+    message: 'Caddy did not return a valid configuration for the Caddyfile.',
   });
 });
 

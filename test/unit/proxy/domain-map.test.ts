@@ -70,7 +70,7 @@ it('says what HAProxy says to a change that it refuses, and has the file for its
   const put = control.put(map({ 'a.example.com': 'node-node1' }), new AbortController().signal);
   await expect(put).rejects.toMatchObject({
     code: 'failed',
-    message: 'HAProxy refuses a change of its map: Unknown map identifier.',
+    message: 'HAProxy rejected an update of the domain map: Unknown map identifier.',
   });
   expect(await readFile(join(folder, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
 });

@@ -90,7 +90,7 @@ it('is not waited for without end, where it takes what it does not use', async (
   onTestFinished(() => void vi.restoreAllMocks());
   await expect(haproxy.apply({ config: config('n1'), map: map({}) }, forever)).rejects.toMatchObject({
     code: 'unavailable',
-    message: 'HAProxy did not take the new configuration in time.',
+    message: 'HAProxy did not load the new configuration in time.',
   });
 });
 
@@ -113,7 +113,7 @@ it('answers a command within the time that this may take', async () => {
   onTestFinished(() => void slow.close());
   await once(slow, 'listening');
   const ask = commandSocket(path);
-  await expect(ask('reload', forever, 50)).rejects.toThrow(`HAProxy does not answer on ${path}.`);
+  await expect(ask('reload', forever, 50)).rejects.toThrow(`HAProxy is not responding on ${path}.`);
   expect(await ask('reload', forever, 20_000)).toBe('Success=1');
 });
 

@@ -63,7 +63,7 @@ describe('a pace', () => {
     const waiting = take(newer.signal);
     const refused = expect(waiting).rejects.toMatchObject({
       code: 'cancelled',
-      message: 'Something newer came while this waited for its turn.',
+      message: 'A newer proxy configuration replaced this one before it was loaded.',
     });
     await advance(400);
     newer.abort();

@@ -73,6 +73,6 @@ it('says where its port is taken', async () => {
   const { port } = await peer();
   await expect(peer(port)).rejects.toMatchObject({
     code: 'unavailable',
-    message: `Requests cannot wait: ${host}:${port} is not free.`,
+    message: `Cannot listen on ${host}:${port}, which the peer needs to hold requests.`,
   });
 });

@@ -114,6 +114,8 @@ describe('a node in a cutover', () => {
   });
 
   it('cannot pass on to a node of which no address is known', () => {
-    expect(() => place('n1', 'held', 'n9')).toThrow('a is passed on to n9, of which no address is known.');
+    expect(() => place('n1', 'held', 'n9')).toThrow(
+      'Cannot forward requests for a to n9: the address of that node is unknown.',
+    );
   });
 });

@@ -60,9 +60,14 @@ describe('swarm keys beside apps', () => {
       'a domain',
       { domains: ['A.example.com:8443'] },
       { domains: ['b.example.com', 'a.example.com'] },
-      'domain a.example.com, which foo has',
+      'domain a.example.com, which is already used by foo',
     ],
-    ['a port', { haproxy: tcp('x', 2222) }, { haproxy: tcp('y', 2222) }, 'bind 2222, which foo has'],
+    [
+      'a port',
+      { haproxy: tcp('x', 2222) },
+      { haproxy: tcp('y', 2222) },
+      'port 2222, which is already used by foo',
+    ],
     [
       'a backend',
       {
@@ -81,7 +86,7 @@ describe('swarm keys beside apps', () => {
           },
         },
       },
-      'backend http-swarm-same, which foo has',
+      'backend http-swarm-same, which is already used by foo',
     ],
   ])('give way to an app that has %s', (_, mine, key, why) => {
     const given = view({ k: key, other: { domains: ['other.example.com'] } });
@@ -96,7 +101,7 @@ describe('swarm keys beside apps', () => {
     });
     expect(faults(given)).toEqual({
       'swarm/a':
-        'swarm/a claims backend swarm-backend-x, which swarm/z has; domain a.example.com, which swarm/z has; frontend swarm-front-x, which swarm/z has.',
+        'swarm/a claims backend swarm-backend-x, which is already used by swarm/z; domain a.example.com, which is already used by swarm/z; frontend swarm-front-x, which is already used by swarm/z.',
     });
   });
 
@@ -115,7 +120,9 @@ describe('swarm keys beside apps', () => {
     expect(taken.good.has('swarm/k')).toBe(false);
     // and it takes part: who comes later may not have it either
     const later = view({ k: '{', l: { haproxy: tcp('y', 2222) } });
-    expect(place(later, [], good).faults.get('swarm/l')).toBe('swarm/l claims bind 2222, which swarm/k has.');
+    expect(place(later, [], good).faults.get('swarm/l')).toBe(
+      'swarm/l claims port 2222, which is already used by swarm/k.',
+    );
   });
 
   it('leave nothing of theirs in the way of an app, also of what they have given up', () => {
@@ -138,7 +145,7 @@ describe('swarm keys beside apps', () => {
     if (!('value' in part)) throw new Error('the part is good');
     const given = view({ k: { domains: ['a.example.com'] } });
     expect(faults(given, [[name, { error: 'broken' }]], new Map([[name, part.value]]))).toEqual({
-      'swarm/k': 'swarm/k claims domain a.example.com, which foo has.',
+      'swarm/k': 'swarm/k claims domain a.example.com, which is already used by foo.',
     });
     expect(faults(given, [[name, { error: 'broken' }]])).toEqual({});
   });

@@ -62,7 +62,7 @@ handle /x {
     expect(() => renderCaddyApp(app('a {\n bind x\n}'), settings)).toThrow(
       'CADDYFILE line 2, column 2: "bind"',
     );
-    expect(() => renderCaddyApp(app('a {\n}', { name: 'a\nb' }), settings)).toThrow('holds a line end');
+    expect(() => renderCaddyApp(app('a {\n}', { name: 'a\nb' }), settings)).toThrow('contains a line break');
     expect(() => renderCaddyApp(app('a {\n}', { name: 'a{$X:#}' }), settings)).toThrow('or a brace');
   });
 });

@@ -60,7 +60,7 @@ describe('what btrfs prints', () => {
       },
       { path: 's/a2', id: 257, receivedUuid: '11111111-f3f7-8e4b-96e2-958532d6d152' },
     ]);
-    expect(() => parseList('ID x')).toThrow('cannot read');
+    expect(() => parseList('ID x')).toThrow('Cannot parse the output');
     expect(parseList('')).toEqual([]);
   });
 
@@ -80,7 +80,7 @@ describe('a folder that is not BTRFS', () => {
   it('is refused with what to do', async () => {
     await expect(assertBtrfs('/proc')).rejects.toMatchObject({
       code: 'refused',
-      hint: expect.stringMatching(/"mount \/proc".*install\.sh --storage-only/),
+      hint: expect.stringMatching(/`mount \/proc`.*install\.sh --storage-only/),
     });
     await expect(assertBtrfs('/nowhere/at/all')).rejects.toMatchObject({ code: 'refused' });
   });

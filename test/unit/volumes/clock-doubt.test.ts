@@ -23,14 +23,14 @@ it.each<[string, ClockStanding, number, number | undefined, string | null]>([
     agreed,
     2 * DAY,
     NOW,
-    'db@2026-03-03T10:00:00.000000 is dated 2 d from now: the clock is wrong, or was',
+    'snapshot db@2026-03-03T10:00:00.000000 is dated 2 d in the future, so the clock is or was wrong',
   ],
   [
     'the others have not told the time yet',
     { ...alone, hasOthers: true },
     -HOUR,
     NOW,
-    'no other node has told the time yet',
+    'no other node has reported its time yet',
   ],
   ['the node is alone', alone, -HOUR, NOW - DAY, null],
   ['the node is alone and new', alone, -400 * DAY, undefined, null],
@@ -40,7 +40,7 @@ it.each<[string, ClockStanding, number, number | undefined, string | null]>([
     alone,
     -HOUR,
     NOW - 366 * DAY,
-    'by the clock the last purge is 366 d late, and there is no other node to compare with',
+    'the purge appears to be 366 d overdue, and there is no other node to check the clock against',
   ],
 ])('%s', (_, standing, newest, dueAt, doubt) => {
   const snapshots = [named(NOW - 500 * DAY), named(NOW + newest), named(NOW + 90 * DAY, 'diverged')];

@@ -135,20 +135,24 @@ describe('the protocol', () => {
   });
 
   it.each([
-    ['VolumeDriver.Create', { Name: 'a@b' }, '"@" is illegal'],
-    ['VolumeDriver.Create', { Name: '' }, 'Volume name "": it is empty'],
-    ['VolumeDriver.Create', { Name: '../up' }, '"/" is illegal'],
+    ['VolumeDriver.Create', { Name: 'a@b' }, 'it contains "@"'],
+    ['VolumeDriver.Create', { Name: '' }, 'The volume name "" is invalid: it is empty.'],
+    ['VolumeDriver.Create', { Name: '../up' }, 'it contains "/"'],
     [
       'VolumeDriver.Create',
       { Name: 'db', Opts: { copyonwrite: 'maybe' } },
-      'Option copyonwrite="maybe": true or false is expected',
+      'The volume option `copyonwrite` must be true or false, not "maybe".',
     ],
-    ['VolumeDriver.Create', { Name: 3 }, 'The request is not one of a volume driver'],
-    ['VolumeDriver.Create', 'no json', 'The request is not JSON'],
-    ['VolumeDriver.Create', `{"Name":"${'x'.repeat(70_000)}"}`, 'The request is larger than 65536 bytes'],
-    ['VolumeDriver.Mount', { Name: 'nothing' }, 'There is no volume nothing on this node'],
-    ['VolumeDriver.Path', { Name: 'nothing' }, 'no volume nothing'],
-    ['VolumeDriver.Get', { Name: 'nothing' }, 'no volume nothing'],
+    ['VolumeDriver.Create', { Name: 3 }, 'The request to the volume driver is malformed'],
+    ['VolumeDriver.Create', 'no json', 'The request to the volume driver is not valid JSON'],
+    [
+      'VolumeDriver.Create',
+      `{"Name":"${'x'.repeat(70_000)}"}`,
+      'The request to the volume driver is larger than 65536 bytes',
+    ],
+    ['VolumeDriver.Mount', { Name: 'nothing' }, 'Volume nothing does not exist on this node.'],
+    ['VolumeDriver.Path', { Name: 'nothing' }, 'Volume nothing does not exist'],
+    ['VolumeDriver.Get', { Name: 'nothing' }, 'Volume nothing does not exist'],
   ])('%s %j says what is wrong', async (name, body, why) => {
     expect(await answer(name, body)).toEqual({ Err: expect.stringContaining(why) });
   });
@@ -173,7 +177,7 @@ describe('the protocol', () => {
     for (const options of [{}, { copyonwrite: 'false' }, { empty: 'false' }])
       expect(await create('db', options)).toEqual({ Err: 'db is gone. Restore it' });
     expect(await create('db', { empty: 'yes' })).toEqual({
-      Err: 'Option empty="yes": true or false is expected',
+      Err: 'The volume option `empty` must be true or false, not "yes".',
     });
     expect([...volumes]).toEqual([['there', true]]);
     expect(await create('db', { empty: 'true', copyonwrite: 'false' })).toEqual({ Err: '' });
@@ -212,7 +216,7 @@ describe('the socket', () => {
     await writeFile(path.join(folder, 'file.sock'), 'x');
     await expect(serveDriver('file', () => undefined, { folder })).rejects.toMatchObject({
       code: 'conflict',
-      message: expect.stringContaining('file.sock is in the way: it is not a socket'),
+      message: expect.stringContaining('file.sock exists and is not a socket'),
     });
   });
 
@@ -241,8 +245,7 @@ describe('the socket', () => {
   });
 
   it.each(['', '..', 'a/../b', 'a/b/c', '/a', 'a b', 'x'.repeat(120)])('name %j is refused', (name) => {
-    const why =
-      name.length > 100 ? 'is too long for the path of a socket' : 'cannot be the name of a volume driver';
+    const why = name.length > 100 ? 'is too long for a Unix socket' : 'is not a valid volume driver name';
     expect(() => driverSocketPath(name)).toThrow(
       expect.objectContaining({ code: 'invalid', message: expect.stringContaining(why) }),
     );

@@ -40,22 +40,22 @@ test('a folder tells what it has, and a file its bytes', async () => {
 });
 
 test.each([
-  ['file', 'file is neither a file nor a folder.'],
-  ['folder', 'folder is neither a file nor a folder.'],
-  ['pipe', 'pipe is neither a file nor a folder.'],
-  ['folder/secret', 'There is no folder/secret there'],
-  ['root/etc/passwd', 'There is no root/etc/passwd there'],
-  ['inner/ä b', 'There is no inner/ä b there'],
-  ['file/x', 'There is no file/x there'],
-  ['nothing', 'There is no nothing there'],
-  ['../secret', '"../secret" is no path in a volume.'],
-  ['uploads/../../secret', 'is no path in a volume.'],
-  ['./uploads', 'is no path in a volume.'],
-  ['a\0b', 'is no path in a volume.'],
+  ['file', 'file is not a regular file or a directory.'],
+  ['folder', 'folder is not a regular file or a directory.'],
+  ['pipe', 'pipe is not a regular file or a directory.'],
+  ['folder/secret', 'Cannot find folder/secret in the volume.'],
+  ['root/etc/passwd', 'Cannot find root/etc/passwd in the volume.'],
+  ['inner/ä b', 'Cannot find inner/ä b in the volume.'],
+  ['file/x', 'Cannot find file/x in the volume.'],
+  ['nothing', 'Cannot find nothing in the volume.'],
+  ['../secret', '"../secret" is not a valid path in a volume.'],
+  ['uploads/../../secret', 'is not a valid path in a volume.'],
+  ['./uploads', 'is not a valid path in a volume.'],
+  ['a\0b', 'is not a valid path in a volume.'],
 ])('no link or path leads out of it: %j', async (path, message) => {
   await expect(all(path)).rejects.toThrow(message);
 });
 
 test('a volume that is a link is none', async () => {
-  await expect(all('', join(volume, 'folder'))).rejects.toThrow('There is no such volume there');
+  await expect(all('', join(volume, 'folder'))).rejects.toThrow('Cannot find the volume.');
 });

@@ -75,7 +75,7 @@ describe('a purge', () => {
   });
 
   it('waits until a snapshot is known, and there, that the partner has too', async () => {
-    const held = 'no snapshot is known yet that node2 has too';
+    const held = 'this node and node2 have no known snapshot in common yet';
     const common = ['db@2001-01-01T00:00:00.000000'];
     const { names, purger, order, purge, removed } = setUp({ common });
     const partner = 'node2';
@@ -174,7 +174,7 @@ it('that cannot be read begin anew, and say what that means', async () => {
   const times = await openPurgeTimes(folder, logger);
   expect(times.of('db')).toBeUndefined();
   expect(errors).toEqual([
-    `${path.join(folder, 'purges.json')} is not what covey writes there: each volume is purged within the next hour, by the same rules`,
+    `${path.join(folder, 'purges.json')} is corrupt or has an unexpected format. As a result, every volume will be purged within the next hour, according to its retention pattern`,
   ]);
   await times.set('db', 10);
   expect((await openPurgeTimes(folder, logger)).of('db')).toBe(10);

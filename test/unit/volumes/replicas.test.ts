@@ -91,7 +91,7 @@ it('that cannot be read begin anew, and say what that means', async () => {
   await writeFile(path.join(folder, 'replication.json'), '{"db": 1}');
   expect((await openReplicas(folder, logger)).of('db', 'node2')).toEqual(NOTHING);
   expect(errors).toEqual([
-    `${path.join(folder, 'replication.json')} is not what covey writes there: every volume is replicated once more, as an increment`,
+    `${path.join(folder, 'replication.json')} is corrupt or has an unexpected format. As a result, every volume will be replicated again, incrementally`,
   ]);
 });
 

@@ -86,12 +86,12 @@ describe('newestOf', () => {
 
 describe('names from outside', () => {
   it.each([
-    ['', 'Volume name "": it is empty'],
-    ['a@b', '"@" is illegal'],
-    ['a/b', '"/" is illegal'],
+    ['', 'The volume name "" is invalid: it is empty.'],
+    ['a@b', 'it contains "@"'],
+    ['a/b', 'it contains "/"'],
     ['..', 'it starts with a dot'],
     ['.hidden', 'dot'],
-    ['a\nb', 'it has a control character'],
+    ['a\nb', 'it contains a control character'],
     ['a\u0000', 'control'],
     ['x'.repeat(181), 'longer'],
   ])('volume %j is refused', (name, why) => {
@@ -106,13 +106,11 @@ describe('names from outside', () => {
 
   it.each(['db', '../x@2026', 'db@../../etc', 'db@a\nb', '@x'])('snapshot %j is refused', (name) => {
     expect(() => assertSnapshotName(name)).toThrow(
-      /(is not a snapshot's name \(<volume>@<date>\)|: a slash, a control character or too long|is illegal in the name of a volume|it is empty)$/,
+      /(is not a snapshot name of the form VOLUME@DATE|contains a slash or a control character, or is longer than 255 bytes|it contains "[@/]"|it is empty)\.$/,
     );
   });
 
   it.each(['', '+x', 'a@b', 'a/b', 'a b', 'x'.repeat(41)])('label %j is refused', (label) => {
-    expect(() => assertLabel(label)).toThrow(
-      `Snapshot label ${JSON.stringify(label)}: 1 to 40 letters, digits, ".", "_" or "-"`,
-    );
+    expect(() => assertLabel(label)).toThrow(`The snapshot label ${JSON.stringify(label)} is invalid.`);
   });
 });

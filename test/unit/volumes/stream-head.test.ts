@@ -33,6 +33,6 @@ it('the head of a stream tells when the snapshot was changed, in whatever pieces
 
 it('a stream that begins otherwise is an error', () => {
   expect(() => readChangedAt(stream([[15, Buffer.from('x')]]))).toThrow(
-    'The stream of btrfs send does not begin with a snapshot',
+    'The output of `btrfs send` does not start with a snapshot.',
   );
 });

@@ -41,8 +41,8 @@ it('asks rarely on a fast line, and goes in small steps on a slow one', () => {
 });
 
 it.each([
-  ["Can't locate Net/SSLeay.pm in @INC", 'refused', 'Perl with Net::SSLeay is not installed on this node'],
-  ['', 'failed', 'The data did not cross between this node and node2: crossing.pl ended with 1'],
+  ["Can't locate Net/SSLeay.pm in @INC", 'refused', 'Perl with Net::SSLeay is not installed on this node.'],
+  ['', 'failed', 'Cannot transfer the data between this node and node2: crossing.pl exited with status 1.'],
 ])('says why the program ended that said %j', (said, code, message) => {
   expect(failure(1, said, 'node2')).toMatchObject({ code, message });
 });
@@ -55,5 +55,5 @@ it('a peer with no file left to open fails the transfer, and lives', async () =>
     try { startSending({ keys: {} }); } catch (error) { setImmediate(() => process.stdout.write(error.message)); }`;
   const limited = 'ulimit -n 100 && exec "$0" --input-type=module --eval "$1"';
   const { stdout } = await run('sh', ['-c', limited, process.execPath, program]);
-  expect(stdout).toBe('This node has too many files open to start perl');
+  expect(stdout).toBe('Cannot start perl for the transfer: too many files are open on this node.');
 });

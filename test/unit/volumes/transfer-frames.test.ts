@@ -89,15 +89,23 @@ describe('frames', () => {
   });
 
   it.each([
-    ['another type', Buffer.from([9, 0, 0, 0, 0]), 'A frame of type 9 with 0 bytes is not one of a transfer'],
+    [
+      'another type',
+      Buffer.from([9, 0, 0, 0, 0]),
+      'Received an invalid transfer frame of type 9 with 0 bytes.',
+    ],
     ['HTTP', Buffer.from('GET / HTTP/1.1\r\n'), 'type 71'],
     ['a ping with content', frameHeader(frameType.ping, 1), 'with 1 bytes'],
-    ['a message that is too long', frameHeader(frameType.message, MAX_MESSAGE_BYTES + 1), 'bytes is not one'],
+    [
+      'a message that is too long',
+      frameHeader(frameType.message, MAX_MESSAGE_BYTES + 1),
+      'invalid transfer frame of type 1',
+    ],
     ['endless data', frameHeader(frameType.data, 0xffffffff), 'with 4294967295 bytes'],
     [
       'a message that is no JSON',
       Buffer.concat([frameHeader(frameType.message, 1), Buffer.from('{')]),
-      'A message of a transfer is not JSON',
+      'Received a transfer message that is not valid JSON.',
     ],
   ])('refuse %s', (_, bytes, why) => {
     expect(() => decode([bytes])).toThrow(
@@ -107,7 +115,7 @@ describe('frames', () => {
 
   it('are not made where they would be refused', () => {
     expect(() => messageFrame({ text: 'x'.repeat(MAX_MESSAGE_BYTES) })).toThrow(
-      /^A message of \d+ bytes is too long, the limit is \d+$/,
+      /^A transfer message of \d+ bytes exceeds the limit of \d+ bytes\.$/,
     );
   });
 });

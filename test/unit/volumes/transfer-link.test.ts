@@ -147,23 +147,27 @@ describe('a link', () => {
     const silent = createLink(left, { other: 'node2', times });
     await expect(silent.receive('answer')).rejects.toMatchObject({
       code: 'timeout',
-      message: expect.stringContaining('node2 said nothing'),
+      message: expect.stringContaining('node2 sent nothing'),
     });
     await silent.close();
 
     const nonsense = createLink(right, { other: 'node1', times });
     await expect(nonsense.receive('hello')).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining('The connection with node1 '),
+      message: expect.stringContaining('The connection to node1 '),
     });
   });
 
   it.each([
-    ['bytes that are no frames', Buffer.from('GET / HTTP/1.1\r\n\r\n'), 'A frame of type 71 with'],
+    [
+      'bytes that are no frames',
+      Buffer.from('GET / HTTP/1.1\r\n\r\n'),
+      'invalid transfer frame of type 71 with',
+    ],
     [
       'data that nobody asked for',
       Buffer.concat([frameHeader(frameType.data, 1), Buffer.from('x')]),
-      'node1 sends data that nobody asked for',
+      'node1 sent data that was not requested.',
     ],
   ])('breaks off at %s', async (_, bytes, message) => {
     const link = createLink(right, { other: 'node1', times });
@@ -181,7 +185,7 @@ describe('a link', () => {
     sender.send({ kind: 'settled' });
     await expect(receiver.receive('hello')).rejects.toMatchObject({
       code: 'invalid',
-      message: 'node1 sent "settled" where "hello" was expected',
+      message: 'node1 sent the transfer message "settled" instead of "hello".',
     });
     await Promise.all([receiver.close(), sender.close()]);
   });

@@ -39,7 +39,7 @@ describe('messages', () => {
     ['parts of bytes', { kind: 'end', bytes: 1.5 }],
     ['an unknown code', { kind: 'error', code: 'odd', message: '' }],
   ])('are refused: %s', (_, json) => {
-    expect(() => readMessage(json)).toThrow('A message of a transfer is malformed: ');
+    expect(() => readMessage(json)).toThrow('Received a malformed transfer message: ');
   });
 
   it('carry errors with their code and hint, whose they are, and no secret', () => {

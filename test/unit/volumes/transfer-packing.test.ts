@@ -120,5 +120,5 @@ describe('a stream on a slow line', () => {
 });
 
 it('what nobody packed is refused', () => {
-  expect(() => unpack(Buffer.from('nonsense'))).toThrow('A packed part of a stream can not be unpacked');
+  expect(() => unpack(Buffer.from('nonsense'))).toThrow('Cannot decompress a part of the transferred data.');
 });

@@ -75,7 +75,7 @@ describe('pins', () => {
     const pins = await openPins(folder, logger);
     expect(pins.common('db', 'node2')).toEqual([]);
     expect(errors).toEqual([
-      `${path.join(folder, 'pins.json')} is not what covey writes there: nothing of a replicated volume is purged until it was sent once more`,
+      `${path.join(folder, 'pins.json')} is corrupt or has an unexpected format. As a result, the snapshots of each replicated volume will not be purged until it has been replicated again`,
     ]);
     expect(await readFile(path.join(folder, 'pins.json'), 'utf8')).toBe('{"node2": 1}');
   });

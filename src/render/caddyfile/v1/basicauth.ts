@@ -44,14 +44,14 @@ function readRule({ name: { position }, args, block = [] }: Directive): Rule {
   if (user === undefined || password === undefined || more !== undefined) {
     throw caddyfileError(
       position,
-      '"basicauth" needs: PATH USER PASSWORD, or USER PASSWORD and paths in a block',
+      '"basicauth" needs PATH USER PASSWORD, or USER PASSWORD and a block of paths',
     );
   }
   if (password.text.startsWith('htpasswd=')) {
-    throw caddyfileError(password.position, '"basicauth" with a file of passwords is not supported');
+    throw caddyfileError(password.position, '"basicauth" with an htpasswd file is not supported');
   }
   if (password.text === '' || user.text === '' || Buffer.byteLength(password.text) > 72) {
-    throw caddyfileError(password.position, 'a user and a password of "basicauth" have 1 to 72 bytes');
+    throw caddyfileError(password.position, '"basicauth" needs a user name and a password of 1 to 72 bytes');
   }
   const paths = args.length === 3 ? args.slice(0, 1) : [];
   let realm: string | undefined;
@@ -62,10 +62,10 @@ function readRule({ name: { position }, args, block = [] }: Directive): Rule {
     else
       throw caddyfileError(
         line.name.position,
-        'a line in the block of "basicauth" is a path, or: realm NAME',
+        'each line in a "basicauth" block must be a path or `realm NAME`',
       );
   }
-  if (paths.length === 0) throw caddyfileError(position, 'this "basicauth" protects no path');
+  if (paths.length === 0) throw caddyfileError(position, '"basicauth" needs at least one path to protect');
   return { user, password, paths, realm };
 }
 

@@ -32,19 +32,22 @@ export function conditions(block: readonly Directive[], scope: Scope = {}): Dire
 function joins({ name, args: [value, more] }: Directive): string {
   if (more === undefined && value?.text === 'and') return '&&';
   if (more === undefined && value?.text === 'or') return '||';
-  throw caddyfileError(name.position, '"if_op" is one of: and, or');
+  throw caddyfileError(name.position, '"if_op" must be `and` or `or`');
 }
 
 function condition({ name, args: [a, operator, b, more] }: Directive, scope: Scope): string {
   if (a === undefined || operator === undefined || b === undefined || more !== undefined) {
-    throw caddyfileError(name.position, '"if" needs three words, such as: if {path} is /a');
+    throw caddyfileError(name.position, '"if" needs three arguments, as in `if {path} is /a`');
   }
   const negated = operator.text.startsWith('not_');
   const known = negated ? operator.text.slice('not_'.length) : operator.text;
   const write = operators[known];
   if (write === undefined) {
     const names = Object.keys(operators).join(', ');
-    throw caddyfileError(operator.position, `"${operator.text}" of "if" is none of: ${names}`);
+    throw caddyfileError(
+      operator.position,
+      `"${operator.text}" is not an operator of "if" (expected one of ${names})`,
+    );
   }
   // the pattern of a match is none of v1's texts with placeholders
   const written = write(celText(a, scope), known === 'match' ? celString(b.text) : celText(b, scope));

@@ -78,8 +78,8 @@ export function convertV1(file: Caddyfile): Caddyfile {
 function unsupported({ text, position }: Word): Error {
   return caddyfileError(
     position,
-    `the v1 directive "${text}" is not supported`,
-    'Write the CADDYFILE for Caddy 2; a first line "# caddy v2" says that it is.',
+    `the Caddy 1 directive "${text}" is not supported`,
+    'Rewrite the CADDYFILE in Caddy 2 syntax, and put `# caddy v2` on its first line.',
   );
 }
 

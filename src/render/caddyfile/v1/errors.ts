@@ -37,11 +37,15 @@ const shown = [
 ];
 
 function readPages(from: Directive, site: V1Site): { code: string[]; lines: Directive[] }[] {
-  if (from.args.length > 1) throw caddyfileError(from.name.position, '"errors" takes one word, and a block');
+  if (from.args.length > 1)
+    throw caddyfileError(from.name.position, '"errors" accepts only one argument and a block');
   return (from.block ?? []).flatMap(({ name, args: [page, more] }) => {
     if (name.text.startsWith('rotate_')) return [];
     if (!/^([45]\d\d|\*)$/.test(name.text) || page === undefined || more !== undefined) {
-      throw caddyfileError(name.position, `"${name.text}" of "errors" is no status code with a page`);
+      throw caddyfileError(
+        name.position,
+        `"${name.text}" in "errors" must be an error status code followed by one page`,
+      );
     }
     const lines = served(page, site);
     return lines.length === 0 ? [] : [{ code: name.text === '*' ? [] : [name.text], lines }];

@@ -29,10 +29,10 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
   const { position } = from.name;
   const [path, address, preset, more] = from.args;
   if (path === undefined || address === undefined || more !== undefined) {
-    throw caddyfileError(position, '"fastcgi" needs a path and an address, such as: fastcgi / php:9000 php');
+    throw caddyfileError(position, '"fastcgi" needs a path and an address, as in `fastcgi / php:9000 php`');
   }
   if (preset !== undefined && preset.text !== 'php') {
-    throw caddyfileError(preset.position, `"${preset.text}" is no preset of "fastcgi"; there is: php`);
+    throw caddyfileError(preset.position, `"${preset.text}" is not a preset of "fastcgi" (expected php)`);
   }
   const parts = readBlock(from, address, preset !== undefined);
   const except = exceptions(path, parts.except);
@@ -75,7 +75,7 @@ function readBlock(from: Directive, address: Word, php: boolean): Parts {
   if (odd !== undefined) {
     throw caddyfileError(
       from.name.position,
-      `the index "${odd}" does not hold "${parts.split}", where paths are split`,
+      `the index file "${odd}" does not contain the split string "${parts.split}"`,
     );
   }
   return parts;
@@ -87,7 +87,7 @@ function readLine(parts: Parts, item: Directive): void {
   if (limit !== undefined) parts.limits.set(limit, duration(only(item, 'one duration')));
   else if (text === 'upstream') parts.upstreams.push(only(item, 'one address'));
   else if (text === 'ext') parts.ext = only(item, 'one extension').text;
-  else if (text === 'split') parts.split = only(item, 'one text').text;
+  else if (text === 'split') parts.split = only(item, 'one string').text;
   else if (text === 'root') parts.root = only(item, 'one path');
   else if (text === 'index' && item.args.length > 0) parts.index = item.args.map((arg) => arg.text);
   else if (text === 'except' && item.args.length > 0) parts.except = item.args;
@@ -97,14 +97,14 @@ function readLine(parts: Parts, item: Directive): void {
   } else {
     throw caddyfileError(
       position,
-      `"${text}" of a v1 "fastcgi" with ${item.args.length} words is not supported`,
+      `"${text}" with ${item.args.length} ${item.args.length === 1 ? 'argument' : 'arguments'} is not supported in a Caddy 1 "fastcgi" block`,
     );
   }
 }
 
 function dialed({ text, position }: Word): string {
   if (/^(srv|https?):\/\//.test(text)) {
-    throw caddyfileError(position, `the address "${text}" of "fastcgi" is neither host:port nor unix:/path`);
+    throw caddyfileError(position, `the address "${text}" of "fastcgi" must be host:port or unix:/path`);
   }
   if (text.startsWith('unix:')) return `unix/${text.slice('unix:'.length)}`;
   if (text.startsWith('/')) return `unix/${text}`;

@@ -71,7 +71,7 @@ function moved(tests: readonly Directive[], to: string | undefined, site: V1Site
 /** v1's `ext .html …`: a path without an extension is the first of these files that is there. */
 export const convertExt: Convert = (all, site) => {
   const endings = all.flatMap(({ name: { position }, args }) => {
-    if (args.length === 0) throw caddyfileError(position, '"ext" needs an extension, such as: ext .html');
+    if (args.length === 0) throw caddyfileError(position, '"ext" needs an extension, as in `ext .html`');
     return args.map((arg) => arg.text);
   });
   const [first] = all;

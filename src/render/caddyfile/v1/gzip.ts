@@ -13,7 +13,7 @@ export const convertGzip: Convert = (all, site) => {
 
 function convertOne(from: Directive, site: V1Site): Directive[] {
   const { position } = from.name;
-  if (from.args.length > 0) throw caddyfileError(position, '"gzip" takes nothing but a block');
+  if (from.args.length > 0) throw caddyfileError(position, '"gzip" accepts a block but no arguments');
   const not: string[] = [];
   let level: string | undefined;
   let least: string | undefined;
@@ -23,7 +23,10 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
     else if (text === 'level') level = wholeNumber(only(item, 'a number from 1 to 9'), 0);
     else if (text === 'min_length') least = wholeNumber(only(item, 'a number of bytes'), 1);
     else if (text !== 'ext' || item.args.length === 0) {
-      throw caddyfileError(item.name.position, `"${text}" of "gzip" is none of: ext, not, level, min_length`);
+      throw caddyfileError(
+        item.name.position,
+        `"${text}" is not valid in a "gzip" block (expected ext, not, level or min_length with a value)`,
+      );
     }
   }
   const tests = not.length === 0 ? [] : [test('not', 'path', ...not)];

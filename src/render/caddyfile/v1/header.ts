@@ -84,11 +84,11 @@ function readRules({ name: { position }, args, block = [] }: Directive): Rule[] 
     if (name === undefined || more !== undefined || (value === undefined && !name.text.startsWith('-'))) {
       throw caddyfileError(
         name?.position ?? position,
-        'a line of "header" is NAME VALUE, +NAME VALUE or -NAME',
+        'each "header" rule must be NAME VALUE, +NAME VALUE or -NAME',
       );
     }
     if (!/^[-+]?[A-Za-z0-9!#$%&'*.^_`|~-]+$/.test(name.text)) {
-      throw caddyfileError(name.position, `"${name.text}" is no name of a header`);
+      throw caddyfileError(name.position, `"${name.text}" is not a valid header name`);
     }
     return { path, name, value: value ?? word('', position) };
   });
@@ -102,10 +102,10 @@ export const convertMime: Convert = (all, site) =>
   all.flatMap((from) => {
     const rows = from.block ?? [{ name: from.args[0] ?? from.name, args: from.args.slice(1) }];
     return rows.flatMap((row) => {
-      const type = only(row, 'one type behind the extension, such as: mime .webp image/webp');
+      const type = only(row, 'exactly one MIME type, as in `mime .webp image/webp`');
       const { text, position } = row.name;
       if (!/^\.[\w+-]+$/.test(text)) {
-        throw caddyfileError(position, `"${text}" of "mime" is no extension, such as .webp`);
+        throw caddyfileError(position, `"${text}" in "mime" is not a file extension such as .webp`);
       }
       const { matcher, definition } = when([test('path', `*${text}`)], site, 'mime', position);
       return [...definition, directive(['header', ...matcher, '>Content-Type', type], undefined, position)];

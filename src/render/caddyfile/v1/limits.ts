@@ -32,7 +32,11 @@ function readLimits({ name: { position }, args, block }: Directive): Limit[] {
     return [{ path: word('/', position), bytes: bytes(size) }];
   }
   if (size !== undefined || block === undefined) {
-    throw caddyfileError(position, '"limits" needs one size, or a block', 'Such as: limits 100mb.');
+    throw caddyfileError(
+      position,
+      '"limits" needs one size, or a block',
+      'For example, write `limits 100mb`.',
+    );
   }
   return block.flatMap((line) => {
     const [first, second, third] = line.args;
@@ -40,7 +44,7 @@ function readLimits({ name: { position }, args, block }: Directive): Limit[] {
     if (first === undefined || !(isBody || (line.name.text === 'header' && second === undefined))) {
       throw caddyfileError(
         line.name.position,
-        'a line in the block of "limits" is one of: header SIZE, body [PATH] SIZE',
+        'each line in a "limits" block must be `header SIZE` or `body [PATH] SIZE`',
       );
     }
     const limit = bytes(second ?? first);
@@ -55,5 +59,5 @@ function bytes({ text, position }: Word): string {
   const [, count, unit = ''] = /^(\d{1,9})([kmg]?b)?$/i.exec(text) ?? [];
   const size = Number(count) * (units[unit.toLowerCase()] ?? 1);
   if (count !== undefined && size > 0) return `${size}`;
-  throw caddyfileError(position, `"${text}" is no size`, 'Write it as 500kb, 100mb or 2gb.');
+  throw caddyfileError(position, `"${text}" is not a valid size`, 'Use a size such as 500kb, 100mb or 2gb.');
 }

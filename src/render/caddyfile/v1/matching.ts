@@ -9,12 +9,12 @@ import type { V1Site } from './site.ts';
  * otherwise
  */
 export function prefix({ text, position }: Pick<Word, 'text' | 'position'>): string {
-  if (!text.startsWith('/')) throw caddyfileError(position, `the path "${text}" does not begin with "/"`);
+  if (!text.startsWith('/')) throw caddyfileError(position, `the path "${text}" does not start with "/"`);
   if (/[*?[\]\\%{}]/.test(text)) {
     throw caddyfileError(
       position,
-      `the path "${text}" holds a character that Caddy 2 reads as a pattern`,
-      'In v1 a path is the beginning of a path, and taken literally.',
+      `the path "${text}" contains a character that has a special meaning in Caddy 2 paths`,
+      'Use a plain prefix: Caddy 1 paths are literal prefixes, not patterns.',
     );
   }
   const clean = posix.normalize(text);

@@ -106,7 +106,7 @@ function placeholder(name: string, whole: string, of: Word, scope: Scope): strin
     const isLater = name.startsWith('rewrite_') || scope.first === true;
     return kept.test(converted) && !isLater ? `http.vars.${converted}` : converted;
   }
-  throw caddyfileError(of.position, `the v1 placeholder ${whole} has no counterpart in Caddy 2`);
+  throw caddyfileError(of.position, `the Caddy 1 placeholder ${whole} has no equivalent in Caddy 2`);
 }
 
 /**

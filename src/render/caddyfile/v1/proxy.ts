@@ -54,7 +54,7 @@ const header =
       return;
     }
     if (replacement !== undefined && name.text.startsWith('+')) {
-      throw caddyfileError(position, `"${name.text}" can't have a replacement`);
+      throw caddyfileError(position, `"${name.text}" cannot have a replacement`);
     }
     // with a replacement the value is a pattern
     const values = replacement === undefined ? item.args.slice(1) : [replacement];
@@ -73,7 +73,7 @@ const policy: Read = ({ lines }, { name, args: [chosen, field, more] }) => {
     lines.push(directive(['lb_policy', chosen], undefined, name.position));
   } else {
     const names = [...policies].join(', ');
-    throw caddyfileError(name.position, `"policy" is none of: ${names}, header NAME`);
+    throw caddyfileError(name.position, `"policy" must be one of ${names}, header NAME`);
   }
 };
 
@@ -140,7 +140,7 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
   if (path === undefined || parts.upstreams.length === 0) {
     throw caddyfileError(
       position,
-      '"proxy" needs a path and at least one upstream, such as: proxy / http://host:80',
+      '"proxy" needs a path and at least one upstream, as in `proxy / http://host:80`',
     );
   }
   const { words, base, secure } = readUpstreams(parts.upstreams, position);
@@ -205,7 +205,10 @@ function readBlock({ block = [] }: Directive, targets: readonly Word[]): Parts {
   for (const item of block) {
     const read = conversions[item.name.text];
     if (read === undefined) {
-      throw caddyfileError(item.name.position, `"${item.name.text}" of a v1 "proxy" is not supported`);
+      throw caddyfileError(
+        item.name.position,
+        `"${item.name.text}" is not supported in a Caddy 1 "proxy" block`,
+      );
     }
     read(parts, item);
   }

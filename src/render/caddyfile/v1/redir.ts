@@ -19,7 +19,10 @@ function convertRedir(from: Directive, site: V1Site): Directive[] {
   if (rows.length === 0) return redirect(from, from.args, word('301'), tests, site);
   const code = from.args[0];
   if (from.args.length > 1 || (code !== undefined && !isCode(code))) {
-    throw caddyfileError(from.name.position, 'a "redir" with a block takes nothing but a status code');
+    throw caddyfileError(
+      from.name.position,
+      'a "redir" with a block accepts only a status code as its argument',
+    );
   }
   return rows.flatMap((row) => redirect(row, [row.name, ...row.args], code ?? word('301'), tests, site));
 }
@@ -34,7 +37,10 @@ function redirect(
   const [first, second, written, more] = args;
   if (first === undefined || more !== undefined || (written !== undefined && !isCode(written))) {
     const text = argTexts({ name: word('redir'), args }).join(' ');
-    throw caddyfileError(position, `"redir ${text}" is none of: redir TO, redir FROM TO [CODE]`);
+    throw caddyfileError(
+      position,
+      `"redir ${text}" is not valid (expected redir TO or redir FROM TO [CODE])`,
+    );
   }
   const status = written ?? code;
   // `redir https://b.example.com 302` is from that path to "302": no request has it, and v1 never

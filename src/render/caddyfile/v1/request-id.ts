@@ -6,7 +6,7 @@ import type { Convert } from './site.ts';
 export const convertRequestId: Convert = (all) => {
   const taken = all.find(({ args }) => args.length > 0);
   if (taken !== undefined) {
-    throw caddyfileError(taken.name.position, '"request_id" with a header to take it from is not supported');
+    throw caddyfileError(taken.name.position, '"request_id" with a header name is not supported');
   }
   return all
     .slice(0, 1)

@@ -29,11 +29,12 @@ export const convertRewrites: Convert = (all, site) => {
 
 function readLine(from: Directive, site: V1Site): Rule {
   const { position } = from.name;
-  if (from.block !== undefined) throw caddyfileError(position, 'a "rewrite" with a block takes one path');
+  if (from.block !== undefined)
+    throw caddyfileError(position, 'a "rewrite" with a block accepts only one path');
   const negated = from.args[0]?.text === 'not';
   const [pattern, ...to] = negated ? from.args.slice(1) : from.args;
   if (pattern === undefined || to.length === 0) {
-    throw caddyfileError(position, '"rewrite" needs what to rewrite, and to what');
+    throw caddyfileError(position, '"rewrite" needs a pattern and a target');
   }
   const captures = site.name('pattern').slice(1);
   const tests = negated
@@ -58,11 +59,11 @@ function readBlock(from: Directive, site: V1Site): Rule {
     else {
       throw caddyfileError(
         item.name.position,
-        `"${name}" of "rewrite" is none of: regexp PATTERN, to PATH…, ext .EXT…, if, if_op`,
+        `"${name}" is not valid in a "rewrite" block (expected regexp PATTERN, to PATH…, ext .EXT…, if or if_op)`,
       );
     }
   }
-  if (found.to.length === 0) throw caddyfileError(position, 'the block of a "rewrite" needs a line "to"');
+  if (found.to.length === 0) throw caddyfileError(position, 'a "rewrite" block needs a "to" line');
   const tests = [
     test('path', prefix(base)),
     ...(found.pattern === undefined
@@ -87,8 +88,8 @@ function belowBase({ text, position }: Word, base: string): string {
   if (/(^|[^[\\])\^/.test(rest) || (anchored && rest.includes('|'))) {
     throw caddyfileError(
       position,
-      `the pattern "${text}" can't be joined with the path "${base}"`,
-      'Write it for the whole path, and the base as "/".',
+      `the pattern "${text}" cannot be combined with the base path "${base}"`,
+      'Use "/" as the base path, and match the full path in the pattern.',
     );
   }
   return `^(?i:${quoted(before)})${anchored ? rest : `(?s:.*?)(?:${rest})`}`;
@@ -100,7 +101,7 @@ function extensions(words: readonly Word[]): Directive[] {
     const ext = text.replace(/^!/, '');
     if (ext === '/') return '/[^./]*/?$';
     if (/^\.[^./]+$/.test(ext)) return `${quoted(ext)}/?$`;
-    throw caddyfileError(position, `"${text}" of "ext" is no extension, such as .html, !.html or /`);
+    throw caddyfileError(position, `"${text}" in "ext" is not a file extension such as .html, !.html or /`);
   };
   const wanted = words.filter(({ text }) => !text.startsWith('!'));
   const patterns = (wanted.length > 0 ? wanted : words).map(pattern).join('|');

@@ -41,11 +41,15 @@ export function duration({ text, position }: Word): string {
   if (text === 'none' || text === '0') return '0';
   if (/^\d+$/.test(text)) return `${text}s`;
   if (/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return text;
-  throw caddyfileError(position, `"${text}" is no duration`, 'Write it as 30s, 5m or 1h.');
+  throw caddyfileError(
+    position,
+    `"${text}" is not a valid duration`,
+    'Use a duration such as 30s, 5m or 1h.',
+  );
 }
 
 /** @throws CoveyError `invalid` for what is no whole number from `least` */
 export function wholeNumber({ text, position }: Word, least: number): string {
   if (/^\d{1,9}$/.test(text) && Number(text) >= least) return text;
-  throw caddyfileError(position, `"${text}" is no whole number from ${least}`);
+  throw caddyfileError(position, `"${text}" must be an integer of at least ${least}`);
 }

@@ -32,6 +32,7 @@ function readRules({ name: { position }, args, block }: Directive): { code: stri
       '"status" needs a code and a path, or a code and a block of paths',
     );
   }
-  if (!/^[2-5]\d\d$/.test(code.text)) throw caddyfileError(code.position, `"${code.text}" is no status code`);
+  if (!/^[2-5]\d\d$/.test(code.text))
+    throw caddyfileError(code.position, `"${code.text}" is not a valid status code`);
   return paths.map((of) => ({ code: code.text, path: of }));
 }

@@ -15,14 +15,14 @@ export function answerTime(from: Directive): string | undefined {
     throw caddyfileError(
       from.name.position,
       '"timeouts" needs one duration, or a block',
-      'Such as: timeouts 300s.',
+      'For example, write `timeouts 300s`.',
     );
   }
   const times = from.block.map(({ name, args: [value, more] }) => {
     if (!names.has(name.text) || value === undefined || more !== undefined) {
       throw caddyfileError(
         name.position,
-        `"${name.text}" of "timeouts" is none of: read, write, header, idle DURATION`,
+        `"${name.text}" is not valid in a "timeouts" block (expected read, write, header or idle with a duration)`,
       );
     }
     return { name: name.text, time: duration(value) };

@@ -10,14 +10,18 @@ export function convertTls(all: readonly Directive[]): Directive[] {
     const [first, second, third] = argTexts(from);
     const { position } = from.name;
     if (from.block !== undefined || third !== undefined || first === undefined) {
-      throw caddyfileError(position, 'a v1 "tls" with a block is not supported', 'Write it for Caddy 2.');
+      throw caddyfileError(
+        position,
+        'a Caddy 1 "tls" is supported only with one or two arguments and no block',
+        'Rewrite the CADDYFILE in Caddy 2 syntax.',
+      );
     }
     if (first === 'self_signed') return [directive(['tls', 'internal'], undefined, position)];
     if (first === 'off') return [];
     if (second === undefined && !first.includes('@')) {
       throw caddyfileError(
         position,
-        `"tls ${first}" is none of: tls self_signed, tls off, tls EMAIL, tls CERT KEY`,
+        `"tls ${first}" is not valid (expected tls self_signed, tls off, tls EMAIL or tls CERT KEY)`,
       );
     }
     return [from];

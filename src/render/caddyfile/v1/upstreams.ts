@@ -13,7 +13,7 @@ export function readUpstreams(targets: readonly Word[], position: Position): Ups
   const read = targets.map(readUpstream);
   const base = read[0]?.base ?? '';
   if (read.some((upstream) => upstream.base !== base)) {
-    throw caddyfileError(position, 'all upstreams of a "proxy" need the same path');
+    throw caddyfileError(position, 'all upstreams of a "proxy" must have the same path');
   }
   return {
     words: read.map((upstream) => word(upstream.text, upstream.position)),
@@ -27,7 +27,7 @@ function readUpstream({ text, position }: Word): { text: string; base: string; p
   const match = /^((?:[a-z0-9+]+:\/\/)?[^/]+)(\/.*)?$/i.exec(text);
   const scheme = /^([a-z0-9+]+):\/\//i.exec(text)?.[1]?.toLowerCase();
   if (match === null || (scheme !== undefined && scheme !== 'http' && scheme !== 'https')) {
-    throw caddyfileError(position, `the upstream "${text}" is neither http:// nor https:// nor host:port`);
+    throw caddyfileError(position, `the upstream "${text}" must be an http:// or https:// URL, or host:port`);
   }
   const host = match[1] ?? '';
   if (/[@?#]/.test(text)) {

@@ -58,7 +58,7 @@ describe('checkedNames', () => {
   ])('refuses one %s, and says nothing of what is in it', (_, more) => {
     const wrong = { ...given, ...more };
     const where = JSON.stringify(`${wrong.issuer}/${wrong.host}`);
-    const message = `What another node gave for ${where} is no certificate that was asked for.`;
+    const message = `Another node sent the certificate ${where}, which is invalid or was not requested.`;
     expect(() => checkedNames(wrong, hosts)).toThrow(expect.objectContaining({ code: 'invalid', message }));
     expect(message).not.toContain('secret');
   });

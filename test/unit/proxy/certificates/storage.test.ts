@@ -188,7 +188,7 @@ describe('the folder', () => {
     await expect(none.keep(await ca.certificate(HOST))).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
-        /^Can't write .*none\/caddy\/certificates\/local\/a\.example\.com: Error: ENOENT/,
+        /^Cannot write .*none\/caddy\/certificates\/local\/a\.example\.com: Error: ENOENT/,
       ),
     });
     await none.sweep();
@@ -202,7 +202,7 @@ describe('the folder', () => {
 
   it('that cannot be read is an error that names it', async () => {
     await writeFile(at('certificates'), 'a file');
-    const message = expect.stringMatching(/^Can't read .*certificates: Error: ENOTDIR/);
+    const message = expect.stringMatching(/^Cannot read .*certificates: Error: ENOTDIR/);
     await expect(storage.certificates([HOST])).rejects.toMatchObject({ code: 'failed', message });
     await mkdir(at('pki/authorities/local/root.crt'), { recursive: true });
     await expect(storage.root()).rejects.toMatchObject({ code: 'failed' });

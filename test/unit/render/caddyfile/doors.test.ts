@@ -8,7 +8,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
   'sockets and the machine itself': [
     [
       'reverse_proxy unix//run//covey/caddy-admin.sock',
-      '2, column 15: "unix//run//covey/caddy-admin.sock" is no address',
+      '2, column 15: "unix//run//covey/caddy-admin.sock" is not the address',
     ],
     ['reverse_proxy unix//run/./covey/caddy-admin.sock', '2, column 15'],
     ['reverse_proxy UNIX//run/php.sock', '2, column 15'],
@@ -31,7 +31,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['handle_errors {\n reverse_proxy unix//run/x\n}', '3, column 16'],
     ['reverse_proxy c:80 {\n handle_response {\n  reverse_proxy unix//run/x\n }\n}', '4, column 17'],
     ['intercept {\n handle_response {\n  reverse_proxy unix//run/x\n }\n}', '4, column 17'],
-    ['reverse_proxy localhost:2019', '2, column 15: "localhost:2019" is no address'],
+    ['reverse_proxy localhost:2019', '2, column 15: "localhost:2019" is not the address'],
     ['reverse_proxy LocalHost.:2019', '2, column 15'],
     ['reverse_proxy 127.0.0.1:2019', '2, column 15'],
     ['reverse_proxy 127.1:2019', '2, column 15'],
@@ -55,7 +55,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['log {\n level INFO output net unix//run/x\n}', '3, column 24'],
   ],
   'what a visitor chooses': [
-    ['reverse_proxy {query.to}', '2, column 15: "{query.to}" is an address that a visitor could choose'],
+    ['reverse_proxy {query.to}', '2, column 15: "{query.to}" lets a client choose the address'],
     ['reverse_proxy {header.X-To}:80', '2, column 15'],
     ['reverse_proxy c{path}:80', '2, column 15'],
     ['vars to {query.to}\nreverse_proxy {vars.to}', '3, column 15'],
@@ -65,12 +65,12 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['map {host} {to} {\n default {to}\n}\nreverse_proxy {to}', '5, column 15'],
     ['request_header Host {query.to}\nreverse_proxy {host}:80', '3, column 15'],
     ['request_header "+Ho\u017Ft" {query.to}\nroot * /srv/{host}', '3, column 8'],
-    ['root * {query.dir}', '2, column 8: "{query.dir}" is a path that a visitor could choose'],
+    ['root * {query.dir}', '2, column 8: "{query.dir}" lets a client choose the path'],
     ['root * /srv/{query.dir}', '2, column 8'],
     ['root * /srv/{http.request.uri.path}', '2, column 8'],
   ],
   'files of the node': [
-    ['root * ../data/caddy', '2, column 8: "../data/caddy" is not among the folders for it'],
+    ['root * ../data/caddy', '2, column 8: "../data/caddy" is outside the allowed directories'],
     ['root * /srv/../data/caddy', '2, column 8'],
     ['root * //data//caddy', '2, column 8'],
     ['root * /data/./caddy/', '2, column 8'],
@@ -90,26 +90,32 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['vars r{query.x} /etc', '2, column 6'],
     [
       'vars {\n covey_upstream unix//run/x\n}',
-      '3, column 2: "covey_upstream" is no variable for an app to set',
+      '3, column 2: "covey_upstream" is not an allowed variable name',
     ],
     ['file_server {\n root /etc\n}', '3, column 7'],
     ['file_server {\n index a root /etc\n}', '3, column 15'],
     ['file_server {\n browse /srv/x.html\n}', '3, column 9: the template "/srv/x.html" could read'],
     [
       'file_server {\n etag_file_extensions /../../data/x\n}',
-      `3, column 23: "/../../data/x" is no end of a file's name`,
+      '3, column 23: "/../../data/x" is not a valid file extension',
     ],
     ['@x file {\n root /etc\n try_files {path}\n}', '3, column 7'],
     ['@x {\n not {\n  file {\n   root /etc\n  }\n }\n}', '5, column 9'],
-    ["@x `file({'root': '/etc', 'try_files': ['{path}']})`", '2, column 4: this expression says where'],
+    [
+      "@x `file({'root': '/etc', 'try_files': ['{path}']})`",
+      '2, column 4: this expression could set the directory',
+    ],
     ["@x `file({'ro' + 'ot': '/etc'})`", '2, column 4'],
     ["@x expression `file({'RO\\x4ft': '/etc'})`", '2, column 15'],
     ["@x `ph(req, 'fi' + 'le./etc/passwd') == ''`", '2, column 4: this expression calls "ph"'],
     ["@x `ph //\n (req, 'x') == ''`", '2, column 4'],
-    ["@x `vars({'{fi' + 'le./etc/passwd}': 'x'})`", '2, column 4: this expression has a string with half'],
-    ["@x `vars({'\\x7bfile./etc/passwd}': 'x'})`", '2, column 4: "{file./etc/passwd}" would show a file'],
+    [
+      "@x `vars({'{fi' + 'le./etc/passwd}': 'x'})`",
+      '2, column 4: this expression contains a string with an incomplete placeholder',
+    ],
+    ["@x `vars({'\\x7bfile./etc/passwd}': 'x'})`", '2, column 4: "{file./etc/passwd}" would expose a file'],
     ['tls ../data/caddy/b.crt ../data/caddy/b.key', '2, column 5'],
-    ['tls {\n load /srv\n}', '3, column 2: "load" could reach'],
+    ['tls {\n load /srv\n}', '3, column 2: "load" is not allowed because it could access'],
     ['tls {\n alpn h2 load /srv\n}', '3, column 10'],
     ['tls {\n ca_root /run/covey\n}', '3, column 10'],
     ['tls {\n ca_root /etc/passwd\n}', '3, column 10'],
@@ -128,23 +134,26 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['log {\n output file /srv/site/index.html\n}', '3, column 14'],
     ['log {\n output file ../etc/x.log\n}', '3, column 14'],
     ['log {\n output file /data/logs/../caddy/x.log\n}', '3, column 14'],
-    ['respond "{$HOME}x"', '2, column 9: "{$HOME}x" would show a variable'],
+    ['respond "{$HOME}x"', '2, column 9: "{$HOME}x" would expose an environment variable'],
     ['respond "{fi{$NOT_SET}le./etc/passwd}"', '2, column 9'],
   ],
   'what is of all apps': [
     [
       'acme_server',
-      '2, column 1: "acme_server" could reach what is not the app\'s. Run a certificate authority',
+      '2, column 1: "acme_server" is not allowed because it could access resources outside the app. Run the CA',
     ],
-    ['templates', '2, column 1: "templates" could reach what is not the app\'s. Have a container of the app'],
+    [
+      'templates',
+      '2, column 1: "templates" is not allowed because it could access resources outside the app. Render the pages',
+    ],
     ['handle {\n route {\n  templates\n }\n}', '4, column 3'],
     ['fs other', '2, column 1'],
-    ['invoke covey-aside', '2, column 1: "invoke" could reach'],
+    ['invoke covey-aside', '2, column 1: "invoke" is not allowed because it could access'],
     ['handle {\n bind 0.0.0.0\n}', '3, column 2'],
-    ['Reverse_Proxy c:80', '2, column 1: "Reverse_Proxy" is not among what'],
-    ['constructor x', '2, column 1: "constructor" is not among'],
+    ['Reverse_Proxy c:80', '2, column 1: "Reverse_Proxy" is unknown or not allowed'],
+    ['constructor x', '2, column 1: "constructor" is unknown or not allowed'],
     ['@x constructor x', '2, column 4'],
-    ['method GET {\n respond y\n}', '2, column 1: "method" has no block'],
+    ['method GET {\n respond y\n}', '2, column 1: "method" does not accept a block'],
   ],
 };
 
@@ -195,9 +204,11 @@ describe('the rules hold', () => {
     const text =
       '(s) {\n templates\n}\na {\n import s\n handle {\n  import s\n  acme_server\n }\n tls {\n  load x\n }\n}';
     expect(refusals(text)).toEqual([
-      expect.stringMatching(/^CADDYFILE line 2, column 2: "templates" .*\. Have a container of the app/),
-      expect.stringMatching(/^CADDYFILE line 8, column 3: "acme_server" .*\. Run a certificate authority/),
-      expect.stringMatching(/^CADDYFILE line 11, column 3: "load" .*\. Name the files: tls CERTIFICATE KEY/),
+      expect.stringMatching(/^CADDYFILE line 2, column 2: "templates" .*\. Render the pages in a container/),
+      expect.stringMatching(/^CADDYFILE line 8, column 3: "acme_server" .*\. Run the CA/),
+      expect.stringMatching(
+        /^CADDYFILE line 11, column 3: "load" .*\. Specify the files with `tls CERTIFICATE KEY`/,
+      ),
     ]);
   });
 });

@@ -54,7 +54,7 @@ it('tells all v1 directives without a counterpart', () => {
 
 it.each([
   ['a {', 'this "{" is never closed'],
-  ['# nothing', 'there is no site address'],
+  ['# nothing', 'the file has no site address'],
   ['{\n\temail a@b.c\n\tdebug\n}\na {\n}', 'global options'],
 ])('ends where the fault is of the whole: %j', (text, message) => {
   const problems = caddyfileProblems(text);

@@ -51,29 +51,29 @@ describe('an import', () => {
   it.each([
     [
       'import s\n(s) {\n respond ok\n}',
-      'line 3, column 2: "respond" is no site: there is no block behind it',
+      'line 3, column 2: "respond" is not a site because no block follows it',
     ],
+    ['(s) {\n import t\n}\n(t) {\n import s\n}\na {\n import s\n}', '"import s" creates an import cycle'],
     [
-      '(s) {\n import t\n}\n(t) {\n import s\n}\na {\n import s\n}',
-      '"import s" names no snippet but one that it is a part of',
+      '(s) {\n import {args[0]}\n}\na {\n import s t\n}',
+      'line 2, column 2: "import t" refers to an undefined snippet',
     ],
-    ['(s) {\n import {args[0]}\n}\na {\n import s t\n}', 'line 2, column 2: "import t" names no snippet'],
-    ['(s) {\n respond {block}\n}\na {\n import s\n}', '"{block}" has to be a line of its own'],
+    ['(s) {\n respond {block}\n}\na {\n import s\n}', '"{block}" must be on its own line'],
     [
       '(s) {\n {block}\n}\na {\n import s {\n  bind 0.0.0.0\n }\n}',
-      'line 6, column 3: "bind" is set by the cluster',
+      'line 6, column 3: "bind" is not allowed because covey sets it',
     ],
     [
       '(s) {\n root {args[0]}\n}\na {\n import s /data\n}',
-      'line 2, column 7: "/data" holds what is the node\'s own',
+      'line 2, column 7: "/data" contains private files of the node',
     ],
     [
       `${[...'abcdefghijklmnopq'].map((name, i) => `(${name}) {\n import ${'bcdefghijklmnopqr'[i]}\n import ${'bcdefghijklmnopqr'[i]}\n}`).join('\n')}\n(r) {\n}\nx {\n import a\n}`,
-      'with its snippets in place the file is too long',
+      'the file is too long after its snippets are expanded',
     ],
     [
       `${[...'abcdefghijklmnopqrstuvw'].map((name, i) => `(${name}) {\n import ${'bcdefghijklmnopqrstuvwx'[i]} {args[0]}{args[0]}\n}`).join('\n')}\n(x) {\n}\ny {\n import a long\n}`,
-      'with its snippets in place the file is too long',
+      'the file is too long after its snippets are expanded',
     ],
   ])('is refused: %j', (text, message) => {
     expect(() => readCaddyfile(text)).toThrow(message);

@@ -60,7 +60,7 @@ describe('the lexer', () => {
     ['a "b', 'line 1, column 3: this quote (") is never closed'],
     ['a\n `b', 'line 2, column 2: this backquote (`) is never closed'],
     ['x <<EOF\nabc\n', 'line 1, column 3: the heredoc <<EOF is never closed'],
-    ['x <<E!\nabc\nE!', '"<<E!" needs a marker'],
+    ['x <<E!\nabc\nE!', '"<<E!" is not a valid heredoc marker'],
     ['x <<EOF\n  a\n b\n  EOF', 'line 3, column 1: this line is indented less'],
   ])('refuses %j', (text, message) => {
     expect(() => tokenize(text)).toThrow(message);
@@ -121,12 +121,12 @@ d.example.com
 
   it.each([
     ['a {\n gzip\n', 'line 1, column 3: this "{" is never closed'],
-    ['a {\n}\n}', 'line 3, column 1: this "}" closes no block'],
+    ['a {\n}\n}', 'line 3, column 1: this "}" has no matching "{"'],
     ['a,\n', 'line 1, column 1: another site address is expected'],
-    ['a{\n}', 'put a space between "a" and "{"'],
-    ['a {\n}\nb\ngzip', 'line 4, column 1: a file with several sites needs braces'],
-    ['a {\n}\n{\n}', 'line 3, column 1: a block without a site address'],
-    ['a {\n "{" x\n}', 'line 2, column 2: a lone "{" can\'t be a directive'],
+    ['a{\n}', 'a space is missing between "a" and "{"'],
+    ['a {\n}\nb\ngzip', 'line 4, column 1: each site needs braces'],
+    ['a {\n}\n{\n}', 'line 3, column 1: this block has no site address'],
+    ['a {\n "{" x\n}', 'line 2, column 2: expected a directive, but found "{"'],
     ['(x) {\n}\n(x) {\n}', 'line 3, column 1: the snippet (x) is declared twice'],
     ['(x)\ngzip', 'the snippet (x) needs a block in braces'],
   ])('refuses %j', (text, message) => {
@@ -239,6 +239,6 @@ describe('the printer', () => {
 it('a word that no quotes can hold is refused', () => {
   const text = 'a`\r\\';
   expect(() => printWord(word(text))).toThrow(
-    `CADDYFILE: no kind of quotes can hold ${JSON.stringify(text)}`,
+    `CADDYFILE: the text ${JSON.stringify(text)} cannot be quoted in Caddyfile syntax`,
   );
 });

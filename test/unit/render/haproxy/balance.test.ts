@@ -163,8 +163,10 @@ backend app-shop_m.1-https
     const long = 'x'.repeat(250);
     const render = (changed: object) => () =>
       renderHaproxy({ node: 'n2', members, apps: [{ ...app, ...changed }] });
-    expect(render({ name: long })).toThrow(`${long}: the name is too long for a backend of HAProxy`);
-    expect(render({ balance: { ...balance, nodes: ['n 1'] } })).toThrow('the node name "n 1" has characters');
+    expect(render({ name: long })).toThrow(`The app name ${long} is too long for an HAProxy backend name.`);
+    expect(render({ balance: { ...balance, nodes: ['n 1'] } })).toThrow(
+      'The node name "n 1" is longer than 255 characters or contains characters',
+    );
   });
 });
 

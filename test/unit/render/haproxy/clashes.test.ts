@@ -31,10 +31,10 @@ describe('the domain map', () => {
 
   it('refuses what is no host, and names the app', () => {
     expect(() => renderDomainMap({ apps: [app({ name: 'a', domains: ['x y'] })] })).toThrow(
-      'a: "x y" in domains is no host name',
+      'The domain "x y" of a is not a valid hostname.',
     );
     expect(() => nodeBackend('node 1')).toThrow(
-      'the node name "node 1" has characters that HAProxy can\'t take in a name',
+      'The node name "node 1" is longer than 255 characters or contains characters that HAProxy does not allow.',
     );
   });
 });

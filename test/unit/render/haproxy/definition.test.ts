@@ -111,50 +111,56 @@ ssh-config-name:
   });
 
   it.each([
-    ['{ "a": ', 'HAPROXY is neither YAML nor JSON'],
-    ['- a', 'HAPROXY the whole: '],
+    ['{ "a": ', 'HAPROXY is not valid YAML or JSON'],
+    ['- a', 'HAPROXY top level: '],
     ['x: { backends: [] }', 'HAPROXY x.backends: '],
     [definition({ mode: 'udp' }), 'HAPROXY x.frontend.mode: '],
-    [definition({}, { port: 0 }), 'HAPROXY x.backends.0.port: a port from 1 to 65535 is expected'],
-    [definition({}, { port: '22x' }), 'HAPROXY x.backends.0.port: a port from 1 to 65535 is expected'],
-    [definition({}, { peer_port: undefined }), 'HAPROXY x.backends.0.peer_port: it is missing'],
-    [definition({}, { name: 'a b' }), 'HAPROXY x.backends.0.name: only letters'],
-    [definition({}, { server_option: 'check\n  bind *:1' }), 'x.backends.0.server_option: holds a line end'],
-    [definition({}, { use_backend_option: 'if a\r' }), 'x.backends.0.use_backend_option: holds a line end'],
-    [definition({}, { options: ['backend other'] }), 'begins with "backend", which opens a section'],
-    [definition({ options: ['  GLOBAL'] }), 'begins with "GLOBAL", which opens a section'],
-    [definition({ options: ['"backend" x'] }), 'does not begin with a keyword'],
-    [definition({ options: ['\\x62ackend x'] }), 'does not begin with a keyword'],
-    [definition({ options: ['.if 1'] }), 'does not begin with a keyword'],
-    [definition({ options: ['bind *:443'] }), 'port 443 is taken by the node itself: https-in'],
+    [definition({}, { port: 0 }), 'HAPROXY x.backends.0.port: must be a port from 1 to 65535'],
+    [definition({}, { port: '22x' }), 'HAPROXY x.backends.0.port: must be a port from 1 to 65535'],
+    [definition({}, { peer_port: undefined }), 'HAPROXY x.backends.0.peer_port: is required'],
+    [definition({}, { name: 'a b' }), 'HAPROXY x.backends.0.name: a name must have'],
+    [
+      definition({}, { server_option: 'check\n  bind *:1' }),
+      'x.backends.0.server_option: contains a line break',
+    ],
+    [
+      definition({}, { use_backend_option: 'if a\r' }),
+      'x.backends.0.use_backend_option: contains a line break',
+    ],
+    [definition({}, { options: ['backend other'] }), 'starts with "backend", which would open a new section'],
+    [definition({ options: ['  GLOBAL'] }), 'starts with "GLOBAL", which would open a new section'],
+    [definition({ options: ['"backend" x'] }), 'does not start with a keyword'],
+    [definition({ options: ['\\x62ackend x'] }), 'does not start with a keyword'],
+    [definition({ options: ['.if 1'] }), 'does not start with a keyword'],
+    [definition({ options: ['bind *:443'] }), 'port 443 is reserved on the node for https-in'],
     [definition({ bind: [] }), 'HAPROXY x.frontend.bind: '],
     [definition({ bind: ['2222'] }), '"2222" is not of the form [address]:port[-port]'],
     [definition({ bind: ['/run/other/haproxy.sock'] }), 'is not of the form'],
     [
       definition({ bind: ['/run/covey/haproxy.sock'] }),
-      'x.frontend.bind.0: names /run/covey, which is the node',
+      'x.frontend.bind.0: refers to /run/covey, which is reserved for the node',
     ],
     [
       definition({}, { options: ['http-request set-map(/var/lib/covey/haproxy/domains.map) a node-b'] }),
-      "x.backends.0.options.0: names /var/lib/covey, which is the node's own",
+      'x.backends.0.options.0: refers to /var/lib/covey, which is reserved for the node',
     ],
     [
       definition({}, { options: ['server x unix@/run/"covey"/haproxy.sock'] }),
-      "x.backends.0.options.0: names /run/covey, which is the node's own",
+      'x.backends.0.options.0: refers to /run/covey, which is reserved for the node',
     ],
     [
       definition({}, { server_option: 'ssl ca-file /var/lib/covey/x' }),
-      "x.backends.0.server_option: names /var/lib/covey, which is the node's own",
+      'x.backends.0.server_option: refers to /var/lib/covey, which is reserved for the node',
     ],
     [definition({ bind: ['unix@x:80'] }), 'is not of the form'],
-    [definition({ bind: ['*:70000'] }), '"*:70000" has no usable port'],
-    [definition({ bind: ['*:7000-7800'] }), 'port 7700 is taken by the node itself: covey'],
-    [definition({ bind: ['*:2222\nglobal'] }), 'holds a line end'],
-    [shared(undefined), 'HAPROXY http-in.backends.0.use_backend_option: without a condition'],
-    [shared('# if { hdr(host) a }'), 'without a condition'],
-    [shared('if TRUE'), 'without a condition'],
-    [shared('if { hdr(host) a } or  { always_true }'), 'without a condition'],
-    [shared('unless FALSE'), 'without a condition'],
+    [definition({ bind: ['*:70000'] }), '"*:70000" has an invalid port'],
+    [definition({ bind: ['*:7000-7800'] }), 'port 7700 is reserved on the node for covey'],
+    [definition({ bind: ['*:2222\nglobal'] }), 'contains a line break'],
+    [shared(undefined), 'HAPROXY http-in.backends.0.use_backend_option: needs a condition'],
+    [shared('# if { hdr(host) a }'), 'needs a condition'],
+    [shared('if TRUE'), 'needs a condition'],
+    [shared('if { hdr(host) a } or  { always_true }'), 'needs a condition'],
+    [shared('unless FALSE'), 'needs a condition'],
   ])('refuses %s', (source, message) => {
     expect(() => parseHaproxy(source)).toThrow(message);
     expect(() => parseHaproxy(source)).toThrow(expect.objectContaining({ code: 'invalid' }));
@@ -175,8 +181,8 @@ ssh-config-name:
   });
 
   it('needs ct in records and swarm keys, and in the latter no peer_port', () => {
-    expect(() => readHaproxy(JSON.parse(definition({})))).toThrow('x.backends.0.ct: it is missing');
-    expect(() => readHaproxy(JSON.parse(definition({})), 'swarm')).toThrow('x.backends.0.ct: it is missing');
+    expect(() => readHaproxy(JSON.parse(definition({})))).toThrow('x.backends.0.ct: is required');
+    expect(() => readHaproxy(JSON.parse(definition({})), 'swarm')).toThrow('x.backends.0.ct: is required');
     const swarm = readHaproxy(JSON.parse(definition({}, { ct: 'test', peer_port: undefined })), 'swarm');
     expect(swarm.x?.backends).toEqual([{ name: 'b', port: 22, ct: 'test' }]);
   });
@@ -184,9 +190,9 @@ ssh-config-name:
   it.each([
     [{ options: ['http-request set-header X y\\'] }, 'options.0: ends with a backslash'],
     [{ server_option: 'check \\ ' }, 'server_option: ends with a backslash'],
-    [{ options: ['errorfile 503 /run/co"v"ey/x'] }, 'options.0: names /run/covey'],
-    [{ options: ['listen other'] }, 'options.0: begins with "listen", which opens a section'],
-    [{ ct: '__proto__' }, 'ct: only letters'],
+    [{ options: ['errorfile 503 /run/co"v"ey/x'] }, 'options.0: refers to /run/covey'],
+    [{ options: ['listen other'] }, 'options.0: starts with "listen", which would open a new section'],
+    [{ ct: '__proto__' }, 'ct: a name must have'],
   ])('refuses %j in a record too, which may be older than what apps may say', (backend, message) => {
     const record = JSON.parse(definition({}, { ct: 'test', ...backend }));
     expect(() => readHaproxy(record)).toThrow(`HAPROXY x.backends.0.${message}`);
@@ -285,9 +291,9 @@ x:
       { ct: 'b', part: parseHaproxy(definition({})) },
     ]);
     expect(merged.x?.frontend).toEqual({ mode: 'tcp', bind: ['*:2222'] });
-    expect(() => mergeHaproxy([{ ct: 'a', part: bare }])).toThrow('HAPROXY x.frontend.mode: it is missing');
+    expect(() => mergeHaproxy([{ ct: 'a', part: bare }])).toThrow('HAPROXY x.frontend.mode: is required');
     expect(() => readHaproxy({ x: { frontend: { mode: 'tcp' }, backends: bare.x?.backends } })).toThrow(
-      'HAPROXY x.frontend.bind: it is missing',
+      'HAPROXY x.frontend.bind: is required',
     );
   });
 
@@ -298,6 +304,6 @@ x:
         { ct: 'a', part: one ?? {} },
         { ct: 'b', part: two ?? {} },
       ]),
-    ).toThrow('HAPROXY x.frontend.mode: one service says tcp, another http');
+    ).toThrow('HAPROXY x.frontend.mode: one service sets tcp and another sets http');
   });
 });

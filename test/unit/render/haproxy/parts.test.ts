@@ -171,6 +171,6 @@ backend https-tls
 
 it('a backend that nothing names is refused', () => {
   expect(() => backendName('smtp', { port: 25 }, false)).toThrow(
-    'HAPROXY smtp: a backend has neither name nor ct',
+    'HAPROXY smtp: a backend needs either "name" or "ct"',
   );
 });

@@ -56,10 +56,14 @@ describe('what an app writes for the HAProxy of all', () => {
   });
 
   it.each<[string, Partial<HaproxyBackend>, string]>([
-    ['the option of a server', { server_option: 'check addr 127.0.0.1' }, 'is the node itself'],
-    ['a condition', { use_backend_option: 'if { src -f /etc/hosts }' }, 'reads the file'],
-    ['more than a condition', { use_backend_option: 'x if TRUE' }, 'has "x"'],
-    ["a port of the node's", { peer_port: 8300 }, 'port 8300 is taken by the node itself: Consul'],
+    ['the option of a server', { server_option: 'check addr 127.0.0.1' }, 'points to the node itself'],
+    [
+      'a condition',
+      { use_backend_option: 'if { src -f /etc/hosts }' },
+      'the file "/etc/hosts" is outside the allowed directories',
+    ],
+    ['more than a condition', { use_backend_option: 'x if TRUE' }, '"x" is unknown or not allowed'],
+    ["a port of the node's", { peer_port: 8300 }, 'port 8300 is reserved on the node for Consul'],
   ])('is not %s', (_, backend, why) => {
     expect(() => deployed(definition(backend))).toThrow(`HAPROXY shop.backends.0.${Object.keys(backend)[0]}`);
     expect(() => deployed(definition(backend))).toThrow(why);
@@ -80,19 +84,21 @@ describe('what an app writes for the HAProxy of all', () => {
     (server_option) => {
       expect(deployed(definition({ server_option })).shop?.backends).toHaveLength(1);
       expect(() => deployed(definition({ server_option, port: 8500 }))).toThrow(
-        "8500, which is the node's own",
+        'the target port 8500 is reserved on the node',
       );
-      expect(() => deployed(definition({ server_option }), 'localhost')).toThrow('is the node itself');
+      expect(() => deployed(definition({ server_option }), 'localhost')).toThrow('points to the node itself');
     },
   );
 
   it('may take a port for other nodes that it has for visitors, whatever Consul could have there', () => {
     expect(deployed(definition({ peer_port: 8501 }, { bind: ['*:8501'] })).shop?.backends).toHaveLength(1);
-    expect(() => deployed(definition({ peer_port: 8501 }))).toThrow('port 8501 is taken by the node itself');
+    expect(() => deployed(definition({ peer_port: 8501 }))).toThrow(
+      'peer_port: port 8501 is reserved on the node',
+    );
   });
 
   it('leads nowhere else by the name of a container', () => {
-    expect(() => deployed(definition({ port: 8500 }), '127.0.0.1')).toThrow('is the node itself');
+    expect(() => deployed(definition({ port: 8500 }), '127.0.0.1')).toThrow('points to the node itself');
     expect(deployed(definition({ port: 8500 }), 'registry').shop?.backends[0]?.ct).toBe('registry');
   });
 
@@ -100,7 +106,7 @@ describe('what an app writes for the HAProxy of all', () => {
     const shared = {
       'http-in': { backends: [{ port: 80, peer_port: 80, use_backend_option: 'if "TR"UE' }] },
     };
-    expect(() => deployed(shared)).toThrow('without a condition');
+    expect(() => deployed(shared)).toThrow('needs a condition');
   });
 
   it('may have its rules of http-in followed on the master, with the address of the visitor', () => {
@@ -111,7 +117,9 @@ describe('what an app writes for the HAProxy of all', () => {
       server_option: 'send-proxy',
     };
     expect(deployed({ 'http-in': { backends: [rule] } })['http-in']?.backends).toHaveLength(1);
-    expect(() => deployed(definition({ peer_port: 1080 }))).toThrow('port 1080 is taken by the node itself');
+    expect(() => deployed(definition({ peer_port: 1080 }))).toThrow(
+      'peer_port: port 1080 is reserved on the node',
+    );
   });
 
   it('may refer to what another service of the app brings', () => {
@@ -123,7 +131,7 @@ describe('what an app writes for the HAProxy of all', () => {
     ]);
     expect(merged.shop?.backends).toHaveLength(2);
     expect(() => mergeHaproxy([{ ct: 'a', part: one }])).toThrow(
-      'HAPROXY shop.frontend.options.0: refers to "backend-spare", which is no section of its own: front-shop, backend-shop',
+      'HAPROXY shop.frontend.options.0: refers to "backend-spare", which is not one of its own sections (front-shop, backend-shop)',
     );
   });
 
@@ -165,11 +173,11 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
     expect(readHaproxy(old)).toEqual(old);
     const part = parseHaproxy(JSON.stringify(old), { isOld: true });
     expect(mergeHaproxy([{ ct: 'web', part }], { isOld: true })).toEqual(old);
-    expect(refusedIn(readHaproxy(old))).toEqual([expect.stringContaining('port 8503 is taken')]);
+    expect(refusedIn(readHaproxy(old))).toEqual([expect.stringContaining('port 8503 is reserved')]);
   });
 
   it.each([...elsewhere, inOptions])('is rejected for a new commit: %j', (wanted) => {
-    expect(() => deployed(wanted)).toThrow('port 8503 is taken by the node itself: Consul');
+    expect(() => deployed(wanted)).toThrow('port 8503 is reserved on the node for Consul');
   });
 
   it('is served on another address for a swarm key', () => {
@@ -179,7 +187,7 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
   it.each(['*:8503', ':8503', '0.0.0.0:8501-8510', 'ipv4@127.0.0.1:8503', '192.0.2.7:8503,localhost:8503'])(
     'is never served on %s, which collides with Consul',
     (bind) => {
-      expect(() => readHaproxy(bound(bind))).toThrow('port 8503 is taken');
+      expect(() => readHaproxy(bound(bind))).toThrow('port 8503 is reserved');
     },
   );
 });
@@ -191,7 +199,7 @@ describe('a swarm key', () => {
     expect(key({ ct: '127.0.0.1', port: 10022, server_option: 'resolvers dns check inter 3s' })).toEqual([]);
     expect(key({ ct: 'git', port: 8500 })).toEqual([]);
     expect(key({ ct: '127.0.0.1', port: 8500 })).toEqual([
-      expect.stringContaining("port 8500, which is the node's own"),
+      expect.stringContaining('the target port 8500 is reserved on the node'),
     ]);
   });
 });

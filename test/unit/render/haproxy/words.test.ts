@@ -19,14 +19,14 @@ describe('the words of a line', () => {
   });
 
   it.each([
-    ['a "b', 'has a " that is not closed'],
-    ["a 'b", "has a ' that is not closed"],
-    ['a\\', 'ends with a backslash, which would take the next line along'],
-    ['\\x4', 'has \\x4: two digits from \\x01 to \\x7f are expected'],
-    ['\\x00', 'has \\x00: two digits'],
-    ['\\xff', 'has \\xff: two digits'],
-    ['"$HOME"', 'reads the environment'],
-    ['"a $"', '\\$ for the sign'],
+    ['a "b', 'a quote (") is not closed'],
+    ["a 'b", "a quote (') is not closed"],
+    ['a\\', 'ends with a backslash, which would join it with the next line'],
+    ['\\x4', 'the escape \\x4 is not valid (expected \\x01 to \\x7f)'],
+    ['\\x00', 'the escape \\x00 is not valid'],
+    ['\\xff', 'the escape \\xff is not valid'],
+    ['"$HOME"', 'reading environment variables'],
+    ['"a $"', '\\$ for a dollar sign'],
   ])('can not be read of %s', (text, why) => {
     expect(() => readWords(text)).toThrow(expect.objectContaining({ code: 'invalid' }));
     expect(() => readWords(text)).toThrow(why);
