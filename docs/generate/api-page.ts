@@ -1,16 +1,24 @@
-import type protobuf from 'protobufjs';
+import protobuf from 'protobufjs';
 import { code, escaped, markdownTable } from './markdown.ts';
 import { fullName, type Protos } from './protos.ts';
 
-const intro = `# The API
+const intro = `# API reference
 
-Every peer serves gRPC on port 7700, by mutual TLS: \`Cluster\` for operators' certificates, and for those of nodes, which
-may call \`Peer\` too. The files are \`proto/covey/v1/*.proto\`; reflection tells them as well, and \`grpc.health.v1\` is there.
-\`covey\` is a client of it ([cli.md](cli.md)); [From another machine](../guides/remote-cli.md) has an example with grpcurl.
+Every peer serves a gRPC API on port 7700, over TLS. The \`Cluster\` service is for users, who authenticate with an
+operator certificate or with a token in the metadata (\`authorization: Bearer TOKEN\`). The \`Peer\` service is internal and
+requires a node certificate, which can also call \`Cluster\`.
 
-A field that is not set is empty, 0 or false; a field of another message's type is then not there. Numbers of 64 bit fit
-into a double. A call that is cancelled, or whose deadline passes, is given up on the peer too, and
-what it had begun is undone, or finished if it was committed.
+The definitions are in \`proto/covey/v1/*.proto\`. Peers also support server reflection and serve \`grpc.health.v1\`. The
+[CLI](cli.md) is a client of this API, and [gRPC clients](../guides/remote-cli.md#grpc-clients) has an example with
+grpcurl.
+
+These rules apply to all calls:
+
+- A scalar field that is not set is empty, 0 or false. A message field that is not set is absent.
+- The values of 64-bit integer fields fit into a double.
+- If a call is cancelled or its deadline passes, the peer aborts it. The peer undoes the call's operation, or finishes
+  it if it was already committed.
+- The "responding peer" is the peer that the client is connected to.
 `;
 
 /** Returns docs/reference/api.md: services and their calls, then messages and enums. */
@@ -34,12 +42,11 @@ export function apiPage({ services, messages, enums }: Protos): string {
 }
 
 function methodOf(method: protobuf.Method): string {
-  const answers = method.responseStream ? 'a stream of ' : '';
-  return [
-    `### ${methodName(method)}\n`,
-    `${linkTo(method.requestType)} → ${answers}${linkTo(method.responseType)}\n`,
-    `${text(method.comment)}\n`,
-  ].join('\n');
+  const request = `${method.requestStream ? 'a stream of ' : ''}${linkTo(method.requestType)}`;
+  const response = `${method.responseStream ? 'a stream of ' : ''}${linkTo(method.responseType)}`;
+  return [`### ${methodName(method)}\n`, `${request} → ${response}\n`, `${text(method.comment)}\n`].join(
+    '\n',
+  );
 }
 
 function messageOf(message: protobuf.Type): string {
@@ -51,7 +58,9 @@ function messageOf(message: protobuf.Type): string {
   return [
     `### ${fullName(message)}\n`,
     ...(message.comment ? [`${text(message.comment)}\n`] : []),
-    rows.length === 0 ? 'Empty.\n' : markdownTable(['Field', 'Type', 'Meaning'], rows),
+    rows.length === 0
+      ? 'This message has no fields.\n'
+      : markdownTable(['Field', 'Type', 'Description'], rows),
   ].join('\n');
 }
 
@@ -60,12 +69,13 @@ function enumOf(each: protobuf.Enum): string {
     code(value),
     oneLine(text(each.comments[value] ?? null)),
   ]);
-  return `### ${fullName(each)}\n\n${markdownTable(['Value', 'Meaning'], rows)}`;
+  return `### ${fullName(each)}\n\n${markdownTable(['Value', 'Description'], rows)}`;
 }
 
 function typeOf(field: protobuf.Field): string {
   const { resolvedType } = field.resolve();
   const type = resolvedType ? linkTo(fullName(resolvedType)) : field.type;
+  if (field instanceof protobuf.MapField) return `map from ${field.keyType} to ${type}`;
   return field.repeated ? `list of ${type}` : type;
 }
 

@@ -3,14 +3,15 @@ import { code, escaped, markdownTable } from './markdown.ts';
 
 const intro = `# Metrics
 
-What a peer tells at \`/metrics\`, in the text format of Prometheus. \`npm run docs\` makes this page of \`src/monitoring\`.
-[monitoring.md](../guides/monitoring.md#prometheus) says how it is asked; [examples/monitoring](../../examples/monitoring/README.md) has a
-dashboard and alerts.
+Each peer exports these metrics at \`/metrics\`, in the Prometheus text format.
+[Monitoring](../guides/monitoring.md#prometheus) explains how to scrape them, and
+[examples/monitoring](../../examples/monitoring/README.md) contains a dashboard and alert rules. \`npm run docs\` generates
+this page from \`src/monitoring\`.
 
-Besides these there is what \`prom-client\` tells of every Node program: \`process_…\` (CPU, memory, files) and \`nodejs_…\` (garbage,
-handles, and the event loop's lag, \`nodejs_eventloop_lag_seconds\`). A histogram has \`_bucket\`, \`_sum\` and \`_count\` behind its name.
-
-What a node tells of its state is not there while it has told nothing of it yet.
+- A peer also exports the default Node.js metrics of \`prom-client\`: \`process_…\` (CPU, memory and open files) and
+  \`nodejs_…\` (garbage collection, handles, and the event loop lag in \`nodejs_eventloop_lag_seconds\`).
+- The series of a histogram have the suffixes \`_bucket\`, \`_sum\` and \`_count\`.
+- A metric about the node's state is absent until the peer has first measured it.
 
 `;
 
@@ -24,7 +25,7 @@ interface Metric {
 /** All metrics of covey's own. No scrape takes place, so there is nothing to look at. */
 export function metricsOf(): Metric[] {
   const { registry } = createMetrics('', () => {
-    throw new Error('Nothing is scraped here.');
+    throw new Error('The documentation generator must not scrape metrics.');
   });
   return registry
     .getMetricsAsArray()
@@ -43,5 +44,5 @@ export function metricsPage(): string {
     labels.map(code).join(', '),
     escaped(help),
   ]);
-  return `${intro}${markdownTable(['Metric', 'Type', 'Labels', 'Meaning'], rows)}`;
+  return `${intro}${markdownTable(['Metric', 'Type', 'Labels', 'Description'], rows)}`;
 }

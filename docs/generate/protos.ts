@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { root } from './program.ts';
+import { root } from './root.ts';
 
 /** What proto/covey/v1 declares, with the comments above each, in the order of the files. */
 export interface Protos {

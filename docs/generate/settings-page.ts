@@ -3,12 +3,13 @@ import ts from 'typescript';
 import { z } from 'zod';
 import { settings } from '../../src/config/load.ts';
 import { code, markdownTable } from './markdown.ts';
-import { nodesOf, root } from './program.ts';
+import { root } from './root.ts';
 
-const intro = `# Settings of a peer
+const intro = `# Peer settings
 
-The peer takes the defaults, then \`/etc/covey/covey.yml\` (or the file that \`COVEY_CONFIG\` names), then its environment; the
-later wins. A key with a dot is in a group:
+The peer reads its settings from \`/etc/covey/covey.yml\`, or from the file that \`COVEY_CONFIG\` specifies. Environment
+variables override the file, and the file overrides the defaults. A key with a dot, such as \`log.level\`, is nested in
+the file:
 
 \`\`\`yaml
 node: node1
@@ -18,17 +19,17 @@ log:
   level: debug
 \`\`\`
 
-After a change:
+Restart the peer after you change the file:
 
 \`\`\`
 docker restart covey-peer
 \`\`\`
 
-For variables, set them in a \`docker-compose.override.yml\` in \`/opt/covey\`, under \`services.peer.environment\`, then run
-\`docker compose up -d\` there.
+To set environment variables, add them to \`/opt/covey/docker-compose.override.yml\` under \`services.peer.environment\`,
+then run \`docker compose up -d\` in that directory.
 
-The peer checks all settings once, at its start. An unknown key is an error, and so is an unknown variable that begins with
-\`COVEY_\`. The peer then lists everything that is wrong and ends with status 78.
+The peer validates all settings once, at startup. An unknown key is an error, and so is an unknown variable that starts
+with \`COVEY_\`. If there are errors, the peer lists all of them and exits with status 78.
 
 ## All settings
 
@@ -37,30 +38,32 @@ The peer checks all settings once, at its start. An unknown key is an error, and
 const notes = `
 ## Notes
 
-- \`address\`, \`interface\`: peers reach each other by the address that Consul advertises (\`bind_addr\`), which
-  \`install.sh --address\` sets. These two only check it.
-- \`state\`, \`run\`: if you change them, change the mounts of HAProxy and Caddy in \`docker-compose.yml\` too.
-- \`acme\`, \`certificates\`: [Certificates of sites](../guides/site-certificates.md).
-- \`containerLogs\`: [Logs](../guides/logs.md#app-logs).
-- \`login\`: [Company login](../guides/single-sign-on.md). In the environment \`sites\` are separated by commas.
-- \`cutover\`: [Requests wait](../concepts/request-holding.md). \`webhooks\`: [its keys](../guides/webhooks.md#add-a-webhook).
-- \`edge.trusted\`, \`edge.proxyProtocol\`: [Behind a CDN or a balancer](../guides/load-balancer.md). In the
-  environment they are separated by commas.
-- \`edge.linger\`, \`edge.processes\`: each new configuration of HAProxy leaves an old process as long as that has
-  connections. Whichever bound comes first ends it, and these connections with it.
+- \`address\`, \`interface\`: peers connect to each other at the address that Consul advertises (\`bind_addr\`), which
+  \`install.sh --address\` sets. These two settings only verify that address.
+- \`state\`, \`run\`: if you change them, also change the mounts of HAProxy and Caddy in \`docker-compose.yml\`.
+- \`acme\`, \`certificates\`: see [Site certificates](../guides/site-certificates.md).
+- \`containerLogs\`: see [App logs](../guides/logs.md#app-logs).
+- \`login\`: see [Single sign-on](../guides/single-sign-on.md). In environment variables, separate \`login.sites\` with
+  commas, and write \`login.roles\` as JSON.
+- \`cutover\`: see [Request holding](../concepts/request-holding.md).
+- \`webhooks\`: see [Add a webhook](../guides/webhooks.md#add-a-webhook) for the keys of each entry.
+- \`edge.trusted\`, \`edge.proxyProtocol\`: see [CDNs and load balancers](../guides/load-balancer.md). In environment
+  variables, separate the addresses with commas.
+- \`edge.linger\`, \`edge.processes\`: after each reload of HAProxy, the old process keeps running while it has open
+  connections. When either limit is reached, the process is stopped and its connections are closed.
 
-**\`health.steady\`** is for services that are new. A service that ran before, with the same image and data, counts as up after
-300 ms. These operations count a service as known:
+**\`health.steady\`** applies only to new services. A service that has already run with the same image and data is
+considered ready after 300 ms. This is the case in these operations:
 
-- a deploy of the same commit, also on another node, unless a volume that is not replicated begins empty there
-- a deploy of another commit on the same node, if the service has no \`build\` and is the same in both compose files
+- a deploy of the same commit, even on another node, unless an unreplicated volume starts empty there
+- a deploy of another commit on the same node, if the service has no \`build\` and is identical in both compose files
 - \`covey snapshot --stop\`
 
-After \`update.sh\`, a restore, a rollback, a migrate or a takeover every service is new.
+After \`update.sh\`, a restore, a rollback, a migration or a failover, every service is treated as new.
 
-## The command
+## CLI settings
 
-The command \`covey\` reads [variables of its own](cli.md#environment).
+The CLI reads [its own environment variables](cli.md#environment).
 `;
 
 /** What the page says of one setting. */
@@ -94,7 +97,7 @@ export function settingsPage(): string {
     fallback,
     meaning,
   ]);
-  return `${intro}${markdownTable(['Key', 'Variable', 'Default', 'Meaning'], rows)}${notes}`;
+  return `${intro}${markdownTable(['Key', 'Variable', 'Default', 'Description'], rows)}${notes}`;
 }
 
 function defaultOf(value: unknown): string {
@@ -108,12 +111,23 @@ function readComments(): Map<string, string> {
   const name = 'src/config/schema.ts';
   const source = ts.createSourceFile(name, readFileSync(root + name, 'utf8'), ts.ScriptTarget.ESNext, true);
   return new Map(
-    nodesOf(source, ts.isPropertyAssignment).map((node) => {
+    propertiesIn(source).map((node) => {
       const comments = ts.getJSDocCommentsAndTags(node).filter(ts.isJSDoc);
       const text = comments.map(({ comment }) => ts.getTextOfJSDocComment(comment) ?? '').join(' ');
       return [pathOf(node), text.replace(/\s+/g, ' ')];
     }),
   );
+}
+
+/** Returns all property assignments below a node, in source order. */
+function propertiesIn(top: ts.Node): ts.PropertyAssignment[] {
+  const found: ts.PropertyAssignment[] = [];
+  const visit = (node: ts.Node): void => {
+    if (ts.isPropertyAssignment(node)) found.push(node);
+    ts.forEachChild(node, visit);
+  };
+  visit(top);
+  return found;
 }
 
 function pathOf(node: ts.Node): string {

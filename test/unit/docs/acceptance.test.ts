@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { acceptancePage } from '../../e2e/acceptance/page.ts';
 import {
   CONDITIONS,

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { apiPage } from '../../../docs/generate/api-page.ts';
-import { root } from '../../../docs/generate/program.ts';
 import { readProtos, uncommented } from '../../../docs/generate/protos.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { clusterMethods, peerMethods } from '../../../src/rpc/proto.ts';
 
 const protos = readProtos();

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { exitsOfVerbs } from '../../../src/cli/exit.ts';
 import { commandNames } from '../../../src/cli/verbs.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 
 const read = (name: string) => readFileSync(`${root}${name}`, 'utf8');
 const withoutCode = (page: string) => page.replace(/^ *```.*?^ *```$/gms, '');

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { metricsOf, metricsPage } from '../../../docs/generate/metrics-page.ts';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 
 test('docs/reference/metrics.md is up to date', () => {
   const hasPage = readFileSync(`${root}docs/reference/metrics.md`, 'utf8') === metricsPage();

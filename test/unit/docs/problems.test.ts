@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { STATUS_REASONS } from '../../../src/handlers/status/reasons.ts';
 
 test('the problems reference lists exactly the status reasons, with their kind and severity', () => {

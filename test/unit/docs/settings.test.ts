@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { describedSettings, settingsPage } from '../../../docs/generate/settings-page.ts';
 
 test('docs/reference/settings.md is up to date', () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { root } from '../../../docs/generate/program.ts';
+import { root } from '../../../docs/generate/root.ts';
 import { diff } from '../../../src/occurrences/diff.ts';
 import { kinds } from '../../../src/occurrences/occurrence.ts';
 import { ended } from '../../../src/occurrences/operations.ts';
