@@ -228,19 +228,20 @@ export interface ProtoGrpcType {
       CertificatesRequest: MessageTypeDefinition<_covey_v1_CertificatesRequest, _covey_v1_CertificatesRequest__Output>
       CloneRequest: MessageTypeDefinition<_covey_v1_CloneRequest, _covey_v1_CloneRequest__Output>
       /**
-       * What operators ask of the cluster. Any peer answers, for the whole cluster.
+       * The API for users and their programs. Every peer serves it for the whole cluster.
        * 
-       * Errors are gRPC statuses. The message says what, where and what to do; the
-       * metadata key "covey-code" holds covey's own code (docs/reference/errors.md lists them):
+       * Errors are gRPC statuses. The status message states what failed. The metadata key `covey-code`
+       * contains covey's error code, and `covey-hint` contains the next step, if there is one.
+       * docs/reference/errors.md lists all codes. These statuses are common to all calls:
        * 
-       * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is malformed
-       * - NOT_FOUND: no such app
-       * - ALREADY_EXISTS: an address, a frontend, a name or a project belongs to another app
-       * - ABORTED: somebody else holds the app's lock (by whom, since when)
-       * - FAILED_PRECONDITION: the state of the cluster does not allow it
-       * - PERMISSION_DENIED: the caller may not do it: the message says which right is missing
-       * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy does not answer
-       * - INTERNAL: a step failed and was undone
+       * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is invalid.
+       * - NOT_FOUND: the app does not exist.
+       * - ALREADY_EXISTS: an address, a frontend, a name or a compose project belongs to another app.
+       * - ABORTED: another operation holds the app's lock. The message names the holder and start time.
+       * - FAILED_PRECONDITION: the cluster's current state does not allow the request.
+       * - PERMISSION_DENIED: the caller lacks a permission, which the message names.
+       * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy is unreachable.
+       * - INTERNAL: a step failed and was undone.
        */
       Cluster: SubtypeConstructor<typeof grpc.Client, _covey_v1_ClusterClient> & { service: _covey_v1_ClusterDefinition }
       ClusterPart: MessageTypeDefinition<_covey_v1_ClusterPart, _covey_v1_ClusterPart__Output>
@@ -321,7 +322,7 @@ export interface ProtoGrpcType {
       PastRelease: MessageTypeDefinition<_covey_v1_PastRelease, _covey_v1_PastRelease__Output>
       PastUse: MessageTypeDefinition<_covey_v1_PastUse, _covey_v1_PastUse__Output>
       /**
-       * What nodes ask of each other. Only certificates with the role "peer" may call it.
+       * The internal API between nodes. Only certificates with the role "peer" may call it.
        */
       Peer: SubtypeConstructor<typeof grpc.Client, _covey_v1_PeerClient> & { service: _covey_v1_PeerDefinition }
       Plan: MessageTypeDefinition<_covey_v1_Plan, _covey_v1_Plan__Output>

@@ -6,13 +6,16 @@ import type { Trial as _covey_v1_Trial, Trial__Output as _covey_v1_Trial__Output
 import type { Quorum as _covey_v1_Quorum, Quorum__Output as _covey_v1_Quorum__Output } from '../../covey/v1/Quorum.ts';
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A deployed app.
+ */
 export interface App {
   /**
-   * For example "foobar_master.ddb14".
+   * Name of the app, for example "foobar_master.ddb14".
    */
   'name'?: (string);
   /**
-   * URL of its git repository, as it was deployed.
+   * URL of the app's git repository, as specified in the deploy.
    */
   'repo'?: (string);
   /**
@@ -20,95 +23,100 @@ export interface App {
    */
   'branch'?: (string);
   /**
-   * Node that runs it.
+   * Node that runs the app.
    */
   'master'?: (string);
   /**
-   * Empty: none.
+   * Node that stores the app's replicas. Empty if there is none.
    */
   'slave'?: (string);
   /**
-   * Identifies its release; empty in records that the original wrote without one.
+   * ID of the current release. Empty if the Python handler wrote the record without one.
    */
   'deployId'?: (string);
   /**
-   * As in the record: %Y-%m-%dT%H%M%S.%f, UTC.
+   * Time of the deploy in UTC, in the record's format: `%Y-%m-%dT%H%M%S.%f`.
    */
   'deployDate'?: (string);
   /**
-   * Its site addresses.
+   * The app's site addresses.
    */
   'urls'?: (string)[];
   /**
-   * Full names of its volumes.
+   * Full names of the app's volumes.
    */
   'volumes'?: (string)[];
   /**
-   * Its maintenance page is shown instead of its sites.
+   * True if the app is in maintenance mode, so its sites show the maintenance page.
    */
   'maintenance'?: (boolean);
   /**
-   * Consul's ModifyIndex of the record.
+   * Generation of the app's record (Consul's ModifyIndex).
    */
   'generation'?: (number | string | Long);
   /**
-   * Why the record can't be read or served; empty when all is well.
+   * Reason why the record cannot be read or served. Empty if there is no error.
    */
   'error'?: (string);
   /**
-   * The nodes that run services of it by the label covey.nodes, the master first. Empty: its master
-   * alone runs it.
+   * Nodes that run the app's services with the label `covey.nodes`, starting with the master. Empty
+   * if the app runs only on its master.
    */
   'balanced'?: (_covey_v1_BalancedNode)[];
   /**
-   * Where it keeps data that is on its master alone, whatever its slave: full names of volumes,
-   * folders of the machine, and "service:/path" for volumes without a name. A record that an older
-   * version wrote does not tell.
+   * Locations of data that exists only on the master, even if the app has a slave: full volume
+   * names, host directories, and "service:/path" for anonymous volumes. Records written by older
+   * versions do not contain this information.
    */
   'unreplicated'?: (string)[];
   /**
-   * The tenant whose app it is. Empty: the operators'; also where a tenant lists his own.
+   * Tenant that owns the app. Empty for an operator's app, and if the caller is the tenant.
    */
   'owner'?: (string);
   /**
-   * Processors that the services of a tenant's app may take at most; 0 for the operators' apps.
+   * For a tenant's app, the total CPU limit of its services, in CPUs. 0 for an operator's app.
    */
   'cpus'?: (number | string);
   /**
-   * The same of memory, in bytes.
+   * For a tenant's app, the total memory limit of its services, in bytes. 0 for an operator's app.
    */
   'memoryBytes'?: (number | string | Long);
   /**
-   * Not there: it does not follow its branch.
+   * The app's automatic deploys. Not set if they are off.
    */
   'following'?: (_covey_v1_Following | null);
   /**
-   * Not there: it is no try-out. `label` is empty.
+   * Set if the app is a preview. Its `label` is always empty here.
    */
   'trial'?: (_covey_v1_Trial | null);
   /**
-   * Its services with the label covey.quorum.
+   * The app's quorum services, which have the label `covey.quorum`.
    */
   'quorum'?: (_covey_v1_Quorum)[];
   /**
-   * These are all of its services: its master does no more than the other nodes.
+   * True if all of the app's services are quorum services, so the master runs the same services as
+   * the other nodes.
    */
   'even'?: (boolean);
   /**
-   * "live": all services run. "degraded": a service, a container or one of its nodes has failed,
-   * and others run. "down": no container runs, or its master is dead. "unknown": the peer of its
-   * master is unreachable. Empty if the record is unreadable, and from peers before 0.3.0.
+   * "live" if all services are running. "degraded" if a service, a container or one of the app's
+   * nodes has failed while others are running. "down" if no container is running or the master has
+   * failed. "unknown" if the master's peer is unreachable. Empty if the record is unreadable, and
+   * from peers before 0.3.0.
    */
   'state'?: (string);
 }
 
+/**
+ * A deployed app.
+ */
 export interface App__Output {
   /**
-   * For example "foobar_master.ddb14".
+   * Name of the app, for example "foobar_master.ddb14".
    */
   'name': (string);
   /**
-   * URL of its git repository, as it was deployed.
+   * URL of the app's git repository, as specified in the deploy.
    */
   'repo': (string);
   /**
@@ -116,84 +124,86 @@ export interface App__Output {
    */
   'branch': (string);
   /**
-   * Node that runs it.
+   * Node that runs the app.
    */
   'master': (string);
   /**
-   * Empty: none.
+   * Node that stores the app's replicas. Empty if there is none.
    */
   'slave': (string);
   /**
-   * Identifies its release; empty in records that the original wrote without one.
+   * ID of the current release. Empty if the Python handler wrote the record without one.
    */
   'deployId': (string);
   /**
-   * As in the record: %Y-%m-%dT%H%M%S.%f, UTC.
+   * Time of the deploy in UTC, in the record's format: `%Y-%m-%dT%H%M%S.%f`.
    */
   'deployDate': (string);
   /**
-   * Its site addresses.
+   * The app's site addresses.
    */
   'urls': (string)[];
   /**
-   * Full names of its volumes.
+   * Full names of the app's volumes.
    */
   'volumes': (string)[];
   /**
-   * Its maintenance page is shown instead of its sites.
+   * True if the app is in maintenance mode, so its sites show the maintenance page.
    */
   'maintenance': (boolean);
   /**
-   * Consul's ModifyIndex of the record.
+   * Generation of the app's record (Consul's ModifyIndex).
    */
   'generation': (number);
   /**
-   * Why the record can't be read or served; empty when all is well.
+   * Reason why the record cannot be read or served. Empty if there is no error.
    */
   'error': (string);
   /**
-   * The nodes that run services of it by the label covey.nodes, the master first. Empty: its master
-   * alone runs it.
+   * Nodes that run the app's services with the label `covey.nodes`, starting with the master. Empty
+   * if the app runs only on its master.
    */
   'balanced': (_covey_v1_BalancedNode__Output)[];
   /**
-   * Where it keeps data that is on its master alone, whatever its slave: full names of volumes,
-   * folders of the machine, and "service:/path" for volumes without a name. A record that an older
-   * version wrote does not tell.
+   * Locations of data that exists only on the master, even if the app has a slave: full volume
+   * names, host directories, and "service:/path" for anonymous volumes. Records written by older
+   * versions do not contain this information.
    */
   'unreplicated': (string)[];
   /**
-   * The tenant whose app it is. Empty: the operators'; also where a tenant lists his own.
+   * Tenant that owns the app. Empty for an operator's app, and if the caller is the tenant.
    */
   'owner': (string);
   /**
-   * Processors that the services of a tenant's app may take at most; 0 for the operators' apps.
+   * For a tenant's app, the total CPU limit of its services, in CPUs. 0 for an operator's app.
    */
   'cpus': (number);
   /**
-   * The same of memory, in bytes.
+   * For a tenant's app, the total memory limit of its services, in bytes. 0 for an operator's app.
    */
   'memoryBytes': (number);
   /**
-   * Not there: it does not follow its branch.
+   * The app's automatic deploys. Not set if they are off.
    */
   'following': (_covey_v1_Following__Output | null);
   /**
-   * Not there: it is no try-out. `label` is empty.
+   * Set if the app is a preview. Its `label` is always empty here.
    */
   'trial': (_covey_v1_Trial__Output | null);
   /**
-   * Its services with the label covey.quorum.
+   * The app's quorum services, which have the label `covey.quorum`.
    */
   'quorum': (_covey_v1_Quorum__Output)[];
   /**
-   * These are all of its services: its master does no more than the other nodes.
+   * True if all of the app's services are quorum services, so the master runs the same services as
+   * the other nodes.
    */
   'even': (boolean);
   /**
-   * "live": all services run. "degraded": a service, a container or one of its nodes has failed,
-   * and others run. "down": no container runs, or its master is dead. "unknown": the peer of its
-   * master is unreachable. Empty if the record is unreadable, and from peers before 0.3.0.
+   * "live" if all services are running. "degraded" if a service, a container or one of the app's
+   * nodes has failed while others are running. "down" if no container is running or the master has
+   * failed. "unknown" if the master's peer is unreachable. Empty if the record is unreadable, and
+   * from peers before 0.3.0.
    */
   'state': (string);
 }

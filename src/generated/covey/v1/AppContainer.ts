@@ -3,7 +3,7 @@
 import type { Member as _covey_v1_Member, Member__Output as _covey_v1_Member__Output } from '../../covey/v1/Member.ts';
 
 /**
- * A container of an app, as in ContainerStatus, and where it is.
+ * A container of an app and the node on which it runs.
  */
 export interface AppContainer {
   /**
@@ -23,29 +23,29 @@ export interface AppContainer {
    */
   'name'?: (string);
   /**
-   * As Docker says.
+   * Docker's state of the container, as in ContainerStatus.
    */
   'state'?: (string);
   /**
-   * As its healthcheck says; empty where none is declared.
+   * Result of the container's health check, as in ContainerStatus. Empty if it has none.
    */
   'health'?: (string);
   /**
-   * How often Docker started it again by its restart policy.
+   * Number of times that Docker has restarted the container because of its restart policy.
    */
   'restarts'?: (number);
   /**
-   * As in ContainerStatus.
+   * For a quorum service, the member's role and lag.
    */
   'member'?: (_covey_v1_Member | null);
   /**
-   * As in ContainerStatus.
+   * True if the container is a one-shot task that succeeded, as in ContainerStatus.
    */
   'completed'?: (boolean);
 }
 
 /**
- * A container of an app, as in ContainerStatus, and where it is.
+ * A container of an app and the node on which it runs.
  */
 export interface AppContainer__Output {
   /**
@@ -65,23 +65,23 @@ export interface AppContainer__Output {
    */
   'name': (string);
   /**
-   * As Docker says.
+   * Docker's state of the container, as in ContainerStatus.
    */
   'state': (string);
   /**
-   * As its healthcheck says; empty where none is declared.
+   * Result of the container's health check, as in ContainerStatus. Empty if it has none.
    */
   'health': (string);
   /**
-   * How often Docker started it again by its restart policy.
+   * Number of times that Docker has restarted the container because of its restart policy.
    */
   'restarts': (number);
   /**
-   * As in ContainerStatus.
+   * For a quorum service, the member's role and lag.
    */
   'member': (_covey_v1_Member__Output | null);
   /**
-   * As in ContainerStatus.
+   * True if the container is a one-shot task that succeeded, as in ContainerStatus.
    */
   'completed': (boolean);
 }

@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * An image from a registry that an app runs, or that one of its own is built upon.
+ * A registry image that a service runs, or that is the base image of a service's build.
  */
 export interface AppImage {
   /**
@@ -15,42 +15,42 @@ export interface AppImage {
    */
   'service'?: (string);
   /**
-   * As the compose file or the Dockerfile names it, with its arguments resolved. Empty: it is not
-   * known what the service's image is built upon.
+   * Image reference from the compose file or the Dockerfile, with build arguments resolved. Empty
+   * if the service's base image is unknown.
    */
   'image'?: (string);
   /**
-   * The service's image is built upon it.
+   * True if this is the base image of the service's build.
    */
   'base'?: (boolean);
   /**
-   * Digest of what runs, `sha256:` before it. Empty: not known.
+   * Digest of the image in use, with the prefix `sha256:`. Empty if unknown.
    */
   'running'?: (string);
   /**
-   * Digest of what the registry has. Empty: not known.
+   * Digest of the image in the registry. Empty if unknown.
    */
   'newest'?: (string);
   /**
-   * The registry has another one than runs.
+   * True if the registry has a different image than the one in use.
    */
   'outdated'?: (boolean);
   /**
-   * It is named by its digest, so there is never another one.
+   * True if the reference contains a digest, so the image can never be outdated.
    */
   'pinned'?: (boolean);
   /**
-   * Why something is not known.
+   * Reason why the image or one of its digests is unknown.
    */
   'error'?: (string);
   /**
-   * When the registry was asked, in unix milliseconds; 0: it was not.
+   * Time of the registry query, in Unix milliseconds. 0 if the registry was not queried.
    */
   'askedAt'?: (number | string | Long);
 }
 
 /**
- * An image from a registry that an app runs, or that one of its own is built upon.
+ * A registry image that a service runs, or that is the base image of a service's build.
  */
 export interface AppImage__Output {
   /**
@@ -62,36 +62,36 @@ export interface AppImage__Output {
    */
   'service': (string);
   /**
-   * As the compose file or the Dockerfile names it, with its arguments resolved. Empty: it is not
-   * known what the service's image is built upon.
+   * Image reference from the compose file or the Dockerfile, with build arguments resolved. Empty
+   * if the service's base image is unknown.
    */
   'image': (string);
   /**
-   * The service's image is built upon it.
+   * True if this is the base image of the service's build.
    */
   'base': (boolean);
   /**
-   * Digest of what runs, `sha256:` before it. Empty: not known.
+   * Digest of the image in use, with the prefix `sha256:`. Empty if unknown.
    */
   'running': (string);
   /**
-   * Digest of what the registry has. Empty: not known.
+   * Digest of the image in the registry. Empty if unknown.
    */
   'newest': (string);
   /**
-   * The registry has another one than runs.
+   * True if the registry has a different image than the one in use.
    */
   'outdated': (boolean);
   /**
-   * It is named by its digest, so there is never another one.
+   * True if the reference contains a digest, so the image can never be outdated.
    */
   'pinned': (boolean);
   /**
-   * Why something is not known.
+   * Reason why the image or one of its digests is unknown.
    */
   'error': (string);
   /**
-   * When the registry was asked, in unix milliseconds; 0: it was not.
+   * Time of the registry query, in Unix milliseconds. 0 if the registry was not queried.
    */
   'askedAt': (number);
 }

@@ -2,7 +2,7 @@
 
 
 /**
- * A part of an app that a node could not apply, as in Quarantine.
+ * A part of an app's configuration that a node has quarantined. See Quarantine.
  */
 export interface AppQuarantine {
   /**
@@ -10,17 +10,17 @@ export interface AppQuarantine {
    */
   'node'?: (string);
   /**
-   * "record", "caddy" or "haproxy".
+   * The rejected part: "record", "caddy" or "haproxy".
    */
   'part'?: (string);
   /**
-   * Why.
+   * Reason why the part was rejected.
    */
   'error'?: (string);
 }
 
 /**
- * A part of an app that a node could not apply, as in Quarantine.
+ * A part of an app's configuration that a node has quarantined. See Quarantine.
  */
 export interface AppQuarantine__Output {
   /**
@@ -28,11 +28,11 @@ export interface AppQuarantine__Output {
    */
   'node': (string);
   /**
-   * "record", "caddy" or "haproxy".
+   * The rejected part: "record", "caddy" or "haproxy".
    */
   'part': (string);
   /**
-   * Why.
+   * Reason why the part was rejected.
    */
   'error': (string);
 }

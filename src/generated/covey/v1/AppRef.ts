@@ -2,37 +2,39 @@
 
 
 /**
- * An app, by its name or by where it comes from.
+ * Identifies an app by its name, or by its repository and branch.
  */
 export interface AppRef {
   /**
-   * For example "foobar_master.ddb14". Empty: `repo` and `branch` say it.
+   * Name of the app, for example "foobar_master.ddb14". If empty, `repo` and `branch` identify the
+   * app.
    */
   'name'?: (string);
   /**
-   * As in DeployRequest.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo'?: (string);
   /**
-   * As in DeployRequest.
+   * Branch or tag of the app.
    */
   'branch'?: (string);
 }
 
 /**
- * An app, by its name or by where it comes from.
+ * Identifies an app by its name, or by its repository and branch.
  */
 export interface AppRef__Output {
   /**
-   * For example "foobar_master.ddb14". Empty: `repo` and `branch` say it.
+   * Name of the app, for example "foobar_master.ddb14". If empty, `repo` and `branch` identify the
+   * app.
    */
   'name': (string);
   /**
-   * As in DeployRequest.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo': (string);
   /**
-   * As in DeployRequest.
+   * Branch or tag of the app.
    */
   'branch': (string);
 }

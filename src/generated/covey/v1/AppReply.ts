@@ -13,27 +13,28 @@ import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem
 
 export interface AppReply {
   /**
-   * As in AppsReply.
+   * The app, as in AppsReply.
    */
   'app'?: (_covey_v1_App | null);
   /**
-   * Its master and its slave.
+   * The app's master and slave.
    */
   'nodes'?: (_covey_v1_AppNode)[];
   /**
-   * On all nodes.
+   * The app's containers on all nodes.
    */
   'containers'?: (_covey_v1_AppContainer)[];
   /**
-   * As in VolumesReply.
+   * The app's replicated volumes, as in VolumesReply.
    */
   'volumes'?: (_covey_v1_Volume)[];
   /**
-   * Oldest first, the present one last; empty where the record cannot be read, or these cannot.
+   * The app's releases, oldest first, so the current one is last. Empty if the record or the
+   * release list cannot be read.
    */
   'releases'?: (_covey_v1_PastRelease)[];
   /**
-   * The master has said what it has of the releases.
+   * True if the master reported which snapshots and images of the releases it has.
    */
   'releasesKnown'?: (boolean);
   /**
@@ -41,19 +42,19 @@ export interface AppReply {
    */
   'problems'?: (string)[];
   /**
-   * Parts of it that nodes could not apply.
+   * Parts of the app's configuration that nodes have quarantined.
    */
   'quarantines'?: (_covey_v1_AppQuarantine)[];
   /**
-   * What holds its lock. Not set: nothing does.
+   * The operation that holds the app's lock. Not set if the app is not locked.
    */
   'lock'?: (_covey_v1_LockHolder | null);
   /**
-   * What was done to it last. Not set: nothing is known.
+   * The app's most recent finished operation. Not set if there is none in the history.
    */
   'lastOperation'?: (_covey_v1_PastOperation | null);
   /**
-   * Those of its images of which registries are known to have newer ones.
+   * The app's images for which a registry is known to have a newer version.
    */
   'outdated'?: (_covey_v1_AppImage)[];
   /**
@@ -65,27 +66,28 @@ export interface AppReply {
 
 export interface AppReply__Output {
   /**
-   * As in AppsReply.
+   * The app, as in AppsReply.
    */
   'app': (_covey_v1_App__Output | null);
   /**
-   * Its master and its slave.
+   * The app's master and slave.
    */
   'nodes': (_covey_v1_AppNode__Output)[];
   /**
-   * On all nodes.
+   * The app's containers on all nodes.
    */
   'containers': (_covey_v1_AppContainer__Output)[];
   /**
-   * As in VolumesReply.
+   * The app's replicated volumes, as in VolumesReply.
    */
   'volumes': (_covey_v1_Volume__Output)[];
   /**
-   * Oldest first, the present one last; empty where the record cannot be read, or these cannot.
+   * The app's releases, oldest first, so the current one is last. Empty if the record or the
+   * release list cannot be read.
    */
   'releases': (_covey_v1_PastRelease__Output)[];
   /**
-   * The master has said what it has of the releases.
+   * True if the master reported which snapshots and images of the releases it has.
    */
   'releasesKnown': (boolean);
   /**
@@ -93,19 +95,19 @@ export interface AppReply__Output {
    */
   'problems': (string)[];
   /**
-   * Parts of it that nodes could not apply.
+   * Parts of the app's configuration that nodes have quarantined.
    */
   'quarantines': (_covey_v1_AppQuarantine__Output)[];
   /**
-   * What holds its lock. Not set: nothing does.
+   * The operation that holds the app's lock. Not set if the app is not locked.
    */
   'lock': (_covey_v1_LockHolder__Output | null);
   /**
-   * What was done to it last. Not set: nothing is known.
+   * The app's most recent finished operation. Not set if there is none in the history.
    */
   'lastOperation': (_covey_v1_PastOperation__Output | null);
   /**
-   * Those of its images of which registries are known to have newer ones.
+   * The app's images for which a registry is known to have a newer version.
    */
   'outdated': (_covey_v1_AppImage__Output)[];
   /**

@@ -4,14 +4,14 @@ import type { App as _covey_v1_App, App__Output as _covey_v1_App__Output } from 
 
 export interface AppsReply {
   /**
-   * By name.
+   * The apps, sorted by name.
    */
   'apps'?: (_covey_v1_App)[];
 }
 
 export interface AppsReply__Output {
   /**
-   * By name.
+   * The apps, sorted by name.
    */
   'apps': (_covey_v1_App__Output)[];
 }

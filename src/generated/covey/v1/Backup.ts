@@ -2,56 +2,62 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A backup of an app.
+ */
 export interface Backup {
   /**
    * Name of the app.
    */
   'app'?: (string);
   /**
-   * Restic's id of it.
+   * restic's ID of the backup.
    */
   'id'?: (string);
   /**
-   * Of its data, in unix milliseconds.
+   * Time of the data in the backup, in Unix milliseconds.
    */
   'at'?: (number | string | Long);
   /**
-   * Node that sent it.
+   * Node that uploaded the backup.
    */
   'node'?: (string);
   /**
-   * All of its files; 0: not known.
+   * Total size of the files in the backup, in bytes. 0 if unknown.
    */
   'bytes'?: (number | string | Long);
   /**
-   * Full names of the volumes in it.
+   * Full names of the volumes in the backup.
    */
   'volumes'?: (string)[];
 }
 
+/**
+ * A backup of an app.
+ */
 export interface Backup__Output {
   /**
    * Name of the app.
    */
   'app': (string);
   /**
-   * Restic's id of it.
+   * restic's ID of the backup.
    */
   'id': (string);
   /**
-   * Of its data, in unix milliseconds.
+   * Time of the data in the backup, in Unix milliseconds.
    */
   'at': (number);
   /**
-   * Node that sent it.
+   * Node that uploaded the backup.
    */
   'node': (string);
   /**
-   * All of its files; 0: not known.
+   * Total size of the files in the backup, in bytes. 0 if unknown.
    */
   'bytes': (number);
   /**
-   * Full names of the volumes in it.
+   * Full names of the volumes in the backup.
    */
   'volumes': (string)[];
 }

@@ -4,30 +4,30 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface BackupClusterReply {
   /**
-   * Restic's id of it.
+   * restic's ID of the backup.
    */
   'id'?: (string);
   /**
-   * In unix milliseconds.
+   * Time of the backup, in Unix milliseconds.
    */
   'at'?: (number | string | Long);
   /**
-   * What could not be read, and is not in it.
+   * Entries that could not be read and are missing from the backup.
    */
   'warnings'?: (string)[];
 }
 
 export interface BackupClusterReply__Output {
   /**
-   * Restic's id of it.
+   * restic's ID of the backup.
    */
   'id': (string);
   /**
-   * In unix milliseconds.
+   * Time of the backup, in Unix milliseconds.
    */
   'at': (number);
   /**
-   * What could not be read, and is not in it.
+   * Entries that could not be read and are missing from the backup.
    */
   'warnings': (string)[];
 }

@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * How it went to prove the backups of one app.
+ * The results of an app's last successful and last failed test restore.
  */
 export interface BackupProof {
   /**
@@ -11,37 +11,39 @@ export interface BackupProof {
    */
   'app'?: (string);
   /**
-   * Of the data that came back last, in unix milliseconds; 0: none ever did.
+   * Time of the data in the last verified backup, in Unix milliseconds. 0 if no test restore has
+   * succeeded.
    */
   'at'?: (number | string | Long);
   /**
-   * When it answered, in unix milliseconds.
+   * Time of the last successful test restore, in Unix milliseconds.
    */
   'when'?: (number | string | Long);
   /**
-   * From the first byte to the answer, in milliseconds.
+   * Duration of the last successful test restore, from the start of the download until the copy
+   * responded, in milliseconds.
    */
   'tookMs'?: (number | string | Long);
   /**
-   * Node that had the copy.
+   * Node that ran the last successful test restore.
    */
   'node'?: (string);
   /**
-   * What was seen and compared, for people.
+   * Description of the checks that the copy passed, for display.
    */
   'found'?: (string);
   /**
-   * Why it failed since; empty: it did not.
+   * Reason why the latest test restore failed. Empty if none has failed since the last success.
    */
   'error'?: (string);
   /**
-   * When it failed last, in unix milliseconds.
+   * Time of the last failed test restore, in Unix milliseconds.
    */
   'failed'?: (number | string | Long);
 }
 
 /**
- * How it went to prove the backups of one app.
+ * The results of an app's last successful and last failed test restore.
  */
 export interface BackupProof__Output {
   /**
@@ -49,31 +51,33 @@ export interface BackupProof__Output {
    */
   'app': (string);
   /**
-   * Of the data that came back last, in unix milliseconds; 0: none ever did.
+   * Time of the data in the last verified backup, in Unix milliseconds. 0 if no test restore has
+   * succeeded.
    */
   'at': (number);
   /**
-   * When it answered, in unix milliseconds.
+   * Time of the last successful test restore, in Unix milliseconds.
    */
   'when': (number);
   /**
-   * From the first byte to the answer, in milliseconds.
+   * Duration of the last successful test restore, from the start of the download until the copy
+   * responded, in milliseconds.
    */
   'tookMs': (number);
   /**
-   * Node that had the copy.
+   * Node that ran the last successful test restore.
    */
   'node': (string);
   /**
-   * What was seen and compared, for people.
+   * Description of the checks that the copy passed, for display.
    */
   'found': (string);
   /**
-   * Why it failed since; empty: it did not.
+   * Reason why the latest test restore failed. Empty if none has failed since the last success.
    */
   'error': (string);
   /**
-   * When it failed last, in unix milliseconds.
+   * Time of the last failed test restore, in Unix milliseconds.
    */
   'failed': (number);
 }

@@ -7,7 +7,7 @@ export interface BackupRequest {
    */
   'app'?: (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
 }
@@ -18,7 +18,7 @@ export interface BackupRequest__Output {
    */
   'app': (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
 }

@@ -4,78 +4,84 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface BackupStoreReply {
   /**
-   * As restic writes it, without a password.
+   * URL of the backup store in restic's format, without a password. Empty if no store is
+   * configured.
    */
   'url'?: (string);
   /**
-   * Between two backups of an app, such as "1d"; "off": only by hand.
+   * Interval between backups of an app, such as "1d". "off" means that backups run only on request.
    */
   'every'?: (string);
   /**
-   * Which backups stay, as a pattern like that of snapshots: "1d:1w:4w:1y".
+   * Retention pattern for backups, in the same format as for snapshots, such as "1d:1w:4w:1y".
    */
   'keep'?: (string);
   /**
-   * KiB a second that one node sends at most; 0: as fast as it goes.
+   * Upload limit for each node, in KiB per second. 0 means unlimited.
    */
   'limit'?: (number | string | Long);
   /**
-   * When it was last changed, in unix milliseconds.
+   * Time of the last change to these settings, in Unix milliseconds.
    */
   'changed'?: (number | string | Long);
   /**
-   * Who changed it.
+   * Name of the user who last changed these settings.
    */
   'by'?: (string);
   /**
-   * When backups begin by the clock, such as "22:00-06:00 Europe/Berlin"; empty: at any time.
+   * Hours during which scheduled backups may start, such as "22:00-06:00 Europe/Berlin". Empty if
+   * they may start at any time.
    */
   'between'?: (string);
   /**
-   * Between two proofs of an app's newest backup, such as "7d"; "off": only by hand.
+   * Interval between test restores of an app's newest backup, such as "7d". "off" means that they
+   * run only on request.
    */
   'prove'?: (string);
   /**
-   * Only from SetBackupStore: the store was accepted although its test write failed.
+   * Set only by SetBackupStore, if it accepted the store although the test write failed.
    */
   'warnings'?: (string)[];
 }
 
 export interface BackupStoreReply__Output {
   /**
-   * As restic writes it, without a password.
+   * URL of the backup store in restic's format, without a password. Empty if no store is
+   * configured.
    */
   'url': (string);
   /**
-   * Between two backups of an app, such as "1d"; "off": only by hand.
+   * Interval between backups of an app, such as "1d". "off" means that backups run only on request.
    */
   'every': (string);
   /**
-   * Which backups stay, as a pattern like that of snapshots: "1d:1w:4w:1y".
+   * Retention pattern for backups, in the same format as for snapshots, such as "1d:1w:4w:1y".
    */
   'keep': (string);
   /**
-   * KiB a second that one node sends at most; 0: as fast as it goes.
+   * Upload limit for each node, in KiB per second. 0 means unlimited.
    */
   'limit': (number);
   /**
-   * When it was last changed, in unix milliseconds.
+   * Time of the last change to these settings, in Unix milliseconds.
    */
   'changed': (number);
   /**
-   * Who changed it.
+   * Name of the user who last changed these settings.
    */
   'by': (string);
   /**
-   * When backups begin by the clock, such as "22:00-06:00 Europe/Berlin"; empty: at any time.
+   * Hours during which scheduled backups may start, such as "22:00-06:00 Europe/Berlin". Empty if
+   * they may start at any time.
    */
   'between': (string);
   /**
-   * Between two proofs of an app's newest backup, such as "7d"; "off": only by hand.
+   * Interval between test restores of an app's newest backup, such as "7d". "off" means that they
+   * run only on request.
    */
   'prove': (string);
   /**
-   * Only from SetBackupStore: the store was accepted although its test write failed.
+   * Set only by SetBackupStore, if it accepted the store although the test write failed.
    */
   'warnings': (string)[];
 }

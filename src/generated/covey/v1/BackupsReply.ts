@@ -5,22 +5,22 @@ import type { BackupProof as _covey_v1_BackupProof, BackupProof__Output as _cove
 
 export interface BackupsReply {
   /**
-   * Oldest first; of several apps by name.
+   * The backups of one app, oldest first, or the newest backup of each app, sorted by app name.
    */
   'backups'?: (_covey_v1_Backup)[];
   /**
-   * How it went to prove them, by the name of the app.
+   * The results of test restores, sorted by app name.
    */
   'proofs'?: (_covey_v1_BackupProof)[];
 }
 
 export interface BackupsReply__Output {
   /**
-   * Oldest first; of several apps by name.
+   * The backups of one app, oldest first, or the newest backup of each app, sorted by app name.
    */
   'backups': (_covey_v1_Backup__Output)[];
   /**
-   * How it went to prove them, by the name of the app.
+   * The results of test restores, sorted by app name.
    */
   'proofs': (_covey_v1_BackupProof__Output)[];
 }

@@ -3,22 +3,24 @@
 
 export interface BackupsRequest {
   /**
-   * Name of the app. Empty: the newest backup of each.
+   * Name of the app. If empty, the newest backup of each app is listed.
    */
   'app'?: (string);
   /**
-   * Only those of that time or before, as in RestoreRequest. Empty: all.
+   * Selects only backups from this time or earlier, in the format of `RestoreRequest.at`. If empty,
+   * backups are not filtered by time.
    */
   'at'?: (string);
 }
 
 export interface BackupsRequest__Output {
   /**
-   * Name of the app. Empty: the newest backup of each.
+   * Name of the app. If empty, the newest backup of each app is listed.
    */
   'app': (string);
   /**
-   * Only those of that time or before, as in RestoreRequest. Empty: all.
+   * Selects only backups from this time or earlier, in the format of `RestoreRequest.at`. If empty,
+   * backups are not filtered by time.
    */
   'at': (string);
 }

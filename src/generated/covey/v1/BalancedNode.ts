@@ -3,7 +3,7 @@
 import type { Member as _covey_v1_Member, Member__Output as _covey_v1_Member__Output } from '../../covey/v1/Member.ts';
 
 /**
- * One of several nodes that run services of an app, by the label covey.nodes.
+ * One of the nodes that run an app's services with the label `covey.nodes`.
  */
 export interface BalancedNode {
   /**
@@ -15,27 +15,28 @@ export interface BalancedNode {
    */
   'node'?: (string);
   /**
-   * Services of the compose file that run there by that label.
+   * Names of the services that the label places on this node.
    */
   'services'?: (string)[];
   /**
-   * "up": they run, and are healthy where a healthcheck is declared. "starting": one of them is not
-   * healthy yet. "down": one of them does not run, or is unhealthy. "unknown": the node's peer does
-   * not answer. "left": it is no member any more, and the app's next deploy leaves it out.
+   * "up" if the services are running and pass their health checks, if any. "starting" if one is not
+   * healthy yet. "down" if one is stopped or unhealthy. "unknown" if the node's peer is
+   * unreachable. "left" if the node has left the cluster, in which case the app's next deploy omits
+   * it.
    */
   'state'?: (string);
   /**
-   * Which of them are starting or down, and how, one line each.
+   * One line for each service that is starting or down, with its state.
    */
   'faults'?: (string)[];
   /**
-   * Those members of services with the label covey.quorum that are well.
+   * The healthy members of quorum services on this node.
    */
   'members'?: (_covey_v1_Member)[];
 }
 
 /**
- * One of several nodes that run services of an app, by the label covey.nodes.
+ * One of the nodes that run an app's services with the label `covey.nodes`.
  */
 export interface BalancedNode__Output {
   /**
@@ -47,21 +48,22 @@ export interface BalancedNode__Output {
    */
   'node': (string);
   /**
-   * Services of the compose file that run there by that label.
+   * Names of the services that the label places on this node.
    */
   'services': (string)[];
   /**
-   * "up": they run, and are healthy where a healthcheck is declared. "starting": one of them is not
-   * healthy yet. "down": one of them does not run, or is unhealthy. "unknown": the node's peer does
-   * not answer. "left": it is no member any more, and the app's next deploy leaves it out.
+   * "up" if the services are running and pass their health checks, if any. "starting" if one is not
+   * healthy yet. "down" if one is stopped or unhealthy. "unknown" if the node's peer is
+   * unreachable. "left" if the node has left the cluster, in which case the app's next deploy omits
+   * it.
    */
   'state': (string);
   /**
-   * Which of them are starting or down, and how, one line each.
+   * One line for each service that is starting or down, with its state.
    */
   'faults': (string)[];
   /**
-   * Those members of services with the label covey.quorum that are well.
+   * The healthy members of quorum services on this node.
    */
   'members': (_covey_v1_Member__Output)[];
 }

@@ -4,30 +4,30 @@ import type { LoginBinding as _covey_v1_LoginBinding, LoginBinding__Output as _c
 
 export interface BindUserReply {
   /**
-   * The name, as the cluster spells it.
+   * The name, spelled as it is stored in the cluster.
    */
   'name'?: (string);
   /**
-   * The new binding. Missing after `next`.
+   * The new binding. Not set if the request set `next`.
    */
   'login'?: (_covey_v1_LoginBinding | null);
   /**
-   * Ids of the session tokens that were revoked.
+   * IDs of the session tokens that were revoked.
    */
   'sessions'?: (string)[];
 }
 
 export interface BindUserReply__Output {
   /**
-   * The name, as the cluster spells it.
+   * The name, spelled as it is stored in the cluster.
    */
   'name': (string);
   /**
-   * The new binding. Missing after `next`.
+   * The new binding. Not set if the request set `next`.
    */
   'login': (_covey_v1_LoginBinding__Output | null);
   /**
-   * Ids of the session tokens that were revoked.
+   * IDs of the session tokens that were revoked.
    */
   'sessions': (string)[];
 }

@@ -10,15 +10,15 @@ export interface BindUserRequest {
    */
   'name'?: (string);
   /**
-   * Bind the account whose claim `sub` has this value.
+   * Binds the account whose `sub` claim has this value.
    */
   'subject'?: (string);
   /**
-   * Bind the next account that signs in under the name.
+   * If true, the next account that signs in under the name is bound to it.
    */
   'next'?: (boolean);
   /**
-   * Let no account sign in under the name. Tokens and certificates stay valid.
+   * If true, no account may sign in under the name. Tokens and certificates stay valid.
    */
   'disable'?: (boolean);
 }
@@ -32,15 +32,15 @@ export interface BindUserRequest__Output {
    */
   'name': (string);
   /**
-   * Bind the account whose claim `sub` has this value.
+   * Binds the account whose `sub` claim has this value.
    */
   'subject': (string);
   /**
-   * Bind the next account that signs in under the name.
+   * If true, the next account that signs in under the name is bound to it.
    */
   'next': (boolean);
   /**
-   * Let no account sign in under the name. Tokens and certificates stay valid.
+   * If true, no account may sign in under the name. Tokens and certificates stay valid.
    */
   'disable': (boolean);
 }

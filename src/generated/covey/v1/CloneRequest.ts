@@ -7,7 +7,7 @@ export interface CloneRequest {
    */
   'app'?: (string);
   /**
-   * Replicated volume of the app, by short or full name. Required.
+   * Replicated volume to copy, by short or full name. Required.
    */
   'volume'?: (string);
   /**
@@ -15,11 +15,11 @@ export interface CloneRequest {
    */
   'to'?: (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
 }
@@ -30,7 +30,7 @@ export interface CloneRequest__Output {
    */
   'app': (string);
   /**
-   * Replicated volume of the app, by short or full name. Required.
+   * Replicated volume to copy, by short or full name. Required.
    */
   'volume': (string);
   /**
@@ -38,11 +38,11 @@ export interface CloneRequest__Output {
    */
   'to': (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
 }

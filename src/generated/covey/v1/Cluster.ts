@@ -103,30 +103,31 @@ import type { WhoAmIReply as _covey_v1_WhoAmIReply, WhoAmIReply__Output as _cove
 import type { WhoAmIRequest as _covey_v1_WhoAmIRequest, WhoAmIRequest__Output as _covey_v1_WhoAmIRequest__Output } from '../../covey/v1/WhoAmIRequest.ts';
 
 /**
- * What operators ask of the cluster. Any peer answers, for the whole cluster.
+ * The API for users and their programs. Every peer serves it for the whole cluster.
  * 
- * Errors are gRPC statuses. The message says what, where and what to do; the
- * metadata key "covey-code" holds covey's own code (docs/reference/errors.md lists them):
+ * Errors are gRPC statuses. The status message states what failed. The metadata key `covey-code`
+ * contains covey's error code, and `covey-hint` contains the next step, if there is one.
+ * docs/reference/errors.md lists all codes. These statuses are common to all calls:
  * 
- * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is malformed
- * - NOT_FOUND: no such app
- * - ALREADY_EXISTS: an address, a frontend, a name or a project belongs to another app
- * - ABORTED: somebody else holds the app's lock (by whom, since when)
- * - FAILED_PRECONDITION: the state of the cluster does not allow it
- * - PERMISSION_DENIED: the caller may not do it: the message says which right is missing
- * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy does not answer
- * - INTERNAL: a step failed and was undone
+ * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is invalid.
+ * - NOT_FOUND: the app does not exist.
+ * - ALREADY_EXISTS: an address, a frontend, a name or a compose project belongs to another app.
+ * - ABORTED: another operation holds the app's lock. The message names the holder and start time.
+ * - FAILED_PRECONDITION: the cluster's current state does not allow the request.
+ * - PERMISSION_DENIED: the caller lacks a permission, which the message names.
+ * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy is unreachable.
+ * - INTERNAL: a step failed and was undone.
  */
 export interface ClusterClient extends grpc.Client {
   /**
-   * All that there is to say of one app. NOT_FOUND: no such app.
+   * Returns the details of one app. Fails with NOT_FOUND if the app does not exist.
    */
   App(argument: _covey_v1_AppRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   App(argument: _covey_v1_AppRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   App(argument: _covey_v1_AppRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   App(argument: _covey_v1_AppRequest, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   /**
-   * All that there is to say of one app. NOT_FOUND: no such app.
+   * Returns the details of one app. Fails with NOT_FOUND if the app does not exist.
    */
   app(argument: _covey_v1_AppRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   app(argument: _covey_v1_AppRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
@@ -134,14 +135,14 @@ export interface ClusterClient extends grpc.Client {
   app(argument: _covey_v1_AppRequest, callback: grpc.requestCallback<_covey_v1_AppReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * All apps of the cluster, by name.
+   * Lists all apps of the cluster, sorted by name.
    */
   Apps(argument: _covey_v1_AppsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   Apps(argument: _covey_v1_AppsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   Apps(argument: _covey_v1_AppsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   Apps(argument: _covey_v1_AppsRequest, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * All apps of the cluster, by name.
+   * Lists all apps of the cluster, sorted by name.
    */
   apps(argument: _covey_v1_AppsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   apps(argument: _covey_v1_AppsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
@@ -149,29 +150,29 @@ export interface ClusterClient extends grpc.Client {
   apps(argument: _covey_v1_AppsRequest, callback: grpc.requestCallback<_covey_v1_AppsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Sends all of an app to the store of backups, as it is now, and removes those that are too old.
-   * The app runs on; other operations on it wait only until its volumes are snapshotted.
+   * Backs up an app to the backup store now, and removes its expired backups. The app keeps
+   * running. Other operations on the app are blocked only until its volumes are snapshotted.
    */
   Backup(argument: _covey_v1_BackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Backup(argument: _covey_v1_BackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Sends all of an app to the store of backups, as it is now, and removes those that are too old.
-   * The app runs on; other operations on it wait only until its volumes are snapshotted.
+   * Backs up an app to the backup store now, and removes its expired backups. The app keeps
+   * running. Other operations on the app are blocked only until its volumes are snapshotted.
    */
   backup(argument: _covey_v1_BackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   backup(argument: _covey_v1_BackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Sends what Consul alone has to the store of backups: records, users, tokens, secrets, what apps
-   * follow, which are in maintenance, swarm keys and how often backups are made.
+   * Backs up the data that exists only in Consul: records, users, tokens, secrets, automatic deploy
+   * settings, maintenance flags, swarm keys and the backup schedule.
    */
   BackupCluster(argument: _covey_v1_BackupClusterRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   BackupCluster(argument: _covey_v1_BackupClusterRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   BackupCluster(argument: _covey_v1_BackupClusterRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   BackupCluster(argument: _covey_v1_BackupClusterRequest, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Sends what Consul alone has to the store of backups: records, users, tokens, secrets, what apps
-   * follow, which are in maintenance, swarm keys and how often backups are made.
+   * Backs up the data that exists only in Consul: records, users, tokens, secrets, automatic deploy
+   * settings, maintenance flags, swarm keys and the backup schedule.
    */
   backupCluster(argument: _covey_v1_BackupClusterRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   backupCluster(argument: _covey_v1_BackupClusterRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
@@ -179,16 +180,14 @@ export interface ClusterClient extends grpc.Client {
   backupCluster(argument: _covey_v1_BackupClusterRequest, callback: grpc.requestCallback<_covey_v1_BackupClusterReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Where backups go, how often and for how long; never what is secret of it. `url` is empty where
-   * nobody has said so.
+   * Returns the backup store's URL, schedule and retention, without its password or credentials.
    */
   BackupStore(argument: _covey_v1_BackupStoreRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   BackupStore(argument: _covey_v1_BackupStoreRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   BackupStore(argument: _covey_v1_BackupStoreRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   BackupStore(argument: _covey_v1_BackupStoreRequest, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Where backups go, how often and for how long; never what is secret of it. `url` is empty where
-   * nobody has said so.
+   * Returns the backup store's URL, schedule and retention, without its password or credentials.
    */
   backupStore(argument: _covey_v1_BackupStoreRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   backupStore(argument: _covey_v1_BackupStoreRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
@@ -196,14 +195,16 @@ export interface ClusterClient extends grpc.Client {
   backupStore(argument: _covey_v1_BackupStoreRequest, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The backups of one app, or the newest one of each, also of apps that are gone.
+   * Lists the backups of one app, or the newest backup of each app, including apps that no longer
+   * exist.
    */
   Backups(argument: _covey_v1_BackupsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
   Backups(argument: _covey_v1_BackupsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
   Backups(argument: _covey_v1_BackupsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
   Backups(argument: _covey_v1_BackupsRequest, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The backups of one app, or the newest one of each, also of apps that are gone.
+   * Lists the backups of one app, or the newest backup of each app, including apps that no longer
+   * exist.
    */
   backups(argument: _covey_v1_BackupsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
   backups(argument: _covey_v1_BackupsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupsReply__Output>): grpc.ClientUnaryCall;
@@ -212,7 +213,7 @@ export interface ClusterClient extends grpc.Client {
   
   /**
    * Sets which account of the OpenID Connect provider may sign in under a name, and revokes the
-   * name's sessions. NOT_FOUND: the name is neither a user nor bound to an account.
+   * name's sessions. Fails with NOT_FOUND if the name is neither a user nor bound to an account.
    */
   BindUser(argument: _covey_v1_BindUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
   BindUser(argument: _covey_v1_BindUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
@@ -220,7 +221,7 @@ export interface ClusterClient extends grpc.Client {
   BindUser(argument: _covey_v1_BindUserRequest, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
   /**
    * Sets which account of the OpenID Connect provider may sign in under a name, and revokes the
-   * name's sessions. NOT_FOUND: the name is neither a user nor bound to an account.
+   * name's sessions. Fails with NOT_FOUND if the name is neither a user nor bound to an account.
    */
   bindUser(argument: _covey_v1_BindUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
   bindUser(argument: _covey_v1_BindUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
@@ -228,55 +229,57 @@ export interface ClusterClient extends grpc.Client {
   bindUser(argument: _covey_v1_BindUserRequest, callback: grpc.requestCallback<_covey_v1_BindUserReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * A writable copy of a volume under another name, on the app's master. ALREADY_EXISTS: something
-   * has that name.
+   * Creates a writable copy of a volume under a new name, on the app's master. Fails with
+   * ALREADY_EXISTS if the name is in use.
    */
   Clone(argument: _covey_v1_CloneRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Clone(argument: _covey_v1_CloneRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * A writable copy of a volume under another name, on the app's master. ALREADY_EXISTS: something
-   * has that name.
+   * Creates a writable copy of a volume under a new name, on the app's master. Fails with
+   * ALREADY_EXISTS if the name is in use.
    */
   clone(argument: _covey_v1_CloneRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   clone(argument: _covey_v1_CloneRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Deploys an app, or deploys it again. Streams a Progress for every change of
-   * a step; the last one carries the outcome. On an error nothing has changed:
-   * the app runs where it ran, with its data, its record and its routes.
+   * Deploys or redeploys an app. Streams a Progress message each time a step changes. The last
+   * message contains the outcome. If the deploy fails, it is undone: the app keeps its master,
+   * data, record and routes.
    */
   Deploy(argument: _covey_v1_DeployRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Deploy(argument: _covey_v1_DeployRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Deploys an app, or deploys it again. Streams a Progress for every change of
-   * a step; the last one carries the outcome. On an error nothing has changed:
-   * the app runs where it ran, with its data, its record and its routes.
+   * Deploys or redeploys an app. Streams a Progress message each time a step changes. The last
+   * message contains the outcome. If the deploy fails, it is undone: the app keeps its master,
+   * data, record and routes.
    */
   deploy(argument: _covey_v1_DeployRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   deploy(argument: _covey_v1_DeployRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Removes an app from the cluster. Snapshots of its volumes stay.
+   * Removes an app from the cluster. The snapshots of its volumes are retained.
    */
   Destroy(argument: _covey_v1_DestroyRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Destroy(argument: _covey_v1_DestroyRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Removes an app from the cluster. Snapshots of its volumes stay.
+   * Removes an app from the cluster. The snapshots of its volumes are retained.
    */
   destroy(argument: _covey_v1_DestroyRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   destroy(argument: _covey_v1_DestroyRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Examines nodes, from the store to the clock: what is wrong, and how to mend it. Changes
-   * nothing. A node that does not answer is a finding. NOT_FOUND: no such node.
+   * Runs diagnostic checks on nodes, such as the volume store and the clock, and returns the
+   * findings with their fixes. The call changes nothing. An unreachable node is reported as a
+   * finding. Fails with NOT_FOUND if the node does not exist.
    */
   Doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Examines nodes, from the store to the clock: what is wrong, and how to mend it. Changes
-   * nothing. A node that does not answer is a finding. NOT_FOUND: no such node.
+   * Runs diagnostic checks on nodes, such as the volume store and the clock, and returns the
+   * findings with their fixes. The call changes nothing. An unreachable node is reported as a
+   * finding. Fails with NOT_FOUND if the node does not exist.
    */
   doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
@@ -284,33 +287,37 @@ export interface ClusterClient extends grpc.Client {
   doctor(argument: _covey_v1_DoctorRequest, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Fires a Consul event, as `consul event` does, once it is known to be one that peers act on. The
-   * first message has its id; with `wait` one follows for each change, until it is done or has
-   * failed. INVALID_ARGUMENT: the name or the payload is not right. FAILED_PRECONDITION: the peer
-   * that is asked acts on no events. After an error nothing was fired.
+   * Validates and fires a Consul event, like `consul event`. The first message contains the event's
+   * ID. With `wait`, another message follows for each state change until the event is done or has
+   * failed. If the call is rejected, no event is fired. Errors:
+   * 
+   * - INVALID_ARGUMENT: the name or the payload is invalid.
+   * - FAILED_PRECONDITION: the responding peer has the `events` setting turned off.
    */
   Event(argument: _covey_v1_EventRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FiredEvent__Output>;
   Event(argument: _covey_v1_EventRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FiredEvent__Output>;
   /**
-   * Fires a Consul event, as `consul event` does, once it is known to be one that peers act on. The
-   * first message has its id; with `wait` one follows for each change, until it is done or has
-   * failed. INVALID_ARGUMENT: the name or the payload is not right. FAILED_PRECONDITION: the peer
-   * that is asked acts on no events. After an error nothing was fired.
+   * Validates and fires a Consul event, like `consul event`. The first message contains the event's
+   * ID. With `wait`, another message follows for each state change until the event is done or has
+   * failed. If the call is rejected, no event is fired. Errors:
+   * 
+   * - INVALID_ARGUMENT: the name or the payload is invalid.
+   * - FAILED_PRECONDITION: the responding peer has the `events` setting turned off.
    */
   event(argument: _covey_v1_EventRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FiredEvent__Output>;
   event(argument: _covey_v1_EventRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FiredEvent__Output>;
   
   /**
-   * The events that peers have put down, and what became of them, by when that changed last. Those
-   * of more than a day ago go, once there are more than 1000.
+   * Lists the Consul events that peers have recorded, with their states, in the order of their last
+   * state change. Events older than a day are deleted if there are more than 1000.
    */
   Events(argument: _covey_v1_EventsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   Events(argument: _covey_v1_EventsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   Events(argument: _covey_v1_EventsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   Events(argument: _covey_v1_EventsRequest, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The events that peers have put down, and what became of them, by when that changed last. Those
-   * of more than a day ago go, once there are more than 1000.
+   * Lists the Consul events that peers have recorded, with their states, in the order of their last
+   * state change. Events older than a day are deleted if there are more than 1000.
    */
   events(argument: _covey_v1_EventsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   events(argument: _covey_v1_EventsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
@@ -318,60 +325,82 @@ export interface ClusterClient extends grpc.Client {
   events(argument: _covey_v1_EventsRequest, callback: grpc.requestCallback<_covey_v1_EventsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Runs a command in a running container of an app, on its master or the node that is named,
-   * whichever node is asked. The first message says what; those after it bring its input, which
-   * ends where the caller's stream ends. What it writes comes as it is written, and last its exit
-   * code. A caller that cancels, or is gone, ends the input, and types Ctrl-C and Ctrl-D on a
-   * terminal; a command that goes on nevertheless runs on to its own end, since Docker has no way
-   * to end it. Who runs what is logged on both nodes. NOT_FOUND: no such app, service or container.
-   * INVALID_ARGUMENT: several services, and none is named. FAILED_PRECONDITION: that node is away
-   * or runs nothing of the app, or the container is not running.
+   * Runs a command in a running container of an app, on its master or on the specified node. The
+   * first request message specifies the command. Later ones contain its standard input, which is
+   * closed when the caller closes its stream. Output is streamed as it is written, and the last
+   * message contains the exit code. Both the responding peer and the container's node log the
+   * caller and the command.
+   * 
+   * If the caller cancels or disconnects, the peer closes the input and, on a terminal, sends
+   * Ctrl-C and Ctrl-D. A command that ignores this runs until it exits, because Docker cannot stop
+   * it. Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist.
+   * - INVALID_ARGUMENT: the app has several services and the request specifies none.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app, or the container
+   * is not running.
    */
   Exec(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   Exec(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   /**
-   * Runs a command in a running container of an app, on its master or the node that is named,
-   * whichever node is asked. The first message says what; those after it bring its input, which
-   * ends where the caller's stream ends. What it writes comes as it is written, and last its exit
-   * code. A caller that cancels, or is gone, ends the input, and types Ctrl-C and Ctrl-D on a
-   * terminal; a command that goes on nevertheless runs on to its own end, since Docker has no way
-   * to end it. Who runs what is logged on both nodes. NOT_FOUND: no such app, service or container.
-   * INVALID_ARGUMENT: several services, and none is named. FAILED_PRECONDITION: that node is away
-   * or runs nothing of the app, or the container is not running.
+   * Runs a command in a running container of an app, on its master or on the specified node. The
+   * first request message specifies the command. Later ones contain its standard input, which is
+   * closed when the caller closes its stream. Output is streamed as it is written, and the last
+   * message contains the exit code. Both the responding peer and the container's node log the
+   * caller and the command.
+   * 
+   * If the caller cancels or disconnects, the peer closes the input and, on a terminal, sends
+   * Ctrl-C and Ctrl-D. A command that ignores this runs until it exits, because Docker cannot stop
+   * it. Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist.
+   * - INVALID_ARGUMENT: the app has several services and the request specifies none.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app, or the container
+   * is not running.
    */
   exec(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   exec(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   
   /**
-   * What is in a replicated volume of an app, on its master: of a folder what it has, in no order,
-   * of a file its bytes. It changes nothing, and follows no link. Who looks at what is logged.
-   * NOT_FOUND: no such app, snapshot, folder or file. FAILED_PRECONDITION: the master is away, the
-   * app has no such volume, or the path leads to what is neither a folder nor a file.
+   * Reads from a replicated volume on the app's master. Streams the entries of a directory, in no
+   * particular order, or the contents of a file. The call is read-only and does not follow symbolic
+   * links. The caller and the path are logged. Errors:
+   * 
+   * - NOT_FOUND: the app, snapshot, directory or file does not exist.
+   * - FAILED_PRECONDITION: the master is unreachable, the app has no such volume, or the path is
+   * neither a directory nor a regular file.
    */
   Files(argument: _covey_v1_FilesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   Files(argument: _covey_v1_FilesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   /**
-   * What is in a replicated volume of an app, on its master: of a folder what it has, in no order,
-   * of a file its bytes. It changes nothing, and follows no link. Who looks at what is logged.
-   * NOT_FOUND: no such app, snapshot, folder or file. FAILED_PRECONDITION: the master is away, the
-   * app has no such volume, or the path leads to what is neither a folder nor a file.
+   * Reads from a replicated volume on the app's master. Streams the entries of a directory, in no
+   * particular order, or the contents of a file. The call is read-only and does not follow symbolic
+   * links. The caller and the path are logged. Errors:
+   * 
+   * - NOT_FOUND: the app, snapshot, directory or file does not exist.
+   * - FAILED_PRECONDITION: the master is unreachable, the app has no such volume, or the path is
+   * neither a directory nor a regular file.
    */
   files(argument: _covey_v1_FilesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   files(argument: _covey_v1_FilesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   
   /**
-   * Has an app follow its branch, or ends that: a newer commit is deployed by itself, for who asks
-   * here last and by his rights. NOT_FOUND: no such app. INVALID_ARGUMENT: what `not_between` or
-   * `zone` says.
+   * Turns automatic deploys of an app's branch on or off. New commits are deployed as the user who
+   * last made this call, with that user's permissions. Errors:
+   * 
+   * - NOT_FOUND: the app does not exist.
+   * - INVALID_ARGUMENT: `not_between` or `zone` is invalid.
    */
   Follow(argument: _covey_v1_FollowRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   Follow(argument: _covey_v1_FollowRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   Follow(argument: _covey_v1_FollowRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   Follow(argument: _covey_v1_FollowRequest, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Has an app follow its branch, or ends that: a newer commit is deployed by itself, for who asks
-   * here last and by his rights. NOT_FOUND: no such app. INVALID_ARGUMENT: what `not_between` or
-   * `zone` says.
+   * Turns automatic deploys of an app's branch on or off. New commits are deployed as the user who
+   * last made this call, with that user's permissions. Errors:
+   * 
+   * - NOT_FOUND: the app does not exist.
+   * - INVALID_ARGUMENT: `not_between` or `zone` is invalid.
    */
   follow(argument: _covey_v1_FollowRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   follow(argument: _covey_v1_FollowRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
@@ -379,18 +408,18 @@ export interface ClusterClient extends grpc.Client {
   follow(argument: _covey_v1_FollowRequest, callback: grpc.requestCallback<_covey_v1_FollowReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What was done to one app or to all, by whom, and how it ended: in the order in which it ended.
-   * That of an app that was destroyed stays for a time. NOT_FOUND: no such app, and no history of
-   * it.
+   * Lists the past operations of one app or of all apps, with their users and outcomes, in the
+   * order in which they finished. The history of a destroyed app is retained for a limited time.
+   * Fails with NOT_FOUND if the app does not exist and has no history.
    */
   History(argument: _covey_v1_HistoryRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   History(argument: _covey_v1_HistoryRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   History(argument: _covey_v1_HistoryRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   History(argument: _covey_v1_HistoryRequest, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   /**
-   * What was done to one app or to all, by whom, and how it ended: in the order in which it ended.
-   * That of an app that was destroyed stays for a time. NOT_FOUND: no such app, and no history of
-   * it.
+   * Lists the past operations of one app or of all apps, with their users and outcomes, in the
+   * order in which they finished. The history of a destroyed app is retained for a limited time.
+   * Fails with NOT_FOUND if the app does not exist and has no history.
    */
   history(argument: _covey_v1_HistoryRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   history(argument: _covey_v1_HistoryRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
@@ -398,20 +427,26 @@ export interface ClusterClient extends grpc.Client {
   history(argument: _covey_v1_HistoryRequest, callback: grpc.requestCallback<_covey_v1_HistoryReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * A living node goes for good: its Consul leaves and stays stopped, and all nodes are told. What
-   * it serves it goes on serving until its containers are stopped. NOT_FOUND: no such node.
-   * FAILED_PRECONDITION: it has a part in an app (drain it first), an operation needs it, or the
-   * others would have no majority of Consul.
+   * Permanently removes a live node from the cluster. Its Consul agent leaves and stays stopped,
+   * and all nodes are notified. The node keeps serving its current routes until its containers are
+   * stopped. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: an app still uses the node (drain it first), an operation needs it, or
+   * the remaining nodes would have no Consul majority.
    */
   Leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   /**
-   * A living node goes for good: its Consul leaves and stays stopped, and all nodes are told. What
-   * it serves it goes on serving until its containers are stopped. NOT_FOUND: no such node.
-   * FAILED_PRECONDITION: it has a part in an app (drain it first), an operation needs it, or the
-   * others would have no majority of Consul.
+   * Permanently removes a live node from the cluster. Its Consul agent leaves and stays stopped,
+   * and all nodes are notified. The node keeps serving its current routes until its containers are
+   * stopped. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: an app still uses the node (drain it first), an operation needs it, or
+   * the remaining nodes would have no Consul majority.
    */
   leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
@@ -419,16 +454,16 @@ export interface ClusterClient extends grpc.Client {
   leave(argument: _covey_v1_LeaveRequest, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * How busy the nodes were in the last 24 hours, as far as the peer that is asked has heard since
-   * it started.
+   * Returns the load of each node over the last 24 hours. The responding peer has data only for the
+   * time since it started.
    */
   Loads(argument: _covey_v1_LoadsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   Loads(argument: _covey_v1_LoadsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   Loads(argument: _covey_v1_LoadsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   Loads(argument: _covey_v1_LoadsRequest, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * How busy the nodes were in the last 24 hours, as far as the peer that is asked has heard since
-   * it started.
+   * Returns the load of each node over the last 24 hours. The responding peer has data only for the
+   * time since it started.
    */
   loads(argument: _covey_v1_LoadsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   loads(argument: _covey_v1_LoadsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
@@ -436,33 +471,39 @@ export interface ClusterClient extends grpc.Client {
   loads(argument: _covey_v1_LoadsRequest, callback: grpc.requestCallback<_covey_v1_LoadsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What the containers of an app have written, from its master or the node that is named,
-   * whichever node is asked. Without `follow` by time, over all containers; with it as it comes,
-   * and containers that come meanwhile are followed too, also those of another master after a move.
-   * It ends with NOT_FOUND once the app is destroyed. NOT_FOUND: no such app, service or container.
-   * FAILED_PRECONDITION: that node is away, or runs nothing of the app.
+   * Streams the logs of an app's containers on its master, or on the specified node. Without
+   * `follow`, the lines of all containers are merged in time order. With `follow`, lines are sent
+   * as they are written, and new containers are included, even on a new master after a move.
+   * Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist, or the app was destroyed during the
+   * call.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app.
    */
   Logs(argument: _covey_v1_LogsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   Logs(argument: _covey_v1_LogsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   /**
-   * What the containers of an app have written, from its master or the node that is named,
-   * whichever node is asked. Without `follow` by time, over all containers; with it as it comes,
-   * and containers that come meanwhile are followed too, also those of another master after a move.
-   * It ends with NOT_FOUND once the app is destroyed. NOT_FOUND: no such app, service or container.
-   * FAILED_PRECONDITION: that node is away, or runs nothing of the app.
+   * Streams the logs of an app's containers on its master, or on the specified node. Without
+   * `follow`, the lines of all containers are merged in time order. With `follow`, lines are sent
+   * as they are written, and new containers are included, even on a new master after a move.
+   * Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist, or the app was destroyed during the
+   * call.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app.
    */
   logs(argument: _covey_v1_LogsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   logs(argument: _covey_v1_LogsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   
   /**
-   * Puts an app into maintenance, or ends it. Every node follows within a second.
+   * Turns an app's maintenance mode on or off. Every node applies the change within a second.
    */
   Maintenance(argument: _covey_v1_MaintenanceRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   Maintenance(argument: _covey_v1_MaintenanceRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   Maintenance(argument: _covey_v1_MaintenanceRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   Maintenance(argument: _covey_v1_MaintenanceRequest, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Puts an app into maintenance, or ends it. Every node follows within a second.
+   * Turns an app's maintenance mode on or off. Every node applies the change within a second.
    */
   maintenance(argument: _covey_v1_MaintenanceRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   maintenance(argument: _covey_v1_MaintenanceRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
@@ -470,16 +511,22 @@ export interface ClusterClient extends grpc.Client {
   maintenance(argument: _covey_v1_MaintenanceRequest, callback: grpc.requestCallback<_covey_v1_MaintenanceReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Makes a token, with which a program is what its user is. Only this answer has its text.
-   * NOT_FOUND: no such user. FAILED_PRECONDITION: he is blocked, or the peers have no certificates.
+   * Creates a token that authenticates its holder as a user. The token's text is returned only in
+   * this response. Errors:
+   * 
+   * - NOT_FOUND: the user does not exist.
+   * - FAILED_PRECONDITION: the user is blocked, or the peers run without TLS.
    */
   MakeToken(argument: _covey_v1_MakeTokenRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   MakeToken(argument: _covey_v1_MakeTokenRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   MakeToken(argument: _covey_v1_MakeTokenRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   MakeToken(argument: _covey_v1_MakeTokenRequest, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Makes a token, with which a program is what its user is. Only this answer has its text.
-   * NOT_FOUND: no such user. FAILED_PRECONDITION: he is blocked, or the peers have no certificates.
+   * Creates a token that authenticates its holder as a user. The token's text is returned only in
+   * this response. Errors:
+   * 
+   * - NOT_FOUND: the user does not exist.
+   * - FAILED_PRECONDITION: the user is blocked, or the peers run without TLS.
    */
   makeToken(argument: _covey_v1_MakeTokenRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   makeToken(argument: _covey_v1_MakeTokenRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
@@ -487,31 +534,31 @@ export interface ClusterClient extends grpc.Client {
   makeToken(argument: _covey_v1_MakeTokenRequest, callback: grpc.requestCallback<_covey_v1_MakeTokenReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Brings data of one app to another: the volumes that both have by the same name in their compose
-   * files. The source runs on, the target is in maintenance meanwhile; what its volumes held is put
-   * aside, and the outcome names it. On an error nothing has changed: the target runs with the data
-   * that it had.
+   * Copies data from one app to another, for each volume that has the same name in both compose
+   * files. The source keeps running, and the target is in maintenance mode during the copy. The
+   * target's data is first saved in safety snapshots, which the outcome lists. If the migration
+   * fails, it is undone and the target keeps its data.
    */
   Migrate(argument: _covey_v1_MigrateRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Migrate(argument: _covey_v1_MigrateRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Brings data of one app to another: the volumes that both have by the same name in their compose
-   * files. The source runs on, the target is in maintenance meanwhile; what its volumes held is put
-   * aside, and the outcome names it. On an error nothing has changed: the target runs with the data
-   * that it had.
+   * Copies data from one app to another, for each volume that has the same name in both compose
+   * files. The source keeps running, and the target is in maintenance mode during the copy. The
+   * target's data is first saved in safety snapshots, which the outcome lists. If the migration
+   * fails, it is undone and the target keeps its data.
    */
   migrate(argument: _covey_v1_MigrateRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   migrate(argument: _covey_v1_MigrateRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * All members of the cluster, by name.
+   * Lists all nodes of the cluster, sorted by name.
    */
   Nodes(argument: _covey_v1_NodesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   Nodes(argument: _covey_v1_NodesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   Nodes(argument: _covey_v1_NodesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   Nodes(argument: _covey_v1_NodesRequest, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   /**
-   * All members of the cluster, by name.
+   * Lists all nodes of the cluster, sorted by name.
    */
   nodes(argument: _covey_v1_NodesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   nodes(argument: _covey_v1_NodesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
@@ -519,18 +566,20 @@ export interface ClusterClient extends grpc.Client {
   nodes(argument: _covey_v1_NodesRequest, callback: grpc.requestCallback<_covey_v1_NodesReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The images that apps run or are built upon, and what their registries have by now. A master
-   * asks for each at most once in four hours. A registry that does not tell is named beside its
-   * image, and a node that does not answer in `problems`. NOT_FOUND: no such app.
+   * Compares the images and base images of apps with the latest ones in their registries. A master
+   * queries the registry at most once every four hours for each image. Registry errors are reported
+   * in `AppImage.error`, and unreachable nodes in `problems`. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   Outdated(argument: _covey_v1_OutdatedRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_OutdatedRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_OutdatedRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_OutdatedRequest, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The images that apps run or are built upon, and what their registries have by now. A master
-   * asks for each at most once in four hours. A registry that does not tell is named beside its
-   * image, and a node that does not answer in `problems`. NOT_FOUND: no such app.
+   * Compares the images and base images of apps with the latest ones in their registries. A master
+   * queries the registry at most once every four hours for each image. Registry errors are reported
+   * in `AppImage.error`, and unreachable nodes in `problems`. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   outdated(argument: _covey_v1_OutdatedRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   outdated(argument: _covey_v1_OutdatedRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
@@ -538,20 +587,22 @@ export interface ClusterClient extends grpc.Client {
   outdated(argument: _covey_v1_OutdatedRequest, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What an operation would do, without doing it: as the operation itself with `plan_only`, in one
-   * answer and without its progress. Like that it holds the app's lock meanwhile, and for a deploy
-   * or a rollback a node fetches the release, inspects it and removes it again, which takes as long
-   * as git does. A move is a deploy with another master. Errors: those of the operation.
+   * Returns the plan of an operation without running it. This is the same as calling the operation
+   * with `plan_only`, but returns a single response without progress messages. The call holds the
+   * app's lock. For a deploy or a rollback, a node fetches the release from git, inspects it and
+   * removes it again, which can take time. To plan a move, plan a deploy with a different master.
+   * Fails with the same errors as the operation.
    */
   Plan(argument: _covey_v1_PlanRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   Plan(argument: _covey_v1_PlanRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   Plan(argument: _covey_v1_PlanRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   Plan(argument: _covey_v1_PlanRequest, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   /**
-   * What an operation would do, without doing it: as the operation itself with `plan_only`, in one
-   * answer and without its progress. Like that it holds the app's lock meanwhile, and for a deploy
-   * or a rollback a node fetches the release, inspects it and removes it again, which takes as long
-   * as git does. A move is a deploy with another master. Errors: those of the operation.
+   * Returns the plan of an operation without running it. This is the same as calling the operation
+   * with `plan_only`, but returns a single response without progress messages. The call holds the
+   * app's lock. For a deploy or a rollback, a node fetches the release from git, inspects it and
+   * removes it again, which can take time. To plan a move, plan a deploy with a different master.
+   * Fails with the same errors as the operation.
    */
   plan(argument: _covey_v1_PlanRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   plan(argument: _covey_v1_PlanRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
@@ -559,50 +610,66 @@ export interface ClusterClient extends grpc.Client {
   plan(argument: _covey_v1_PlanRequest, callback: grpc.requestCallback<_covey_v1_PlanReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Restores the newest backup of an app into a copy that nobody reaches, waits until that answers,
-   * and removes it. The app itself is not touched. ABORTED: another backup is being proven.
+   * Verifies an app's newest backup with a test restore. The call restores the backup into an
+   * isolated copy of the app, waits until the copy responds, and removes it. The app itself is not
+   * affected. Fails with ABORTED if another test restore is running and `wait` is not set.
    */
   ProveBackup(argument: _covey_v1_ProveBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   ProveBackup(argument: _covey_v1_ProveBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Restores the newest backup of an app into a copy that nobody reaches, waits until that answers,
-   * and removes it. The app itself is not touched. ABORTED: another backup is being proven.
+   * Verifies an app's newest backup with a test restore. The call restores the backup into an
+   * isolated copy of the app, waits until the copy responds, and removes it. The app itself is not
+   * affected. Fails with ABORTED if another test restore is running and `wait` is not set.
    */
   proveBackup(argument: _covey_v1_ProveBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   proveBackup(argument: _covey_v1_ProveBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Takes the commits of a branch, which the nodes keep for each other from then on: `covey:NAME`
-   * is their address, in Deploy too. Deploys nothing. The first message says what comes. The answer
-   * to that names the commit that is there, and the messages after it bring what that lacks. The
-   * last answer says which nodes have it. FAILED_PRECONDITION: what is there is not in its history
-   * and `force` is not set, it is too large, or a node is away. ABORTED: somebody else has just
-   * pushed. INVALID_ARGUMENT: it is not whole.
+   * Uploads the commits of a branch to the cluster, without deploying them. The nodes store the
+   * commits and share them with each other. To deploy them, call Deploy with the repository URL
+   * `covey:NAME`.
+   * 
+   * The first request message describes the push. The first response names the commit that the
+   * cluster already has. The caller then sends the missing objects as a git pack, and the last
+   * response lists the nodes that have the new commit. Errors:
+   * 
+   * - FAILED_PRECONDITION: the push is not a fast-forward and `force` is not set, the branch is too
+   * large, or a node is unreachable.
+   * - ABORTED: another push to the branch happened concurrently.
+   * - INVALID_ARGUMENT: the pack is incomplete.
    */
   Push(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_PushInput, _covey_v1_PushOutput__Output>;
   Push(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_PushInput, _covey_v1_PushOutput__Output>;
   /**
-   * Takes the commits of a branch, which the nodes keep for each other from then on: `covey:NAME`
-   * is their address, in Deploy too. Deploys nothing. The first message says what comes. The answer
-   * to that names the commit that is there, and the messages after it bring what that lacks. The
-   * last answer says which nodes have it. FAILED_PRECONDITION: what is there is not in its history
-   * and `force` is not set, it is too large, or a node is away. ABORTED: somebody else has just
-   * pushed. INVALID_ARGUMENT: it is not whole.
+   * Uploads the commits of a branch to the cluster, without deploying them. The nodes store the
+   * commits and share them with each other. To deploy them, call Deploy with the repository URL
+   * `covey:NAME`.
+   * 
+   * The first request message describes the push. The first response names the commit that the
+   * cluster already has. The caller then sends the missing objects as a git pack, and the last
+   * response lists the nodes that have the new commit. Errors:
+   * 
+   * - FAILED_PRECONDITION: the push is not a fast-forward and `force` is not set, the branch is too
+   * large, or a node is unreachable.
+   * - ABORTED: another push to the branch happened concurrently.
+   * - INVALID_ARGUMENT: the pack is incomplete.
    */
   push(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_PushInput, _covey_v1_PushOutput__Output>;
   push(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_PushInput, _covey_v1_PushOutput__Output>;
   
   /**
-   * The apps of which Consul has no record though no operation removed them, or an older one than
-   * nodes know: by name. Until that is settled the last known record counts, on every node.
+   * Lists record conflicts, sorted by app name. An app has a conflict if its record is missing from
+   * Consul although no operation removed it, or if Consul has an older record than the nodes. Every
+   * node uses the last known record until the conflict is resolved.
    */
   Records(argument: _covey_v1_RecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   Records(argument: _covey_v1_RecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   Records(argument: _covey_v1_RecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   Records(argument: _covey_v1_RecordsRequest, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The apps of which Consul has no record though no operation removed them, or an older one than
-   * nodes know: by name. Until that is settled the last known record counts, on every node.
+   * Lists record conflicts, sorted by app name. An app has a conflict if its record is missing from
+   * Consul although no operation removed it, or if Consul has an older record than the nodes. Every
+   * node uses the last known record until the conflict is resolved.
    */
   records(argument: _covey_v1_RecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   records(argument: _covey_v1_RecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
@@ -610,16 +677,16 @@ export interface ClusterClient extends grpc.Client {
   records(argument: _covey_v1_RecordsRequest, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The releases that an app can go back to, and the present one, oldest first. NOT_FOUND: no such
-   * app.
+   * Lists an app's current release and the releases that it can roll back to, oldest first. Fails
+   * with NOT_FOUND if the app does not exist.
    */
   Releases(argument: _covey_v1_ReleasesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   Releases(argument: _covey_v1_ReleasesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   Releases(argument: _covey_v1_ReleasesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   Releases(argument: _covey_v1_ReleasesRequest, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The releases that an app can go back to, and the present one, oldest first. NOT_FOUND: no such
-   * app.
+   * Lists an app's current release and the releases that it can roll back to, oldest first. Fails
+   * with NOT_FOUND if the app does not exist.
    */
   releases(argument: _covey_v1_ReleasesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   releases(argument: _covey_v1_ReleasesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
@@ -627,20 +694,26 @@ export interface ClusterClient extends grpc.Client {
   releases(argument: _covey_v1_ReleasesRequest, callback: grpc.requestCallback<_covey_v1_ReleasesReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Takes out of the cluster a node that is lost for good: nobody waits for it any more, and it
-   * does not count for Consul's majority. One that has left already loses its place in the list, on
-   * every node. NOT_FOUND: no such node. FAILED_PRECONDITION: it is alive, or has a part in an app.
-   * DEADLINE_EXCEEDED: some nodes may still list it; the same again completes it.
+   * Removes a permanently lost node from the cluster. Operations stop waiting for the node, and it
+   * no longer affects the Consul majority. A node that has already left is removed from every
+   * node's member list. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: the node is alive, or an app still uses it.
+   * - DEADLINE_EXCEEDED: some nodes may still list the node. Repeat the call to finish the removal.
    */
   RemoveNode(argument: _covey_v1_RemoveNodeRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   RemoveNode(argument: _covey_v1_RemoveNodeRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   RemoveNode(argument: _covey_v1_RemoveNodeRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   RemoveNode(argument: _covey_v1_RemoveNodeRequest, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Takes out of the cluster a node that is lost for good: nobody waits for it any more, and it
-   * does not count for Consul's majority. One that has left already loses its place in the list, on
-   * every node. NOT_FOUND: no such node. FAILED_PRECONDITION: it is alive, or has a part in an app.
-   * DEADLINE_EXCEEDED: some nodes may still list it; the same again completes it.
+   * Removes a permanently lost node from the cluster. Operations stop waiting for the node, and it
+   * no longer affects the Consul majority. A node that has already left is removed from every
+   * node's member list. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: the node is alive, or an app still uses it.
+   * - DEADLINE_EXCEEDED: some nodes may still list the node. Repeat the call to finish the removal.
    */
   removeNode(argument: _covey_v1_RemoveNodeRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   removeNode(argument: _covey_v1_RemoveNodeRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
@@ -648,16 +721,20 @@ export interface ClusterClient extends grpc.Client {
   removeNode(argument: _covey_v1_RemoveNodeRequest, callback: grpc.requestCallback<_covey_v1_RemoveNodeReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Removes a secret. FAILED_PRECONDITION: the running release asks for it. NOT_FOUND: there is
-   * none.
+   * Removes a secret of an app. Errors:
+   * 
+   * - NOT_FOUND: the secret does not exist.
+   * - FAILED_PRECONDITION: the running release uses the secret and `force` is not set.
    */
   RemoveSecret(argument: _covey_v1_RemoveSecretRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   RemoveSecret(argument: _covey_v1_RemoveSecretRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   RemoveSecret(argument: _covey_v1_RemoveSecretRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   RemoveSecret(argument: _covey_v1_RemoveSecretRequest, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Removes a secret. FAILED_PRECONDITION: the running release asks for it. NOT_FOUND: there is
-   * none.
+   * Removes a secret of an app. Errors:
+   * 
+   * - NOT_FOUND: the secret does not exist.
+   * - FAILED_PRECONDITION: the running release uses the secret and `force` is not set.
    */
   removeSecret(argument: _covey_v1_RemoveSecretRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   removeSecret(argument: _covey_v1_RemoveSecretRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
@@ -665,14 +742,14 @@ export interface ClusterClient extends grpc.Client {
   removeSecret(argument: _covey_v1_RemoveSecretRequest, callback: grpc.requestCallback<_covey_v1_RemoveSecretReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Takes a token back, on every node at once. NOT_FOUND: no such token.
+   * Revokes a token immediately on every node. Fails with NOT_FOUND if the token does not exist.
    */
   RemoveToken(argument: _covey_v1_RemoveTokenRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   RemoveToken(argument: _covey_v1_RemoveTokenRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   RemoveToken(argument: _covey_v1_RemoveTokenRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   RemoveToken(argument: _covey_v1_RemoveTokenRequest, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Takes a token back, on every node at once. NOT_FOUND: no such token.
+   * Revokes a token immediately on every node. Fails with NOT_FOUND if the token does not exist.
    */
   removeToken(argument: _covey_v1_RemoveTokenRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   removeToken(argument: _covey_v1_RemoveTokenRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
@@ -680,16 +757,16 @@ export interface ClusterClient extends grpc.Client {
   removeToken(argument: _covey_v1_RemoveTokenRequest, callback: grpc.requestCallback<_covey_v1_RemoveTokenReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Removes a user and his tokens. His certificate is refused from then on, and his apps go on.
-   * NOT_FOUND: no such user.
+   * Removes a user and revokes their tokens. The user's certificate is rejected from then on, and
+   * their apps keep running. Fails with NOT_FOUND if the user does not exist.
    */
   RemoveUser(argument: _covey_v1_RemoveUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   RemoveUser(argument: _covey_v1_RemoveUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   RemoveUser(argument: _covey_v1_RemoveUserRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   RemoveUser(argument: _covey_v1_RemoveUserRequest, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Removes a user and his tokens. His certificate is refused from then on, and his apps go on.
-   * NOT_FOUND: no such user.
+   * Removes a user and revokes their tokens. The user's certificate is rejected from then on, and
+   * their apps keep running. Fails with NOT_FOUND if the user does not exist.
    */
   removeUser(argument: _covey_v1_RemoveUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   removeUser(argument: _covey_v1_RemoveUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
@@ -697,16 +774,18 @@ export interface ClusterClient extends grpc.Client {
   removeUser(argument: _covey_v1_RemoveUserRequest, callback: grpc.requestCallback<_covey_v1_RemoveUserReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The configuration of a node's proxies as the records ask for it, or how that
-   * differs from what is live there. Changes nothing. NOT_FOUND: no such app or node.
+   * Returns the proxy configuration that the records produce for a node, or its differences from
+   * the node's live configuration. The call is read-only. Fails with NOT_FOUND if the app or the
+   * node does not exist.
    */
   Render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The configuration of a node's proxies as the records ask for it, or how that
-   * differs from what is live there. Changes nothing. NOT_FOUND: no such app or node.
+   * Returns the proxy configuration that the records produce for a node, or its differences from
+   * the node's live configuration. The call is read-only. Fails with NOT_FOUND if the app or the
+   * node does not exist.
    */
   render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
@@ -714,29 +793,33 @@ export interface ClusterClient extends grpc.Client {
   render(argument: _covey_v1_RenderRequest, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Puts volumes of an app back to snapshots of its master. What they hold is put aside, and the
-   * outcome names it. On an error nothing has changed: the app runs with the data that it had.
+   * Restores an app's volumes from snapshots on its master, or from a backup. The current data is
+   * first saved in safety snapshots, which the outcome lists. If the restore fails, it is undone
+   * and the app keeps its data.
    */
   Restore(argument: _covey_v1_RestoreRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Restore(argument: _covey_v1_RestoreRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Puts volumes of an app back to snapshots of its master. What they hold is put aside, and the
-   * outcome names it. On an error nothing has changed: the app runs with the data that it had.
+   * Restores an app's volumes from snapshots on its master, or from a backup. The current data is
+   * first saved in safety snapshots, which the outcome lists. If the restore fails, it is undone
+   * and the app keeps its data.
    */
   restore(argument: _covey_v1_RestoreRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   restore(argument: _covey_v1_RestoreRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * Brings that back, or only says what would come. What is there stays unless `overwrite` is set.
-   * Records do not come: their apps do, by Restore. NOT_FOUND: there is no such backup.
+   * Restores Consul data from a backup that BackupCluster created, or lists the entries that would
+   * be restored. Existing entries are replaced only if `overwrite` is set. App records are not
+   * restored: call Restore for each app. Fails with NOT_FOUND if the backup does not exist.
    */
   RestoreCluster(argument: _covey_v1_RestoreClusterRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   RestoreCluster(argument: _covey_v1_RestoreClusterRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   RestoreCluster(argument: _covey_v1_RestoreClusterRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   RestoreCluster(argument: _covey_v1_RestoreClusterRequest, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Brings that back, or only says what would come. What is there stays unless `overwrite` is set.
-   * Records do not come: their apps do, by Restore. NOT_FOUND: there is no such backup.
+   * Restores Consul data from a backup that BackupCluster created, or lists the entries that would
+   * be restored. Existing entries are replaced only if `overwrite` is set. App records are not
+   * restored: call Restore for each app. Fails with NOT_FOUND if the backup does not exist.
    */
   restoreCluster(argument: _covey_v1_RestoreClusterRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   restoreCluster(argument: _covey_v1_RestoreClusterRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
@@ -744,33 +827,35 @@ export interface ClusterClient extends grpc.Client {
   restoreCluster(argument: _covey_v1_RestoreClusterRequest, callback: grpc.requestCallback<_covey_v1_RestoreClusterReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Brings an app back to an earlier release, code and data, on the nodes where it is. What its
-   * volumes hold is kept, and the release that goes is kept with it: so the same again undoes it.
-   * On an error nothing has changed. FAILED_PRECONDITION: the master is away, or lacks a snapshot
-   * of that release.
+   * Rolls an app's code and data back to an earlier release, without changing its nodes. The
+   * current release and its data are retained, so a second rollback undoes the first. If the
+   * rollback fails, it is undone. Fails with FAILED_PRECONDITION if the master is unreachable or is
+   * missing a snapshot of that release.
    */
   Rollback(argument: _covey_v1_RollbackRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Rollback(argument: _covey_v1_RollbackRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Brings an app back to an earlier release, code and data, on the nodes where it is. What its
-   * volumes hold is kept, and the release that goes is kept with it: so the same again undoes it.
-   * On an error nothing has changed. FAILED_PRECONDITION: the master is away, or lacks a snapshot
-   * of that release.
+   * Rolls an app's code and data back to an earlier release, without changing its nodes. The
+   * current release and its data are retained, so a second rollback undoes the first. If the
+   * rollback fails, it is undone. Fails with FAILED_PRECONDITION if the master is unreachable or is
+   * missing a snapshot of that release.
    */
   rollback(argument: _covey_v1_RollbackRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   rollback(argument: _covey_v1_RollbackRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * The root that the internal certificates of all nodes end in: what clients have to trust where
-   * sites have no public certificates. NOT_FOUND: no node has said yet which one it is.
+   * Returns the root certificate of the cluster's internal CA. Clients must trust it to connect to
+   * sites that have no public certificate. Fails with NOT_FOUND if no node has published a root
+   * yet.
    */
   RootCertificate(argument: _covey_v1_RootCertificateRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   RootCertificate(argument: _covey_v1_RootCertificateRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   RootCertificate(argument: _covey_v1_RootCertificateRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   RootCertificate(argument: _covey_v1_RootCertificateRequest, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The root that the internal certificates of all nodes end in: what clients have to trust where
-   * sites have no public certificates. NOT_FOUND: no node has said yet which one it is.
+   * Returns the root certificate of the cluster's internal CA. Clients must trust it to connect to
+   * sites that have no public certificate. Fails with NOT_FOUND if no node has published a root
+   * yet.
    */
   rootCertificate(argument: _covey_v1_RootCertificateRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   rootCertificate(argument: _covey_v1_RootCertificateRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
@@ -778,16 +863,16 @@ export interface ClusterClient extends grpc.Client {
   rootCertificate(argument: _covey_v1_RootCertificateRequest, callback: grpc.requestCallback<_covey_v1_RootCertificateReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Encrypts all secrets by a new key, which every live node has before the first value is written.
-   * What was interrupted is finished.
+   * Re-encrypts all secrets with a new key. Every live node receives the key before the first value
+   * is written. If an earlier rotation was interrupted, the call finishes it.
    */
   RotateSecrets(argument: _covey_v1_RotateSecretsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   RotateSecrets(argument: _covey_v1_RotateSecretsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   RotateSecrets(argument: _covey_v1_RotateSecretsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   RotateSecrets(argument: _covey_v1_RotateSecretsRequest, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Encrypts all secrets by a new key, which every live node has before the first value is written.
-   * What was interrupted is finished.
+   * Re-encrypts all secrets with a new key. Every live node receives the key before the first value
+   * is written. If an earlier rotation was interrupted, the call finishes it.
    */
   rotateSecrets(argument: _covey_v1_RotateSecretsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   rotateSecrets(argument: _covey_v1_RotateSecretsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
@@ -795,16 +880,16 @@ export interface ClusterClient extends grpc.Client {
   rotateSecrets(argument: _covey_v1_RotateSecretsRequest, callback: grpc.requestCallback<_covey_v1_RotateSecretsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The secrets of an app, and those that it asks for and has not: never their values. The app need
-   * not be deployed yet.
+   * Lists an app's secrets, including those that its services request but that are not set. Values
+   * are never returned. The app does not have to be deployed yet.
    */
   Secrets(argument: _covey_v1_SecretsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   Secrets(argument: _covey_v1_SecretsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   Secrets(argument: _covey_v1_SecretsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   Secrets(argument: _covey_v1_SecretsRequest, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The secrets of an app, and those that it asks for and has not: never their values. The app need
-   * not be deployed yet.
+   * Lists an app's secrets, including those that its services request but that are not set. Values
+   * are never returned. The app does not have to be deployed yet.
    */
   secrets(argument: _covey_v1_SecretsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   secrets(argument: _covey_v1_SecretsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
@@ -812,18 +897,22 @@ export interface ClusterClient extends grpc.Client {
   secrets(argument: _covey_v1_SecretsRequest, callback: grpc.requestCallback<_covey_v1_SecretsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Says where backups go, how often and for how long. A new place is tried before it counts; where
-   * there is no repository yet, one is made. FAILED_PRECONDITION: a wrong password, or the backups
-   * of another cluster. UNAVAILABLE: it does not answer, or has no room.
+   * Sets the backup store's URL, schedule and retention. A new store is tested before it takes
+   * effect, and a restic repository is created if it has none. Errors:
+   * 
+   * - FAILED_PRECONDITION: the password is wrong, or the store contains backups of another cluster.
+   * - UNAVAILABLE: the store is unreachable or full.
    */
   SetBackupStore(argument: _covey_v1_SetBackupStoreRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   SetBackupStore(argument: _covey_v1_SetBackupStoreRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   SetBackupStore(argument: _covey_v1_SetBackupStoreRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   SetBackupStore(argument: _covey_v1_SetBackupStoreRequest, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Says where backups go, how often and for how long. A new place is tried before it counts; where
-   * there is no repository yet, one is made. FAILED_PRECONDITION: a wrong password, or the backups
-   * of another cluster. UNAVAILABLE: it does not answer, or has no room.
+   * Sets the backup store's URL, schedule and retention. A new store is tested before it takes
+   * effect, and a restic repository is created if it has none. Errors:
+   * 
+   * - FAILED_PRECONDITION: the password is wrong, or the store contains backups of another cluster.
+   * - UNAVAILABLE: the store is unreachable or full.
    */
   setBackupStore(argument: _covey_v1_SetBackupStoreRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   setBackupStore(argument: _covey_v1_SetBackupStoreRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
@@ -831,16 +920,18 @@ export interface ClusterClient extends grpc.Client {
   setBackupStore(argument: _covey_v1_SetBackupStoreRequest, callback: grpc.requestCallback<_covey_v1_BackupStoreReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Stores a secret of an app, or changes it. Services that request it receive it with the next
-   * deploy. NOT_FOUND: the app does not exist, and the name is not a valid app name.
+   * Creates or changes a secret of an app. Services that use it receive the value the next time
+   * that covey starts them, for example in a deploy. Fails with NOT_FOUND if the app does not exist
+   * and the name is not a valid app name.
    */
   SetSecret(argument: _covey_v1_SetSecretRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   SetSecret(argument: _covey_v1_SetSecretRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   SetSecret(argument: _covey_v1_SetSecretRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   SetSecret(argument: _covey_v1_SetSecretRequest, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Stores a secret of an app, or changes it. Services that request it receive it with the next
-   * deploy. NOT_FOUND: the app does not exist, and the name is not a valid app name.
+   * Creates or changes a secret of an app. Services that use it receive the value the next time
+   * that covey starts them, for example in a deploy. Fails with NOT_FOUND if the app does not exist
+   * and the name is not a valid app name.
    */
   setSecret(argument: _covey_v1_SetSecretRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   setSecret(argument: _covey_v1_SetSecretRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
@@ -848,18 +939,22 @@ export interface ClusterClient extends grpc.Client {
   setSecret(argument: _covey_v1_SetSecretRequest, callback: grpc.requestCallback<_covey_v1_SetSecretReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Makes a user, or changes all of him; it counts on every node at once, for running calls too.
-   * ALREADY_EXISTS: there is one of that name. FAILED_PRECONDITION: somebody else has changed him
-   * meanwhile, or he is gone; nothing was changed.
+   * Creates a user, or replaces all settings of a user. The change takes effect immediately on
+   * every node, including for calls in progress. Errors:
+   * 
+   * - ALREADY_EXISTS: a user with that name already exists.
+   * - FAILED_PRECONDITION: the user was changed or removed concurrently. Nothing was changed.
    */
   SetUser(argument: _covey_v1_SetUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   SetUser(argument: _covey_v1_SetUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   SetUser(argument: _covey_v1_SetUserRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   SetUser(argument: _covey_v1_SetUserRequest, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Makes a user, or changes all of him; it counts on every node at once, for running calls too.
-   * ALREADY_EXISTS: there is one of that name. FAILED_PRECONDITION: somebody else has changed him
-   * meanwhile, or he is gone; nothing was changed.
+   * Creates a user, or replaces all settings of a user. The change takes effect immediately on
+   * every node, including for calls in progress. Errors:
+   * 
+   * - ALREADY_EXISTS: a user with that name already exists.
+   * - FAILED_PRECONDITION: the user was changed or removed concurrently. Nothing was changed.
    */
   setUser(argument: _covey_v1_SetUserRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   setUser(argument: _covey_v1_SetUserRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
@@ -867,20 +962,26 @@ export interface ClusterClient extends grpc.Client {
   setUser(argument: _covey_v1_SetUserRequest, callback: grpc.requestCallback<_covey_v1_SetUserReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Settles that, and tells of which apps. NOT_FOUND: nothing is to be settled of one, and nothing
-   * was done. ABORTED: an operation works on the app, or the record has changed meanwhile; what
-   * comes before it in the list is settled. FAILED_PRECONDITION: the node that a record to be
-   * accepted names is not alive, or lacks data of the app, and nothing was done.
+   * Resolves record conflicts and returns the affected apps. Errors:
+   * 
+   * - NOT_FOUND: one of the apps has no conflict. Nothing was changed.
+   * - ABORTED: an operation is running on an app, or its record has changed. The apps before it in
+   * the list were resolved.
+   * - FAILED_PRECONDITION: the master in a record to accept is not alive or is missing data of the
+   * app. Nothing was changed.
    */
   SettleRecords(argument: _covey_v1_SettleRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   SettleRecords(argument: _covey_v1_SettleRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   SettleRecords(argument: _covey_v1_SettleRecordsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   SettleRecords(argument: _covey_v1_SettleRecordsRequest, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Settles that, and tells of which apps. NOT_FOUND: nothing is to be settled of one, and nothing
-   * was done. ABORTED: an operation works on the app, or the record has changed meanwhile; what
-   * comes before it in the list is settled. FAILED_PRECONDITION: the node that a record to be
-   * accepted names is not alive, or lacks data of the app, and nothing was done.
+   * Resolves record conflicts and returns the affected apps. Errors:
+   * 
+   * - NOT_FOUND: one of the apps has no conflict. Nothing was changed.
+   * - ABORTED: an operation is running on an app, or its record has changed. The apps before it in
+   * the list were resolved.
+   * - FAILED_PRECONDITION: the master in a record to accept is not alive or is missing data of the
+   * app. Nothing was changed.
    */
   settleRecords(argument: _covey_v1_SettleRecordsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   settleRecords(argument: _covey_v1_SettleRecordsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
@@ -888,27 +989,31 @@ export interface ClusterClient extends grpc.Client {
   settleRecords(argument: _covey_v1_SettleRecordsRequest, callback: grpc.requestCallback<_covey_v1_RecordsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Keeps a snapshot of each volume of an app on its master. The outcome names them.
+   * Creates a snapshot of each replicated volume of an app on its master. The outcome lists the new
+   * snapshots.
    */
   Snapshot(argument: _covey_v1_SnapshotRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Snapshot(argument: _covey_v1_SnapshotRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * Keeps a snapshot of each volume of an app on its master. The outcome names them.
+   * Creates a snapshot of each replicated volume of an app on its master. The outcome lists the new
+   * snapshots.
    */
   snapshot(argument: _covey_v1_SnapshotRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   snapshot(argument: _covey_v1_SnapshotRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * All snapshots of an app's volumes, on every node, oldest first. An app without a record is
-   * known by what it left. NOT_FOUND: no such app or node, and no snapshot.
+   * Lists the snapshots of an app's volumes on all nodes, oldest first. This also works for an app
+   * that has no record but has left snapshots behind. Fails with NOT_FOUND if the node does not
+   * exist, or if the app does not exist and has no snapshots.
    */
   Snapshots(argument: _covey_v1_SnapshotsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_SnapshotsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_SnapshotsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_SnapshotsRequest, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * All snapshots of an app's volumes, on every node, oldest first. An app without a record is
-   * known by what it left. NOT_FOUND: no such app or node, and no snapshot.
+   * Lists the snapshots of an app's volumes on all nodes, oldest first. This also works for an app
+   * that has no record but has left snapshots behind. Fails with NOT_FOUND if the node does not
+   * exist, or if the app does not exist and has no snapshots.
    */
   snapshots(argument: _covey_v1_SnapshotsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   snapshots(argument: _covey_v1_SnapshotsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
@@ -916,14 +1021,14 @@ export interface ClusterClient extends grpc.Client {
   snapshots(argument: _covey_v1_SnapshotsRequest, callback: grpc.requestCallback<_covey_v1_SnapshotsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What each node serves and what is wrong anywhere.
+   * Returns the state of each node and all problems of the cluster.
    */
   Status(argument: _covey_v1_StatusRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   Status(argument: _covey_v1_StatusRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   Status(argument: _covey_v1_StatusRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   Status(argument: _covey_v1_StatusRequest, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   /**
-   * What each node serves and what is wrong anywhere.
+   * Returns the state of each node and all problems of the cluster.
    */
   status(argument: _covey_v1_StatusRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   status(argument: _covey_v1_StatusRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
@@ -931,29 +1036,31 @@ export interface ClusterClient extends grpc.Client {
   status(argument: _covey_v1_StatusRequest, callback: grpc.requestCallback<_covey_v1_StatusReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What a deploy, destroy, migrate or rollback says from its beginning to its end, to anybody: who
-   * has asked for it gets the same. Ends as the operation does, also with its error. NOT_FOUND:
-   * there is none, or the peer that did it knows its steps no more.
+   * Streams all Progress messages of a deploy, destroy, migration or rollback from its start, as
+   * the caller that started it receives them. The stream finishes when the operation does, with the
+   * operation's error if it fails. Fails with NOT_FOUND if the operation does not exist or its
+   * coordinator no longer has the messages.
    */
   Steps(argument: _covey_v1_StepsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Steps(argument: _covey_v1_StepsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * What a deploy, destroy, migrate or rollback says from its beginning to its end, to anybody: who
-   * has asked for it gets the same. Ends as the operation does, also with its error. NOT_FOUND:
-   * there is none, or the peer that did it knows its steps no more.
+   * Streams all Progress messages of a deploy, destroy, migration or rollback from its start, as
+   * the caller that started it receives them. The stream finishes when the operation does, with the
+   * operation's error if it fails. Fails with NOT_FOUND if the operation does not exist or its
+   * coordinator no longer has the messages.
    */
   steps(argument: _covey_v1_StepsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   steps(argument: _covey_v1_StepsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * The tokens of all users, the oldest first; not what is secret of them, which nobody keeps.
+   * Lists tokens, oldest first. The secret part of a token is not stored, so it is not returned.
    */
   Tokens(argument: _covey_v1_TokensRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   Tokens(argument: _covey_v1_TokensRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   Tokens(argument: _covey_v1_TokensRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   Tokens(argument: _covey_v1_TokensRequest, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The tokens of all users, the oldest first; not what is secret of them, which nobody keeps.
+   * Lists tokens, oldest first. The secret part of a token is not stored, so it is not returned.
    */
   tokens(argument: _covey_v1_TokensRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   tokens(argument: _covey_v1_TokensRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
@@ -961,16 +1068,18 @@ export interface ClusterClient extends grpc.Client {
   tokens(argument: _covey_v1_TokensRequest, callback: grpc.requestCallback<_covey_v1_TokensReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What the sites of an app were asked in the last 24 hours, as far as the peers of the nodes have
-   * counted since they started, and what its containers use now. NOT_FOUND: no such app.
+   * Returns the request statistics of an app's sites over the last 24 hours, and the resource usage
+   * of its containers. Each node's peer has data only for the time since it started. Fails with
+   * NOT_FOUND if the app does not exist.
    */
   Traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   /**
-   * What the sites of an app were asked in the last 24 hours, as far as the peers of the nodes have
-   * counted since they started, and what its containers use now. NOT_FOUND: no such app.
+   * Returns the request statistics of an app's sites over the last 24 hours, and the resource usage
+   * of its containers. Each node's peer has data only for the time since it started. Fails with
+   * NOT_FOUND if the app does not exist.
    */
   traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
@@ -978,16 +1087,16 @@ export interface ClusterClient extends grpc.Client {
   traffic(argument: _covey_v1_TrafficRequest, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The people and programs that the cluster knows by name. Whoever has an operator's certificate
-   * and is not among them is an admin.
+   * Lists the cluster's users. An operator certificate whose name matches no user has the admin
+   * role.
    */
   Users(argument: _covey_v1_UsersRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   Users(argument: _covey_v1_UsersRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   Users(argument: _covey_v1_UsersRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   Users(argument: _covey_v1_UsersRequest, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The people and programs that the cluster knows by name. Whoever has an operator's certificate
-   * and is not among them is an admin.
+   * Lists the cluster's users. An operator certificate whose name matches no user has the admin
+   * role.
    */
   users(argument: _covey_v1_UsersRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   users(argument: _covey_v1_UsersRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
@@ -995,14 +1104,16 @@ export interface ClusterClient extends grpc.Client {
   users(argument: _covey_v1_UsersRequest, callback: grpc.requestCallback<_covey_v1_UsersReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The replicated volumes of one app or of all, by app and volume. NOT_FOUND: no such app.
+   * Lists the replicated volumes of one app or of all apps. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   Volumes(argument: _covey_v1_VolumesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   Volumes(argument: _covey_v1_VolumesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   Volumes(argument: _covey_v1_VolumesRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   Volumes(argument: _covey_v1_VolumesRequest, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The replicated volumes of one app or of all, by app and volume. NOT_FOUND: no such app.
+   * Lists the replicated volumes of one app or of all apps. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   volumes(argument: _covey_v1_VolumesRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   volumes(argument: _covey_v1_VolumesRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
@@ -1010,31 +1121,31 @@ export interface ClusterClient extends grpc.Client {
   volumes(argument: _covey_v1_VolumesRequest, callback: grpc.requestCallback<_covey_v1_VolumesReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What happens in the cluster from now on, as the peer that is asked sees it, until the caller
-   * cancels. The first message is of the kind "watch.begun": what happens after it is told. Of a
-   * caller who takes it too slowly the newest 1000 wait, and "watch.missed" says that there were
-   * more. INVALID_ARGUMENT: no such kind.
+   * Streams cluster events as the responding peer observes them, until the caller cancels. The
+   * first message has the kind "watch.begun", and all later events follow it. If the caller reads
+   * too slowly, the peer buffers the newest 1000 events and sends "watch.missed" to report the gap.
+   * Fails with INVALID_ARGUMENT if a requested kind does not exist.
    */
   Watch(argument: _covey_v1_WatchRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Occurrence__Output>;
   Watch(argument: _covey_v1_WatchRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Occurrence__Output>;
   /**
-   * What happens in the cluster from now on, as the peer that is asked sees it, until the caller
-   * cancels. The first message is of the kind "watch.begun": what happens after it is told. Of a
-   * caller who takes it too slowly the newest 1000 wait, and "watch.missed" says that there were
-   * more. INVALID_ARGUMENT: no such kind.
+   * Streams cluster events as the responding peer observes them, until the caller cancels. The
+   * first message has the kind "watch.begun", and all later events follow it. If the caller reads
+   * too slowly, the peer buffers the newest 1000 events and sends "watch.missed" to report the gap.
+   * Fails with INVALID_ARGUMENT if a requested kind does not exist.
    */
   watch(argument: _covey_v1_WatchRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Occurrence__Output>;
   watch(argument: _covey_v1_WatchRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Occurrence__Output>;
   
   /**
-   * Who the caller is for the cluster, and what he may do.
+   * Returns the caller's name, role and limits.
    */
   WhoAmI(argument: _covey_v1_WhoAmIRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
   WhoAmI(argument: _covey_v1_WhoAmIRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
   WhoAmI(argument: _covey_v1_WhoAmIRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
   WhoAmI(argument: _covey_v1_WhoAmIRequest, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Who the caller is for the cluster, and what he may do.
+   * Returns the caller's name, role and limits.
    */
   whoAmI(argument: _covey_v1_WhoAmIRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
   whoAmI(argument: _covey_v1_WhoAmIRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_WhoAmIReply__Output>): grpc.ClientUnaryCall;
@@ -1044,374 +1155,430 @@ export interface ClusterClient extends grpc.Client {
 }
 
 /**
- * What operators ask of the cluster. Any peer answers, for the whole cluster.
+ * The API for users and their programs. Every peer serves it for the whole cluster.
  * 
- * Errors are gRPC statuses. The message says what, where and what to do; the
- * metadata key "covey-code" holds covey's own code (docs/reference/errors.md lists them):
+ * Errors are gRPC statuses. The status message states what failed. The metadata key `covey-code`
+ * contains covey's error code, and `covey-hint` contains the next step, if there is one.
+ * docs/reference/errors.md lists all codes. These statuses are common to all calls:
  * 
- * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is malformed
- * - NOT_FOUND: no such app
- * - ALREADY_EXISTS: an address, a frontend, a name or a project belongs to another app
- * - ABORTED: somebody else holds the app's lock (by whom, since when)
- * - FAILED_PRECONDITION: the state of the cluster does not allow it
- * - PERMISSION_DENIED: the caller may not do it: the message says which right is missing
- * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy does not answer
- * - INTERNAL: a step failed and was undone
+ * - INVALID_ARGUMENT: the request, a compose file, a CADDYFILE or HAPROXY is invalid.
+ * - NOT_FOUND: the app does not exist.
+ * - ALREADY_EXISTS: an address, a frontend, a name or a compose project belongs to another app.
+ * - ABORTED: another operation holds the app's lock. The message names the holder and start time.
+ * - FAILED_PRECONDITION: the cluster's current state does not allow the request.
+ * - PERMISSION_DENIED: the caller lacks a permission, which the message names.
+ * - UNAVAILABLE: a peer, Consul, Docker, git or a proxy is unreachable.
+ * - INTERNAL: a step failed and was undone.
  */
 export interface ClusterHandlers extends grpc.UntypedServiceImplementation {
   /**
-   * All that there is to say of one app. NOT_FOUND: no such app.
+   * Returns the details of one app. Fails with NOT_FOUND if the app does not exist.
    */
   App: grpc.handleUnaryCall<_covey_v1_AppRequest__Output, _covey_v1_AppReply>;
   
   /**
-   * All apps of the cluster, by name.
+   * Lists all apps of the cluster, sorted by name.
    */
   Apps: grpc.handleUnaryCall<_covey_v1_AppsRequest__Output, _covey_v1_AppsReply>;
   
   /**
-   * Sends all of an app to the store of backups, as it is now, and removes those that are too old.
-   * The app runs on; other operations on it wait only until its volumes are snapshotted.
+   * Backs up an app to the backup store now, and removes its expired backups. The app keeps
+   * running. Other operations on the app are blocked only until its volumes are snapshotted.
    */
   Backup: grpc.handleServerStreamingCall<_covey_v1_BackupRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Sends what Consul alone has to the store of backups: records, users, tokens, secrets, what apps
-   * follow, which are in maintenance, swarm keys and how often backups are made.
+   * Backs up the data that exists only in Consul: records, users, tokens, secrets, automatic deploy
+   * settings, maintenance flags, swarm keys and the backup schedule.
    */
   BackupCluster: grpc.handleUnaryCall<_covey_v1_BackupClusterRequest__Output, _covey_v1_BackupClusterReply>;
   
   /**
-   * Where backups go, how often and for how long; never what is secret of it. `url` is empty where
-   * nobody has said so.
+   * Returns the backup store's URL, schedule and retention, without its password or credentials.
    */
   BackupStore: grpc.handleUnaryCall<_covey_v1_BackupStoreRequest__Output, _covey_v1_BackupStoreReply>;
   
   /**
-   * The backups of one app, or the newest one of each, also of apps that are gone.
+   * Lists the backups of one app, or the newest backup of each app, including apps that no longer
+   * exist.
    */
   Backups: grpc.handleUnaryCall<_covey_v1_BackupsRequest__Output, _covey_v1_BackupsReply>;
   
   /**
    * Sets which account of the OpenID Connect provider may sign in under a name, and revokes the
-   * name's sessions. NOT_FOUND: the name is neither a user nor bound to an account.
+   * name's sessions. Fails with NOT_FOUND if the name is neither a user nor bound to an account.
    */
   BindUser: grpc.handleUnaryCall<_covey_v1_BindUserRequest__Output, _covey_v1_BindUserReply>;
   
   /**
-   * A writable copy of a volume under another name, on the app's master. ALREADY_EXISTS: something
-   * has that name.
+   * Creates a writable copy of a volume under a new name, on the app's master. Fails with
+   * ALREADY_EXISTS if the name is in use.
    */
   Clone: grpc.handleServerStreamingCall<_covey_v1_CloneRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Deploys an app, or deploys it again. Streams a Progress for every change of
-   * a step; the last one carries the outcome. On an error nothing has changed:
-   * the app runs where it ran, with its data, its record and its routes.
+   * Deploys or redeploys an app. Streams a Progress message each time a step changes. The last
+   * message contains the outcome. If the deploy fails, it is undone: the app keeps its master,
+   * data, record and routes.
    */
   Deploy: grpc.handleServerStreamingCall<_covey_v1_DeployRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Removes an app from the cluster. Snapshots of its volumes stay.
+   * Removes an app from the cluster. The snapshots of its volumes are retained.
    */
   Destroy: grpc.handleServerStreamingCall<_covey_v1_DestroyRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Examines nodes, from the store to the clock: what is wrong, and how to mend it. Changes
-   * nothing. A node that does not answer is a finding. NOT_FOUND: no such node.
+   * Runs diagnostic checks on nodes, such as the volume store and the clock, and returns the
+   * findings with their fixes. The call changes nothing. An unreachable node is reported as a
+   * finding. Fails with NOT_FOUND if the node does not exist.
    */
   Doctor: grpc.handleUnaryCall<_covey_v1_DoctorRequest__Output, _covey_v1_DoctorReply>;
   
   /**
-   * Fires a Consul event, as `consul event` does, once it is known to be one that peers act on. The
-   * first message has its id; with `wait` one follows for each change, until it is done or has
-   * failed. INVALID_ARGUMENT: the name or the payload is not right. FAILED_PRECONDITION: the peer
-   * that is asked acts on no events. After an error nothing was fired.
+   * Validates and fires a Consul event, like `consul event`. The first message contains the event's
+   * ID. With `wait`, another message follows for each state change until the event is done or has
+   * failed. If the call is rejected, no event is fired. Errors:
+   * 
+   * - INVALID_ARGUMENT: the name or the payload is invalid.
+   * - FAILED_PRECONDITION: the responding peer has the `events` setting turned off.
    */
   Event: grpc.handleServerStreamingCall<_covey_v1_EventRequest__Output, _covey_v1_FiredEvent>;
   
   /**
-   * The events that peers have put down, and what became of them, by when that changed last. Those
-   * of more than a day ago go, once there are more than 1000.
+   * Lists the Consul events that peers have recorded, with their states, in the order of their last
+   * state change. Events older than a day are deleted if there are more than 1000.
    */
   Events: grpc.handleUnaryCall<_covey_v1_EventsRequest__Output, _covey_v1_EventsReply>;
   
   /**
-   * Runs a command in a running container of an app, on its master or the node that is named,
-   * whichever node is asked. The first message says what; those after it bring its input, which
-   * ends where the caller's stream ends. What it writes comes as it is written, and last its exit
-   * code. A caller that cancels, or is gone, ends the input, and types Ctrl-C and Ctrl-D on a
-   * terminal; a command that goes on nevertheless runs on to its own end, since Docker has no way
-   * to end it. Who runs what is logged on both nodes. NOT_FOUND: no such app, service or container.
-   * INVALID_ARGUMENT: several services, and none is named. FAILED_PRECONDITION: that node is away
-   * or runs nothing of the app, or the container is not running.
+   * Runs a command in a running container of an app, on its master or on the specified node. The
+   * first request message specifies the command. Later ones contain its standard input, which is
+   * closed when the caller closes its stream. Output is streamed as it is written, and the last
+   * message contains the exit code. Both the responding peer and the container's node log the
+   * caller and the command.
+   * 
+   * If the caller cancels or disconnects, the peer closes the input and, on a terminal, sends
+   * Ctrl-C and Ctrl-D. A command that ignores this runs until it exits, because Docker cannot stop
+   * it. Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist.
+   * - INVALID_ARGUMENT: the app has several services and the request specifies none.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app, or the container
+   * is not running.
    */
   Exec: grpc.handleBidiStreamingCall<_covey_v1_ExecInput__Output, _covey_v1_ExecOutput>;
   
   /**
-   * What is in a replicated volume of an app, on its master: of a folder what it has, in no order,
-   * of a file its bytes. It changes nothing, and follows no link. Who looks at what is logged.
-   * NOT_FOUND: no such app, snapshot, folder or file. FAILED_PRECONDITION: the master is away, the
-   * app has no such volume, or the path leads to what is neither a folder nor a file.
+   * Reads from a replicated volume on the app's master. Streams the entries of a directory, in no
+   * particular order, or the contents of a file. The call is read-only and does not follow symbolic
+   * links. The caller and the path are logged. Errors:
+   * 
+   * - NOT_FOUND: the app, snapshot, directory or file does not exist.
+   * - FAILED_PRECONDITION: the master is unreachable, the app has no such volume, or the path is
+   * neither a directory nor a regular file.
    */
   Files: grpc.handleServerStreamingCall<_covey_v1_FilesRequest__Output, _covey_v1_FilesEvent>;
   
   /**
-   * Has an app follow its branch, or ends that: a newer commit is deployed by itself, for who asks
-   * here last and by his rights. NOT_FOUND: no such app. INVALID_ARGUMENT: what `not_between` or
-   * `zone` says.
+   * Turns automatic deploys of an app's branch on or off. New commits are deployed as the user who
+   * last made this call, with that user's permissions. Errors:
+   * 
+   * - NOT_FOUND: the app does not exist.
+   * - INVALID_ARGUMENT: `not_between` or `zone` is invalid.
    */
   Follow: grpc.handleUnaryCall<_covey_v1_FollowRequest__Output, _covey_v1_FollowReply>;
   
   /**
-   * What was done to one app or to all, by whom, and how it ended: in the order in which it ended.
-   * That of an app that was destroyed stays for a time. NOT_FOUND: no such app, and no history of
-   * it.
+   * Lists the past operations of one app or of all apps, with their users and outcomes, in the
+   * order in which they finished. The history of a destroyed app is retained for a limited time.
+   * Fails with NOT_FOUND if the app does not exist and has no history.
    */
   History: grpc.handleUnaryCall<_covey_v1_HistoryRequest__Output, _covey_v1_HistoryReply>;
   
   /**
-   * A living node goes for good: its Consul leaves and stays stopped, and all nodes are told. What
-   * it serves it goes on serving until its containers are stopped. NOT_FOUND: no such node.
-   * FAILED_PRECONDITION: it has a part in an app (drain it first), an operation needs it, or the
-   * others would have no majority of Consul.
+   * Permanently removes a live node from the cluster. Its Consul agent leaves and stays stopped,
+   * and all nodes are notified. The node keeps serving its current routes until its containers are
+   * stopped. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: an app still uses the node (drain it first), an operation needs it, or
+   * the remaining nodes would have no Consul majority.
    */
   Leave: grpc.handleUnaryCall<_covey_v1_LeaveRequest__Output, _covey_v1_LeaveReply>;
   
   /**
-   * How busy the nodes were in the last 24 hours, as far as the peer that is asked has heard since
-   * it started.
+   * Returns the load of each node over the last 24 hours. The responding peer has data only for the
+   * time since it started.
    */
   Loads: grpc.handleUnaryCall<_covey_v1_LoadsRequest__Output, _covey_v1_LoadsReply>;
   
   /**
-   * What the containers of an app have written, from its master or the node that is named,
-   * whichever node is asked. Without `follow` by time, over all containers; with it as it comes,
-   * and containers that come meanwhile are followed too, also those of another master after a move.
-   * It ends with NOT_FOUND once the app is destroyed. NOT_FOUND: no such app, service or container.
-   * FAILED_PRECONDITION: that node is away, or runs nothing of the app.
+   * Streams the logs of an app's containers on its master, or on the specified node. Without
+   * `follow`, the lines of all containers are merged in time order. With `follow`, lines are sent
+   * as they are written, and new containers are included, even on a new master after a move.
+   * Errors:
+   * 
+   * - NOT_FOUND: the app, service or container does not exist, or the app was destroyed during the
+   * call.
+   * - FAILED_PRECONDITION: the node is unreachable or runs no services of the app.
    */
   Logs: grpc.handleServerStreamingCall<_covey_v1_LogsRequest__Output, _covey_v1_LogsEvent>;
   
   /**
-   * Puts an app into maintenance, or ends it. Every node follows within a second.
+   * Turns an app's maintenance mode on or off. Every node applies the change within a second.
    */
   Maintenance: grpc.handleUnaryCall<_covey_v1_MaintenanceRequest__Output, _covey_v1_MaintenanceReply>;
   
   /**
-   * Makes a token, with which a program is what its user is. Only this answer has its text.
-   * NOT_FOUND: no such user. FAILED_PRECONDITION: he is blocked, or the peers have no certificates.
+   * Creates a token that authenticates its holder as a user. The token's text is returned only in
+   * this response. Errors:
+   * 
+   * - NOT_FOUND: the user does not exist.
+   * - FAILED_PRECONDITION: the user is blocked, or the peers run without TLS.
    */
   MakeToken: grpc.handleUnaryCall<_covey_v1_MakeTokenRequest__Output, _covey_v1_MakeTokenReply>;
   
   /**
-   * Brings data of one app to another: the volumes that both have by the same name in their compose
-   * files. The source runs on, the target is in maintenance meanwhile; what its volumes held is put
-   * aside, and the outcome names it. On an error nothing has changed: the target runs with the data
-   * that it had.
+   * Copies data from one app to another, for each volume that has the same name in both compose
+   * files. The source keeps running, and the target is in maintenance mode during the copy. The
+   * target's data is first saved in safety snapshots, which the outcome lists. If the migration
+   * fails, it is undone and the target keeps its data.
    */
   Migrate: grpc.handleServerStreamingCall<_covey_v1_MigrateRequest__Output, _covey_v1_Progress>;
   
   /**
-   * All members of the cluster, by name.
+   * Lists all nodes of the cluster, sorted by name.
    */
   Nodes: grpc.handleUnaryCall<_covey_v1_NodesRequest__Output, _covey_v1_NodesReply>;
   
   /**
-   * The images that apps run or are built upon, and what their registries have by now. A master
-   * asks for each at most once in four hours. A registry that does not tell is named beside its
-   * image, and a node that does not answer in `problems`. NOT_FOUND: no such app.
+   * Compares the images and base images of apps with the latest ones in their registries. A master
+   * queries the registry at most once every four hours for each image. Registry errors are reported
+   * in `AppImage.error`, and unreachable nodes in `problems`. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   Outdated: grpc.handleUnaryCall<_covey_v1_OutdatedRequest__Output, _covey_v1_OutdatedReply>;
   
   /**
-   * What an operation would do, without doing it: as the operation itself with `plan_only`, in one
-   * answer and without its progress. Like that it holds the app's lock meanwhile, and for a deploy
-   * or a rollback a node fetches the release, inspects it and removes it again, which takes as long
-   * as git does. A move is a deploy with another master. Errors: those of the operation.
+   * Returns the plan of an operation without running it. This is the same as calling the operation
+   * with `plan_only`, but returns a single response without progress messages. The call holds the
+   * app's lock. For a deploy or a rollback, a node fetches the release from git, inspects it and
+   * removes it again, which can take time. To plan a move, plan a deploy with a different master.
+   * Fails with the same errors as the operation.
    */
   Plan: grpc.handleUnaryCall<_covey_v1_PlanRequest__Output, _covey_v1_PlanReply>;
   
   /**
-   * Restores the newest backup of an app into a copy that nobody reaches, waits until that answers,
-   * and removes it. The app itself is not touched. ABORTED: another backup is being proven.
+   * Verifies an app's newest backup with a test restore. The call restores the backup into an
+   * isolated copy of the app, waits until the copy responds, and removes it. The app itself is not
+   * affected. Fails with ABORTED if another test restore is running and `wait` is not set.
    */
   ProveBackup: grpc.handleServerStreamingCall<_covey_v1_ProveBackupRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Takes the commits of a branch, which the nodes keep for each other from then on: `covey:NAME`
-   * is their address, in Deploy too. Deploys nothing. The first message says what comes. The answer
-   * to that names the commit that is there, and the messages after it bring what that lacks. The
-   * last answer says which nodes have it. FAILED_PRECONDITION: what is there is not in its history
-   * and `force` is not set, it is too large, or a node is away. ABORTED: somebody else has just
-   * pushed. INVALID_ARGUMENT: it is not whole.
+   * Uploads the commits of a branch to the cluster, without deploying them. The nodes store the
+   * commits and share them with each other. To deploy them, call Deploy with the repository URL
+   * `covey:NAME`.
+   * 
+   * The first request message describes the push. The first response names the commit that the
+   * cluster already has. The caller then sends the missing objects as a git pack, and the last
+   * response lists the nodes that have the new commit. Errors:
+   * 
+   * - FAILED_PRECONDITION: the push is not a fast-forward and `force` is not set, the branch is too
+   * large, or a node is unreachable.
+   * - ABORTED: another push to the branch happened concurrently.
+   * - INVALID_ARGUMENT: the pack is incomplete.
    */
   Push: grpc.handleBidiStreamingCall<_covey_v1_PushInput__Output, _covey_v1_PushOutput>;
   
   /**
-   * The apps of which Consul has no record though no operation removed them, or an older one than
-   * nodes know: by name. Until that is settled the last known record counts, on every node.
+   * Lists record conflicts, sorted by app name. An app has a conflict if its record is missing from
+   * Consul although no operation removed it, or if Consul has an older record than the nodes. Every
+   * node uses the last known record until the conflict is resolved.
    */
   Records: grpc.handleUnaryCall<_covey_v1_RecordsRequest__Output, _covey_v1_RecordsReply>;
   
   /**
-   * The releases that an app can go back to, and the present one, oldest first. NOT_FOUND: no such
-   * app.
+   * Lists an app's current release and the releases that it can roll back to, oldest first. Fails
+   * with NOT_FOUND if the app does not exist.
    */
   Releases: grpc.handleUnaryCall<_covey_v1_ReleasesRequest__Output, _covey_v1_ReleasesReply>;
   
   /**
-   * Takes out of the cluster a node that is lost for good: nobody waits for it any more, and it
-   * does not count for Consul's majority. One that has left already loses its place in the list, on
-   * every node. NOT_FOUND: no such node. FAILED_PRECONDITION: it is alive, or has a part in an app.
-   * DEADLINE_EXCEEDED: some nodes may still list it; the same again completes it.
+   * Removes a permanently lost node from the cluster. Operations stop waiting for the node, and it
+   * no longer affects the Consul majority. A node that has already left is removed from every
+   * node's member list. Errors:
+   * 
+   * - NOT_FOUND: the node does not exist.
+   * - FAILED_PRECONDITION: the node is alive, or an app still uses it.
+   * - DEADLINE_EXCEEDED: some nodes may still list the node. Repeat the call to finish the removal.
    */
   RemoveNode: grpc.handleUnaryCall<_covey_v1_RemoveNodeRequest__Output, _covey_v1_RemoveNodeReply>;
   
   /**
-   * Removes a secret. FAILED_PRECONDITION: the running release asks for it. NOT_FOUND: there is
-   * none.
+   * Removes a secret of an app. Errors:
+   * 
+   * - NOT_FOUND: the secret does not exist.
+   * - FAILED_PRECONDITION: the running release uses the secret and `force` is not set.
    */
   RemoveSecret: grpc.handleUnaryCall<_covey_v1_RemoveSecretRequest__Output, _covey_v1_RemoveSecretReply>;
   
   /**
-   * Takes a token back, on every node at once. NOT_FOUND: no such token.
+   * Revokes a token immediately on every node. Fails with NOT_FOUND if the token does not exist.
    */
   RemoveToken: grpc.handleUnaryCall<_covey_v1_RemoveTokenRequest__Output, _covey_v1_RemoveTokenReply>;
   
   /**
-   * Removes a user and his tokens. His certificate is refused from then on, and his apps go on.
-   * NOT_FOUND: no such user.
+   * Removes a user and revokes their tokens. The user's certificate is rejected from then on, and
+   * their apps keep running. Fails with NOT_FOUND if the user does not exist.
    */
   RemoveUser: grpc.handleUnaryCall<_covey_v1_RemoveUserRequest__Output, _covey_v1_RemoveUserReply>;
   
   /**
-   * The configuration of a node's proxies as the records ask for it, or how that
-   * differs from what is live there. Changes nothing. NOT_FOUND: no such app or node.
+   * Returns the proxy configuration that the records produce for a node, or its differences from
+   * the node's live configuration. The call is read-only. Fails with NOT_FOUND if the app or the
+   * node does not exist.
    */
   Render: grpc.handleUnaryCall<_covey_v1_RenderRequest__Output, _covey_v1_RenderReply>;
   
   /**
-   * Puts volumes of an app back to snapshots of its master. What they hold is put aside, and the
-   * outcome names it. On an error nothing has changed: the app runs with the data that it had.
+   * Restores an app's volumes from snapshots on its master, or from a backup. The current data is
+   * first saved in safety snapshots, which the outcome lists. If the restore fails, it is undone
+   * and the app keeps its data.
    */
   Restore: grpc.handleServerStreamingCall<_covey_v1_RestoreRequest__Output, _covey_v1_Progress>;
   
   /**
-   * Brings that back, or only says what would come. What is there stays unless `overwrite` is set.
-   * Records do not come: their apps do, by Restore. NOT_FOUND: there is no such backup.
+   * Restores Consul data from a backup that BackupCluster created, or lists the entries that would
+   * be restored. Existing entries are replaced only if `overwrite` is set. App records are not
+   * restored: call Restore for each app. Fails with NOT_FOUND if the backup does not exist.
    */
   RestoreCluster: grpc.handleUnaryCall<_covey_v1_RestoreClusterRequest__Output, _covey_v1_RestoreClusterReply>;
   
   /**
-   * Brings an app back to an earlier release, code and data, on the nodes where it is. What its
-   * volumes hold is kept, and the release that goes is kept with it: so the same again undoes it.
-   * On an error nothing has changed. FAILED_PRECONDITION: the master is away, or lacks a snapshot
-   * of that release.
+   * Rolls an app's code and data back to an earlier release, without changing its nodes. The
+   * current release and its data are retained, so a second rollback undoes the first. If the
+   * rollback fails, it is undone. Fails with FAILED_PRECONDITION if the master is unreachable or is
+   * missing a snapshot of that release.
    */
   Rollback: grpc.handleServerStreamingCall<_covey_v1_RollbackRequest__Output, _covey_v1_Progress>;
   
   /**
-   * The root that the internal certificates of all nodes end in: what clients have to trust where
-   * sites have no public certificates. NOT_FOUND: no node has said yet which one it is.
+   * Returns the root certificate of the cluster's internal CA. Clients must trust it to connect to
+   * sites that have no public certificate. Fails with NOT_FOUND if no node has published a root
+   * yet.
    */
   RootCertificate: grpc.handleUnaryCall<_covey_v1_RootCertificateRequest__Output, _covey_v1_RootCertificateReply>;
   
   /**
-   * Encrypts all secrets by a new key, which every live node has before the first value is written.
-   * What was interrupted is finished.
+   * Re-encrypts all secrets with a new key. Every live node receives the key before the first value
+   * is written. If an earlier rotation was interrupted, the call finishes it.
    */
   RotateSecrets: grpc.handleUnaryCall<_covey_v1_RotateSecretsRequest__Output, _covey_v1_RotateSecretsReply>;
   
   /**
-   * The secrets of an app, and those that it asks for and has not: never their values. The app need
-   * not be deployed yet.
+   * Lists an app's secrets, including those that its services request but that are not set. Values
+   * are never returned. The app does not have to be deployed yet.
    */
   Secrets: grpc.handleUnaryCall<_covey_v1_SecretsRequest__Output, _covey_v1_SecretsReply>;
   
   /**
-   * Says where backups go, how often and for how long. A new place is tried before it counts; where
-   * there is no repository yet, one is made. FAILED_PRECONDITION: a wrong password, or the backups
-   * of another cluster. UNAVAILABLE: it does not answer, or has no room.
+   * Sets the backup store's URL, schedule and retention. A new store is tested before it takes
+   * effect, and a restic repository is created if it has none. Errors:
+   * 
+   * - FAILED_PRECONDITION: the password is wrong, or the store contains backups of another cluster.
+   * - UNAVAILABLE: the store is unreachable or full.
    */
   SetBackupStore: grpc.handleUnaryCall<_covey_v1_SetBackupStoreRequest__Output, _covey_v1_BackupStoreReply>;
   
   /**
-   * Stores a secret of an app, or changes it. Services that request it receive it with the next
-   * deploy. NOT_FOUND: the app does not exist, and the name is not a valid app name.
+   * Creates or changes a secret of an app. Services that use it receive the value the next time
+   * that covey starts them, for example in a deploy. Fails with NOT_FOUND if the app does not exist
+   * and the name is not a valid app name.
    */
   SetSecret: grpc.handleUnaryCall<_covey_v1_SetSecretRequest__Output, _covey_v1_SetSecretReply>;
   
   /**
-   * Makes a user, or changes all of him; it counts on every node at once, for running calls too.
-   * ALREADY_EXISTS: there is one of that name. FAILED_PRECONDITION: somebody else has changed him
-   * meanwhile, or he is gone; nothing was changed.
+   * Creates a user, or replaces all settings of a user. The change takes effect immediately on
+   * every node, including for calls in progress. Errors:
+   * 
+   * - ALREADY_EXISTS: a user with that name already exists.
+   * - FAILED_PRECONDITION: the user was changed or removed concurrently. Nothing was changed.
    */
   SetUser: grpc.handleUnaryCall<_covey_v1_SetUserRequest__Output, _covey_v1_SetUserReply>;
   
   /**
-   * Settles that, and tells of which apps. NOT_FOUND: nothing is to be settled of one, and nothing
-   * was done. ABORTED: an operation works on the app, or the record has changed meanwhile; what
-   * comes before it in the list is settled. FAILED_PRECONDITION: the node that a record to be
-   * accepted names is not alive, or lacks data of the app, and nothing was done.
+   * Resolves record conflicts and returns the affected apps. Errors:
+   * 
+   * - NOT_FOUND: one of the apps has no conflict. Nothing was changed.
+   * - ABORTED: an operation is running on an app, or its record has changed. The apps before it in
+   * the list were resolved.
+   * - FAILED_PRECONDITION: the master in a record to accept is not alive or is missing data of the
+   * app. Nothing was changed.
    */
   SettleRecords: grpc.handleUnaryCall<_covey_v1_SettleRecordsRequest__Output, _covey_v1_RecordsReply>;
   
   /**
-   * Keeps a snapshot of each volume of an app on its master. The outcome names them.
+   * Creates a snapshot of each replicated volume of an app on its master. The outcome lists the new
+   * snapshots.
    */
   Snapshot: grpc.handleServerStreamingCall<_covey_v1_SnapshotRequest__Output, _covey_v1_Progress>;
   
   /**
-   * All snapshots of an app's volumes, on every node, oldest first. An app without a record is
-   * known by what it left. NOT_FOUND: no such app or node, and no snapshot.
+   * Lists the snapshots of an app's volumes on all nodes, oldest first. This also works for an app
+   * that has no record but has left snapshots behind. Fails with NOT_FOUND if the node does not
+   * exist, or if the app does not exist and has no snapshots.
    */
   Snapshots: grpc.handleUnaryCall<_covey_v1_SnapshotsRequest__Output, _covey_v1_SnapshotsReply>;
   
   /**
-   * What each node serves and what is wrong anywhere.
+   * Returns the state of each node and all problems of the cluster.
    */
   Status: grpc.handleUnaryCall<_covey_v1_StatusRequest__Output, _covey_v1_StatusReply>;
   
   /**
-   * What a deploy, destroy, migrate or rollback says from its beginning to its end, to anybody: who
-   * has asked for it gets the same. Ends as the operation does, also with its error. NOT_FOUND:
-   * there is none, or the peer that did it knows its steps no more.
+   * Streams all Progress messages of a deploy, destroy, migration or rollback from its start, as
+   * the caller that started it receives them. The stream finishes when the operation does, with the
+   * operation's error if it fails. Fails with NOT_FOUND if the operation does not exist or its
+   * coordinator no longer has the messages.
    */
   Steps: grpc.handleServerStreamingCall<_covey_v1_StepsRequest__Output, _covey_v1_Progress>;
   
   /**
-   * The tokens of all users, the oldest first; not what is secret of them, which nobody keeps.
+   * Lists tokens, oldest first. The secret part of a token is not stored, so it is not returned.
    */
   Tokens: grpc.handleUnaryCall<_covey_v1_TokensRequest__Output, _covey_v1_TokensReply>;
   
   /**
-   * What the sites of an app were asked in the last 24 hours, as far as the peers of the nodes have
-   * counted since they started, and what its containers use now. NOT_FOUND: no such app.
+   * Returns the request statistics of an app's sites over the last 24 hours, and the resource usage
+   * of its containers. Each node's peer has data only for the time since it started. Fails with
+   * NOT_FOUND if the app does not exist.
    */
   Traffic: grpc.handleUnaryCall<_covey_v1_TrafficRequest__Output, _covey_v1_TrafficReply>;
   
   /**
-   * The people and programs that the cluster knows by name. Whoever has an operator's certificate
-   * and is not among them is an admin.
+   * Lists the cluster's users. An operator certificate whose name matches no user has the admin
+   * role.
    */
   Users: grpc.handleUnaryCall<_covey_v1_UsersRequest__Output, _covey_v1_UsersReply>;
   
   /**
-   * The replicated volumes of one app or of all, by app and volume. NOT_FOUND: no such app.
+   * Lists the replicated volumes of one app or of all apps. Fails with NOT_FOUND if the app does
+   * not exist.
    */
   Volumes: grpc.handleUnaryCall<_covey_v1_VolumesRequest__Output, _covey_v1_VolumesReply>;
   
   /**
-   * What happens in the cluster from now on, as the peer that is asked sees it, until the caller
-   * cancels. The first message is of the kind "watch.begun": what happens after it is told. Of a
-   * caller who takes it too slowly the newest 1000 wait, and "watch.missed" says that there were
-   * more. INVALID_ARGUMENT: no such kind.
+   * Streams cluster events as the responding peer observes them, until the caller cancels. The
+   * first message has the kind "watch.begun", and all later events follow it. If the caller reads
+   * too slowly, the peer buffers the newest 1000 events and sends "watch.missed" to report the gap.
+   * Fails with INVALID_ARGUMENT if a requested kind does not exist.
    */
   Watch: grpc.handleServerStreamingCall<_covey_v1_WatchRequest__Output, _covey_v1_Occurrence>;
   
   /**
-   * Who the caller is for the cluster, and what he may do.
+   * Returns the caller's name, role and limits.
    */
   WhoAmI: grpc.handleUnaryCall<_covey_v1_WhoAmIRequest__Output, _covey_v1_WhoAmIReply>;
   

@@ -2,47 +2,53 @@
 
 
 /**
- * Something that Consul alone has.
+ * An entry in a backup of Consul data.
  */
 export interface ClusterPart {
   /**
-   * "user", "token", "secret", "follow", "maintenance", "swarm", "name" (whose a destroyed app
-   * was), "backups" (how often they are made), or "app".
+   * Type of the entry: "user", "login" (an account binding), "token", "secret", "follow" (automatic
+   * deploy settings), "maintenance", "swarm", "name" (the owner of a destroyed app), "backups" (the
+   * backup schedule) or "app".
    */
   'kind'?: (string);
   /**
-   * Of the user, the app and so on; of a secret that of its app and its own.
+   * Name of the user, app or other object. For a secret, it contains the names of both the app and
+   * the secret.
    */
   'name'?: (string);
   /**
-   * The cluster has it, but not as the backup: it comes only by `overwrite`.
+   * True if the entry exists in the cluster with a different value. It is then restored only with
+   * `overwrite`.
    */
   'differs'?: (boolean);
   /**
-   * What there is to know of it, such as the role of a user.
+   * Additional information for display, such as a user's role.
    */
   'about'?: (string);
 }
 
 /**
- * Something that Consul alone has.
+ * An entry in a backup of Consul data.
  */
 export interface ClusterPart__Output {
   /**
-   * "user", "token", "secret", "follow", "maintenance", "swarm", "name" (whose a destroyed app
-   * was), "backups" (how often they are made), or "app".
+   * Type of the entry: "user", "login" (an account binding), "token", "secret", "follow" (automatic
+   * deploy settings), "maintenance", "swarm", "name" (the owner of a destroyed app), "backups" (the
+   * backup schedule) or "app".
    */
   'kind': (string);
   /**
-   * Of the user, the app and so on; of a secret that of its app and its own.
+   * Name of the user, app or other object. For a secret, it contains the names of both the app and
+   * the secret.
    */
   'name': (string);
   /**
-   * The cluster has it, but not as the backup: it comes only by `overwrite`.
+   * True if the entry exists in the cluster with a different value. It is then restored only with
+   * `overwrite`.
    */
   'differs': (boolean);
   /**
-   * What there is to know of it, such as the role of a user.
+   * Additional information for display, such as a user's role.
    */
   'about': (string);
 }

@@ -2,6 +2,9 @@
 
 import type { Member as _covey_v1_Member, Member__Output as _covey_v1_Member__Output } from '../../covey/v1/Member.ts';
 
+/**
+ * The state of one container of an app.
+ */
 export interface ContainerStatus {
   /**
    * Name of the app.
@@ -16,41 +19,45 @@ export interface ContainerStatus {
    */
   'name'?: (string);
   /**
-   * As Docker says: "running", "exited", "restarting", ...
+   * Docker's state of the container, such as "running", "exited" or "restarting".
    */
   'state'?: (string);
   /**
-   * "healthy", "unhealthy", "starting" or empty where no healthcheck is declared.
+   * Result of the container's health check: "healthy", "unhealthy" or "starting". Empty if it has
+   * no health check.
    */
   'health'?: (string);
   /**
-   * How often Docker started it again by its restart policy.
+   * Number of times that Docker has restarted the container because of its restart policy.
    */
   'restarts'?: (number);
   /**
-   * It has ended, and is no task that has done its work: it ended with another status than 0, or
-   * Docker would always start it again.
+   * True if the container has exited and is not a completed one-shot task: its exit status was not
+   * 0, or its restart policy would always restart it.
    */
   'down'?: (boolean);
   /**
-   * Somebody runs it beside the service, by "docker compose run".
+   * True if the container was started with `docker compose run`.
    */
   'oneOff'?: (boolean);
   /**
-   * Of a service that has the label covey.quorum.
+   * For a quorum service, the member's role and lag.
    */
   'member'?: (_covey_v1_Member | null);
   /**
-   * Of one that is not healthy the last line that its healthcheck has printed.
+   * For a container that is not healthy, the last line of its health check's output.
    */
   'complaint'?: (string);
   /**
-   * It has exited with status 0 and Docker does not restart it, like a one-shot migration. Its
-   * health is then meaningless. Peers before 0.3.0 leave it false.
+   * True if the container exited with status 0 and Docker does not restart it, like a one-shot
+   * migration. `health` is then meaningless. Peers before 0.3.0 leave this field false.
    */
   'completed'?: (boolean);
 }
 
+/**
+ * The state of one container of an app.
+ */
 export interface ContainerStatus__Output {
   /**
    * Name of the app.
@@ -65,37 +72,38 @@ export interface ContainerStatus__Output {
    */
   'name': (string);
   /**
-   * As Docker says: "running", "exited", "restarting", ...
+   * Docker's state of the container, such as "running", "exited" or "restarting".
    */
   'state': (string);
   /**
-   * "healthy", "unhealthy", "starting" or empty where no healthcheck is declared.
+   * Result of the container's health check: "healthy", "unhealthy" or "starting". Empty if it has
+   * no health check.
    */
   'health': (string);
   /**
-   * How often Docker started it again by its restart policy.
+   * Number of times that Docker has restarted the container because of its restart policy.
    */
   'restarts': (number);
   /**
-   * It has ended, and is no task that has done its work: it ended with another status than 0, or
-   * Docker would always start it again.
+   * True if the container has exited and is not a completed one-shot task: its exit status was not
+   * 0, or its restart policy would always restart it.
    */
   'down': (boolean);
   /**
-   * Somebody runs it beside the service, by "docker compose run".
+   * True if the container was started with `docker compose run`.
    */
   'oneOff': (boolean);
   /**
-   * Of a service that has the label covey.quorum.
+   * For a quorum service, the member's role and lag.
    */
   'member': (_covey_v1_Member__Output | null);
   /**
-   * Of one that is not healthy the last line that its healthcheck has printed.
+   * For a container that is not healthy, the last line of its health check's output.
    */
   'complaint': (string);
   /**
-   * It has exited with status 0 and Docker does not restart it, like a one-shot migration. Its
-   * health is then meaningless. Peers before 0.3.0 leave it false.
+   * True if the container exited with status 0 and Docker does not restart it, like a one-shot
+   * migration. `health` is then meaningless. Peers before 0.3.0 leave this field false.
    */
   'completed': (boolean);
 }

@@ -12,51 +12,55 @@ export interface DeployRequest {
    */
   'branch'?: (string);
   /**
-   * Node that runs the app: a live member. Empty: it stays where it is; required for a new app and
-   * a takeover.
+   * Live node that will run the app. If empty, the app stays on its current master. Required for a
+   * new app and for a failover.
    */
   'master'?: (string);
   /**
-   * Node that keeps a replica: a live member other than master. Empty: none, or where no master is
-   * given either the one that it has.
+   * Live node that will store the app's replicas. It must differ from the master. If empty, the app
+   * gets no slave, unless `master` is empty too, in which case it keeps its current slave.
    */
   'slave'?: (string);
   /**
-   * Run update.sh of the release before the start.
+   * If true, the release's update.sh runs before the app starts.
    */
   'update'?: (boolean);
   /**
-   * Queue behind whoever holds the app's lock instead of failing with ABORTED.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan: the release is fetched, inspected and removed again; the stream ends with the plan.
-   * So does it with the other requests that have this; the call Plan sets it by itself.
+   * If true, the stream finishes with the plan and nothing is changed. To compute the plan, a node
+   * fetches the release, inspects it and removes it again. Cluster.Plan sets this field
+   * automatically.
    */
   'planOnly'?: (boolean);
   /**
-   * Identifies the request: the same id twice does its work once. Empty: the peer makes one.
-   * Letters, digits and "-", at most 64. It becomes the deploy_id.
+   * Idempotency key: requests with the same ID are executed only once. It consists of up to 64
+   * letters, digits and "-", and becomes the release's `deploy_id`. If empty, the peer generates
+   * one.
    */
   'requestId'?: (string);
   /**
-   * The app's master is lost: `master` takes over from the newest snapshots that it holds. What was
-   * written after them is lost to the app. Refused while the old master is alive. Look at the plan
-   * first: its warnings say how old they are.
+   * If true, the deploy is a failover: `master` starts the app from its newest replicas because the
+   * current master is lost. The app loses all later writes, so check the age of the replicas in the
+   * plan's warnings first. The request is rejected while the current master is alive.
    */
   'fromReplica'?: (boolean);
   /**
-   * Deploy the commit that runs, whatever the branch has by now. NOT_FOUND: the app is new.
-   * FAILED_PRECONDITION: its record does not say which commit runs.
+   * If true, the running commit is deployed instead of the head of the branch. Fails with NOT_FOUND
+   * for a new app, and with FAILED_PRECONDITION if the app's record contains no commit.
    */
   'sameCommit'?: (boolean);
   /**
-   * Take the newest images that registries have, also of what is built upon. With `same_commit` it
-   * is an update, and does nothing where all are the newest. Else a release has what is new anyway.
+   * If true, the latest images and base images are pulled. Combined only with `same_commit`, this
+   * makes the deploy an update, which does nothing if all images are up to date. A deploy without
+   * `same_commit` pulls the latest images anyway.
    */
   'newestImages'?: (boolean);
   /**
-   * The app is there to try the branch, as a copy of another one. Absent: it stays what it is.
+   * Deploys the app as a preview of another app. If not set, a preview stays a preview and a
+   * regular app stays a regular app.
    */
   'trial'?: (_covey_v1_Trial | null);
 }
@@ -71,51 +75,55 @@ export interface DeployRequest__Output {
    */
   'branch': (string);
   /**
-   * Node that runs the app: a live member. Empty: it stays where it is; required for a new app and
-   * a takeover.
+   * Live node that will run the app. If empty, the app stays on its current master. Required for a
+   * new app and for a failover.
    */
   'master': (string);
   /**
-   * Node that keeps a replica: a live member other than master. Empty: none, or where no master is
-   * given either the one that it has.
+   * Live node that will store the app's replicas. It must differ from the master. If empty, the app
+   * gets no slave, unless `master` is empty too, in which case it keeps its current slave.
    */
   'slave': (string);
   /**
-   * Run update.sh of the release before the start.
+   * If true, the release's update.sh runs before the app starts.
    */
   'update': (boolean);
   /**
-   * Queue behind whoever holds the app's lock instead of failing with ABORTED.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan: the release is fetched, inspected and removed again; the stream ends with the plan.
-   * So does it with the other requests that have this; the call Plan sets it by itself.
+   * If true, the stream finishes with the plan and nothing is changed. To compute the plan, a node
+   * fetches the release, inspects it and removes it again. Cluster.Plan sets this field
+   * automatically.
    */
   'planOnly': (boolean);
   /**
-   * Identifies the request: the same id twice does its work once. Empty: the peer makes one.
-   * Letters, digits and "-", at most 64. It becomes the deploy_id.
+   * Idempotency key: requests with the same ID are executed only once. It consists of up to 64
+   * letters, digits and "-", and becomes the release's `deploy_id`. If empty, the peer generates
+   * one.
    */
   'requestId': (string);
   /**
-   * The app's master is lost: `master` takes over from the newest snapshots that it holds. What was
-   * written after them is lost to the app. Refused while the old master is alive. Look at the plan
-   * first: its warnings say how old they are.
+   * If true, the deploy is a failover: `master` starts the app from its newest replicas because the
+   * current master is lost. The app loses all later writes, so check the age of the replicas in the
+   * plan's warnings first. The request is rejected while the current master is alive.
    */
   'fromReplica': (boolean);
   /**
-   * Deploy the commit that runs, whatever the branch has by now. NOT_FOUND: the app is new.
-   * FAILED_PRECONDITION: its record does not say which commit runs.
+   * If true, the running commit is deployed instead of the head of the branch. Fails with NOT_FOUND
+   * for a new app, and with FAILED_PRECONDITION if the app's record contains no commit.
    */
   'sameCommit': (boolean);
   /**
-   * Take the newest images that registries have, also of what is built upon. With `same_commit` it
-   * is an update, and does nothing where all are the newest. Else a release has what is new anyway.
+   * If true, the latest images and base images are pulled. Combined only with `same_commit`, this
+   * makes the deploy an update, which does nothing if all images are up to date. A deploy without
+   * `same_commit` pulls the latest images anyway.
    */
   'newestImages': (boolean);
   /**
-   * The app is there to try the branch, as a copy of another one. Absent: it stays what it is.
+   * Deploys the app as a preview of another app. If not set, a preview stays a preview and a
+   * regular app stays a regular app.
    */
   'trial': (_covey_v1_Trial__Output | null);
 }

@@ -3,56 +3,58 @@
 
 export interface DestroyRequest {
   /**
-   * As in DeployRequest. Required.
+   * URL of the app's git repository, as in DeployRequest. Required.
    */
   'repo'?: (string);
   /**
-   * As in DeployRequest. Required.
+   * Branch or tag of the app. Required.
    */
   'branch'?: (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
   /**
-   * Identifies the request, as in DeployRequest: the same id twice does its work once.
+   * Idempotency key, as in DeployRequest: requests with the same ID are executed only once.
    */
   'requestId'?: (string);
   /**
-   * The app's master is lost for good: the app is removed without it. What the master holds stays
-   * there; replicas stay where they are. Refused while the master is alive.
+   * If true, the app is removed without contacting its master, which is permanently lost. The data
+   * on the master and the replicas are not deleted. The request is rejected while the master is
+   * alive.
    */
   'lost'?: (boolean);
 }
 
 export interface DestroyRequest__Output {
   /**
-   * As in DeployRequest. Required.
+   * URL of the app's git repository, as in DeployRequest. Required.
    */
   'repo': (string);
   /**
-   * As in DeployRequest. Required.
+   * Branch or tag of the app. Required.
    */
   'branch': (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
   /**
-   * Identifies the request, as in DeployRequest: the same id twice does its work once.
+   * Idempotency key, as in DeployRequest: requests with the same ID are executed only once.
    */
   'requestId': (string);
   /**
-   * The app's master is lost for good: the app is removed without it. What the master holds stays
-   * there; replicas stay where they are. Refused while the master is alive.
+   * If true, the app is removed without contacting its master, which is permanently lost. The data
+   * on the master and the replicas are not deleted. The request is rejected while the master is
+   * alive.
    */
   'lost': (boolean);
 }

@@ -4,7 +4,7 @@ import type { RecordSummary as _covey_v1_RecordSummary, RecordSummary__Output as
 import type { DisputedVolume as _covey_v1_DisputedVolume, DisputedVolume__Output as _covey_v1_DisputedVolume__Output } from '../../covey/v1/DisputedVolume.ts';
 
 /**
- * An app of which Consul says something else than nodes know.
+ * A record conflict: the app's record in Consul differs from the last one known to the nodes.
  */
 export interface DisputedRecord {
   /**
@@ -12,26 +12,26 @@ export interface DisputedRecord {
    */
   'app'?: (string);
   /**
-   * Of the last known record, which counts.
+   * The last known record, which is in effect.
    */
   'known'?: (_covey_v1_RecordSummary | null);
   /**
-   * Of the record that Consul has; not set: it has none.
+   * The record in Consul. Not set if Consul has none.
    */
   'consul'?: (_covey_v1_RecordSummary | null);
   /**
-   * Where that names another master than the one that runs it: what this node has of the app's
-   * volumes. Only Records tells it.
+   * If the record in Consul names a different master than the one that runs the app, the data that
+   * this other node has of each volume. Only Cluster.Records sets this field.
    */
   'volumes'?: (_covey_v1_DisputedVolume)[];
   /**
-   * Why that is not known; empty: it is.
+   * Reason why `volumes` could not be determined. Empty if it could.
    */
   'volumesProblem'?: (string);
 }
 
 /**
- * An app of which Consul says something else than nodes know.
+ * A record conflict: the app's record in Consul differs from the last one known to the nodes.
  */
 export interface DisputedRecord__Output {
   /**
@@ -39,20 +39,20 @@ export interface DisputedRecord__Output {
    */
   'app': (string);
   /**
-   * Of the last known record, which counts.
+   * The last known record, which is in effect.
    */
   'known': (_covey_v1_RecordSummary__Output | null);
   /**
-   * Of the record that Consul has; not set: it has none.
+   * The record in Consul. Not set if Consul has none.
    */
   'consul': (_covey_v1_RecordSummary__Output | null);
   /**
-   * Where that names another master than the one that runs it: what this node has of the app's
-   * volumes. Only Records tells it.
+   * If the record in Consul names a different master than the one that runs the app, the data that
+   * this other node has of each volume. Only Cluster.Records sets this field.
    */
   'volumes': (_covey_v1_DisputedVolume__Output)[];
   /**
-   * Why that is not known; empty: it is.
+   * Reason why `volumes` could not be determined. Empty if it could.
    */
   'volumesProblem': (string);
 }

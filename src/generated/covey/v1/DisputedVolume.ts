@@ -3,47 +3,47 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a node has of a volume of an app that runs elsewhere. Neither the volume nor a snapshot:
- * Consul's record can't be accepted.
+ * The data of one volume on the master that Consul's record names. The record cannot be accepted if
+ * that node has neither the volume nor a snapshot of it.
  */
 export interface DisputedVolume {
   /**
-   * Full name.
+   * Full name of the volume.
    */
   'volume'?: (string);
   /**
-   * Whether the volume itself is there.
+   * True if the volume itself exists on the node.
    */
   'live'?: (boolean);
   /**
-   * Its newest snapshot; empty: none.
+   * Name of the volume's newest snapshot on the node. Empty if there is none.
    */
   'newest'?: (string);
   /**
-   * When that was made, in unix milliseconds.
+   * Creation time of the newest snapshot, in Unix milliseconds.
    */
   'newestAt'?: (number | string | Long);
 }
 
 /**
- * What a node has of a volume of an app that runs elsewhere. Neither the volume nor a snapshot:
- * Consul's record can't be accepted.
+ * The data of one volume on the master that Consul's record names. The record cannot be accepted if
+ * that node has neither the volume nor a snapshot of it.
  */
 export interface DisputedVolume__Output {
   /**
-   * Full name.
+   * Full name of the volume.
    */
   'volume': (string);
   /**
-   * Whether the volume itself is there.
+   * True if the volume itself exists on the node.
    */
   'live': (boolean);
   /**
-   * Its newest snapshot; empty: none.
+   * Name of the volume's newest snapshot on the node. Empty if there is none.
    */
   'newest': (string);
   /**
-   * When that was made, in unix milliseconds.
+   * Creation time of the newest snapshot, in Unix milliseconds.
    */
   'newestAt': (number);
 }

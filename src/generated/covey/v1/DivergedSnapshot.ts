@@ -1,24 +1,30 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * A safety snapshot of data that a former master had and the current master does not.
+ */
 export interface DivergedSnapshot {
   /**
-   * Node that holds it.
+   * Node that stores the snapshot.
    */
   'node'?: (string);
   /**
-   * Its name, as covey snapshots shows it.
+   * Name of the snapshot, as `covey snapshots` lists it.
    */
   'snapshot'?: (string);
 }
 
+/**
+ * A safety snapshot of data that a former master had and the current master does not.
+ */
 export interface DivergedSnapshot__Output {
   /**
-   * Node that holds it.
+   * Node that stores the snapshot.
    */
   'node': (string);
   /**
-   * Its name, as covey snapshots shows it.
+   * Name of the snapshot, as `covey snapshots` lists it.
    */
   'snapshot': (string);
 }

@@ -4,14 +4,14 @@ import type { Finding as _covey_v1_Finding, Finding__Output as _covey_v1_Finding
 
 export interface DoctorReply {
   /**
-   * By node, in the order of the checks.
+   * The findings, grouped by node, in the order of the checks.
    */
   'findings'?: (_covey_v1_Finding)[];
 }
 
 export interface DoctorReply__Output {
   /**
-   * By node, in the order of the checks.
+   * The findings, grouped by node, in the order of the checks.
    */
   'findings': (_covey_v1_Finding__Output)[];
 }

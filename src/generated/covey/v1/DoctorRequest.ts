@@ -3,22 +3,22 @@
 
 export interface DoctorRequest {
   /**
-   * Empty: the node that is asked.
+   * Node to check. Defaults to the responding node.
    */
   'node'?: (string);
   /**
-   * Every member that has not left; `node` is empty then.
+   * If true, all nodes that have not left the cluster are checked, and `node` must be empty.
    */
   'all'?: (boolean);
 }
 
 export interface DoctorRequest__Output {
   /**
-   * Empty: the node that is asked.
+   * Node to check. Defaults to the responding node.
    */
   'node': (string);
   /**
-   * Every member that has not left; `node` is empty then.
+   * If true, all nodes that have not left the cluster are checked, and `node` must be empty.
    */
   'all': (boolean);
 }

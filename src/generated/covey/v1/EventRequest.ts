@@ -3,30 +3,30 @@
 
 export interface EventRequest {
   /**
-   * "deploy", "destroy" or "migrate". Required.
+   * Name of the event: "deploy", "destroy" or "migrate". Required.
    */
   'name'?: (string);
   /**
-   * JSON, about 400 bytes of it: docs/reference/consul.md says what is in it. Required.
+   * JSON payload of up to about 400 bytes. docs/reference/consul.md describes its fields. Required.
    */
   'payload'?: (string);
   /**
-   * Go on until it is done or has failed.
+   * If true, the stream stays open until the event is done or has failed.
    */
   'wait'?: (boolean);
 }
 
 export interface EventRequest__Output {
   /**
-   * "deploy", "destroy" or "migrate". Required.
+   * Name of the event: "deploy", "destroy" or "migrate". Required.
    */
   'name': (string);
   /**
-   * JSON, about 400 bytes of it: docs/reference/consul.md says what is in it. Required.
+   * JSON payload of up to about 400 bytes. docs/reference/consul.md describes its fields. Required.
    */
   'payload': (string);
   /**
-   * Go on until it is done or has failed.
+   * If true, the stream stays open until the event is done or has failed.
    */
   'wait': (boolean);
 }

@@ -4,22 +4,24 @@ import type { FiredEvent as _covey_v1_FiredEvent, FiredEvent__Output as _covey_v
 
 export interface EventsReply {
   /**
-   * What changed last is the last.
+   * The events, with the most recently changed one last.
    */
   'events'?: (_covey_v1_FiredEvent)[];
   /**
-   * The peer that is asked acts on events; else (its setting `events`) it leaves them to others.
+   * True if the responding peer handles Consul events. If its `events` setting is off, it leaves
+   * them to the other peers.
    */
   'enabled'?: (boolean);
 }
 
 export interface EventsReply__Output {
   /**
-   * What changed last is the last.
+   * The events, with the most recently changed one last.
    */
   'events': (_covey_v1_FiredEvent__Output)[];
   /**
-   * The peer that is asked acts on events; else (its setting `events`) it leaves them to others.
+   * True if the responding peer handles Consul events. If its `events` setting is off, it leaves
+   * them to the other peers.
    */
   'enabled': (boolean);
 }

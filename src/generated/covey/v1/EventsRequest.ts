@@ -3,14 +3,14 @@
 
 export interface EventsRequest {
   /**
-   * Only the newest so many, 1 to 1000. 0: 20.
+   * Number of most recent events to return, from 1 to 1000. 0 selects the default of 20.
    */
   'limit'?: (number);
 }
 
 export interface EventsRequest__Output {
   /**
-   * Only the newest so many, 1 to 1000. 0: 20.
+   * Number of most recent events to return, from 1 to 1000. 0 selects the default of 20.
    */
   'limit': (number);
 }

@@ -4,45 +4,45 @@ import type { ExecStart as _covey_v1_ExecStart, ExecStart__Output as _covey_v1_E
 import type { TerminalSize as _covey_v1_TerminalSize, TerminalSize__Output as _covey_v1_TerminalSize__Output } from '../../covey/v1/TerminalSize.ts';
 
 /**
- * One of them.
+ * A request message of Cluster.Exec. Exactly one field must be set.
  */
 export interface ExecInput {
   /**
-   * What to run: in the first message, and there alone.
+   * The command to run. It must be set in the first message and in no other.
    */
   'start'?: (_covey_v1_ExecStart | null);
   /**
-   * The next bytes of its standard input.
+   * The next chunk of the command's standard input.
    */
   'stdin'?: (Buffer | Uint8Array | string);
   /**
-   * Its terminal has another size now.
+   * The new size of the terminal.
    */
   'resize'?: (_covey_v1_TerminalSize | null);
   /**
-   * What to send.
+   * The content of this message.
    */
   'input'?: "start"|"stdin"|"resize";
 }
 
 /**
- * One of them.
+ * A request message of Cluster.Exec. Exactly one field must be set.
  */
 export interface ExecInput__Output {
   /**
-   * What to run: in the first message, and there alone.
+   * The command to run. It must be set in the first message and in no other.
    */
   'start'?: (_covey_v1_ExecStart__Output | null);
   /**
-   * The next bytes of its standard input.
+   * The next chunk of the command's standard input.
    */
   'stdin'?: (Buffer);
   /**
-   * Its terminal has another size now.
+   * The new size of the terminal.
    */
   'resize'?: (_covey_v1_TerminalSize__Output | null);
   /**
-   * What to send.
+   * The content of this message.
    */
   'input'?: "start"|"stdin"|"resize";
 }

@@ -2,45 +2,47 @@
 
 
 /**
- * One of them.
+ * A response message of Cluster.Exec. Exactly one field is set.
  */
 export interface ExecOutput {
   /**
-   * The next bytes of its standard output; of a terminal all that it shows.
+   * The next chunk of the command's standard output. With a terminal, this includes all output.
    */
   'stdout'?: (Buffer | Uint8Array | string);
   /**
-   * The next bytes of its standard error.
+   * The next chunk of the command's standard error.
    */
   'stderr'?: (Buffer | Uint8Array | string);
   /**
-   * How it ended, in the last message. 126 or 127: it could not be run; the output says why.
+   * The command's exit code, in the last message. 126 or 127 means that the command could not be
+   * started, and the output contains the reason.
    */
   'exitCode'?: (number);
   /**
-   * What has come.
+   * The content of this message.
    */
   'output'?: "stdout"|"stderr"|"exitCode";
 }
 
 /**
- * One of them.
+ * A response message of Cluster.Exec. Exactly one field is set.
  */
 export interface ExecOutput__Output {
   /**
-   * The next bytes of its standard output; of a terminal all that it shows.
+   * The next chunk of the command's standard output. With a terminal, this includes all output.
    */
   'stdout'?: (Buffer);
   /**
-   * The next bytes of its standard error.
+   * The next chunk of the command's standard error.
    */
   'stderr'?: (Buffer);
   /**
-   * How it ended, in the last message. 126 or 127: it could not be run; the output says why.
+   * The command's exit code, in the last message. 126 or 127 means that the command could not be
+   * started, and the output contains the reason.
    */
   'exitCode'?: (number);
   /**
-   * What has come.
+   * The content of this message.
    */
   'output'?: "stdout"|"stderr"|"exitCode";
 }

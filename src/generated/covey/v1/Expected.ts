@@ -3,29 +3,33 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a move will take, about.
+ * The estimated cost of a move.
  */
 export interface Expected {
   /**
-   * Bytes of volumes that go to the new master, most of them while the app runs. -1: not known.
+   * Bytes of volume data to transfer to the new master, mostly while the app is still running. -1
+   * if unknown.
    */
   'bytes'?: (number | string | Long);
   /**
-   * For how long requests wait, in milliseconds, as they did the last time. -1: not known.
+   * Time for which requests will be held, in milliseconds, based on the last measurement. -1 if
+   * unknown.
    */
   'holdMs'?: (number | string | Long);
 }
 
 /**
- * What a move will take, about.
+ * The estimated cost of a move.
  */
 export interface Expected__Output {
   /**
-   * Bytes of volumes that go to the new master, most of them while the app runs. -1: not known.
+   * Bytes of volume data to transfer to the new master, mostly while the app is still running. -1
+   * if unknown.
    */
   'bytes': (number);
   /**
-   * For how long requests wait, in milliseconds, as they did the last time. -1: not known.
+   * Time for which requests will be held, in milliseconds, based on the last measurement. -1 if
+   * unknown.
    */
   'holdMs': (number);
 }

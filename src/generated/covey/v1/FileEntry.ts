@@ -5,7 +5,7 @@ import type { Long } from '@grpc/proto-loader';
 // Original file: proto/covey/v1/cluster.proto
 
 /**
- * What there can be.
+ * The type of a directory entry.
  */
 export const _covey_v1_FileEntry_Kind = {
   /**
@@ -13,15 +13,15 @@ export const _covey_v1_FileEntry_Kind = {
    */
   KIND_UNSPECIFIED: 'KIND_UNSPECIFIED',
   /**
-   * Its bytes can be had.
+   * A regular file.
    */
   FILE: 'FILE',
   /**
-   * It can be looked into.
+   * A directory.
    */
   FOLDER: 'FOLDER',
   /**
-   * A symbolic link, which leads nowhere here.
+   * A symbolic link. Cluster.Files does not follow it.
    */
   LINK: 'LINK',
   /**
@@ -31,7 +31,7 @@ export const _covey_v1_FileEntry_Kind = {
 } as const;
 
 /**
- * What there can be.
+ * The type of a directory entry.
  */
 export type _covey_v1_FileEntry_Kind =
   /**
@@ -40,17 +40,17 @@ export type _covey_v1_FileEntry_Kind =
   | 'KIND_UNSPECIFIED'
   | 0
   /**
-   * Its bytes can be had.
+   * A regular file.
    */
   | 'FILE'
   | 1
   /**
-   * It can be looked into.
+   * A directory.
    */
   | 'FOLDER'
   | 2
   /**
-   * A symbolic link, which leads nowhere here.
+   * A symbolic link. Cluster.Files does not follow it.
    */
   | 'LINK'
   | 3
@@ -61,44 +61,50 @@ export type _covey_v1_FileEntry_Kind =
   | 4
 
 /**
- * What there can be.
+ * The type of a directory entry.
  */
 export type _covey_v1_FileEntry_Kind__Output = typeof _covey_v1_FileEntry_Kind[keyof typeof _covey_v1_FileEntry_Kind]
 
+/**
+ * An entry of a directory.
+ */
 export interface FileEntry {
   /**
-   * Its name in the folder.
+   * Name of the entry within the directory.
    */
   'name'?: (string);
   /**
-   * What it is.
+   * Type of the entry.
    */
   'kind'?: (_covey_v1_FileEntry_Kind);
   /**
-   * Bytes of a file.
+   * For a file, its size in bytes.
    */
   'size'?: (number | string | Long);
   /**
-   * When it was changed last, in unix milliseconds.
+   * Time of the last modification, in Unix milliseconds.
    */
   'modifiedAt'?: (number | string | Long);
 }
 
+/**
+ * An entry of a directory.
+ */
 export interface FileEntry__Output {
   /**
-   * Its name in the folder.
+   * Name of the entry within the directory.
    */
   'name': (string);
   /**
-   * What it is.
+   * Type of the entry.
    */
   'kind': (_covey_v1_FileEntry_Kind__Output);
   /**
-   * Bytes of a file.
+   * For a file, its size in bytes.
    */
   'size': (number);
   /**
-   * When it was changed last, in unix milliseconds.
+   * Time of the last modification, in Unix milliseconds.
    */
   'modifiedAt': (number);
 }

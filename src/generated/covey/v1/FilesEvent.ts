@@ -3,37 +3,37 @@
 import type { FileEntry as _covey_v1_FileEntry, FileEntry__Output as _covey_v1_FileEntry__Output } from '../../covey/v1/FileEntry.ts';
 
 /**
- * Something of a folder, or the next part of a file.
+ * A directory entry or the next chunk of a file. Exactly one field is set.
  */
 export interface FilesEvent {
   /**
-   * Something that the folder has.
+   * An entry of the directory.
    */
   'entry'?: (_covey_v1_FileEntry | null);
   /**
-   * The next bytes of the file; of an empty one none, once.
+   * The next chunk of the file. An empty file is sent as one empty chunk.
    */
   'data'?: (Buffer | Uint8Array | string);
   /**
-   * What has come.
+   * The content of this message.
    */
   'event'?: "entry"|"data";
 }
 
 /**
- * Something of a folder, or the next part of a file.
+ * A directory entry or the next chunk of a file. Exactly one field is set.
  */
 export interface FilesEvent__Output {
   /**
-   * Something that the folder has.
+   * An entry of the directory.
    */
   'entry'?: (_covey_v1_FileEntry__Output | null);
   /**
-   * The next bytes of the file; of an empty one none, once.
+   * The next chunk of the file. An empty file is sent as one empty chunk.
    */
   'data'?: (Buffer);
   /**
-   * What has come.
+   * The content of this message.
    */
   'event'?: "entry"|"data";
 }

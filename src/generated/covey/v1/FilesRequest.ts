@@ -7,28 +7,30 @@ export interface FilesRequest {
    */
   'app'?: (string);
   /**
-   * One of its replicated volumes, by the name in the compose file or the full one.
+   * Replicated volume of the app, by its name in the compose file or by its full name.
    */
   'volume'?: (string);
   /**
-   * Name of a snapshot of that volume. Empty: what it holds now.
+   * Name of a snapshot of the volume. If empty, the live volume is read.
    */
   'snapshot'?: (string);
   /**
-   * From the top of the volume, with "/" between names. Empty: the top itself.
+   * Path relative to the root of the volume, with "/" as the separator. If empty, the root is
+   * listed.
    */
   'path'?: (string);
   /**
-   * Instead of a volume, the files of the release that runs: those of its commit, and
-   * "covey.compose.yml", by which it was started. Not for tenants.
+   * If true, the directory of the running release is read instead of a volume. It contains the
+   * files of the commit and the generated "covey.compose.yml". Not available to tenants.
    */
   'release'?: (boolean);
   /**
-   * Look into a backup instead; the app may be gone. Not for tenants.
+   * If true, a backup is read instead. The app does not have to exist. Not available to tenants.
    */
   'fromBackup'?: (boolean);
   /**
-   * With `from_backup`: the newest of that time or before, as in RestoreRequest. Empty: the newest.
+   * With `from_backup`, selects the newest backup from this time or earlier, in the format of
+   * `RestoreRequest.at`. If empty, the newest backup is used.
    */
   'at'?: (string);
 }
@@ -39,28 +41,30 @@ export interface FilesRequest__Output {
    */
   'app': (string);
   /**
-   * One of its replicated volumes, by the name in the compose file or the full one.
+   * Replicated volume of the app, by its name in the compose file or by its full name.
    */
   'volume': (string);
   /**
-   * Name of a snapshot of that volume. Empty: what it holds now.
+   * Name of a snapshot of the volume. If empty, the live volume is read.
    */
   'snapshot': (string);
   /**
-   * From the top of the volume, with "/" between names. Empty: the top itself.
+   * Path relative to the root of the volume, with "/" as the separator. If empty, the root is
+   * listed.
    */
   'path': (string);
   /**
-   * Instead of a volume, the files of the release that runs: those of its commit, and
-   * "covey.compose.yml", by which it was started. Not for tenants.
+   * If true, the directory of the running release is read instead of a volume. It contains the
+   * files of the commit and the generated "covey.compose.yml". Not available to tenants.
    */
   'release': (boolean);
   /**
-   * Look into a backup instead; the app may be gone. Not for tenants.
+   * If true, a backup is read instead. The app does not have to exist. Not available to tenants.
    */
   'fromBackup': (boolean);
   /**
-   * With `from_backup`: the newest of that time or before, as in RestoreRequest. Empty: the newest.
+   * With `from_backup`, selects the newest backup from this time or earlier, in the format of
+   * `RestoreRequest.at`. If empty, the newest backup is used.
    */
   'at': (string);
 }

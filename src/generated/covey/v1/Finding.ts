@@ -2,27 +2,27 @@
 
 
 /**
- * What one check of a node found, on one line each.
+ * The result of one check on one node. Each text field is a single line.
  */
 export interface Finding {
   /**
-   * Node that was examined.
+   * Node that was checked.
    */
   'node'?: (string);
   /**
-   * Its name, for example "store space".
+   * Name of the check, for example "store space".
    */
   'check'?: (string);
   /**
-   * "ok", "warning" or "error".
+   * Result of the check: "ok", "warning" or "error".
    */
   'state'?: (string);
   /**
-   * What was seen.
+   * Description of the result.
    */
   'found'?: (string);
   /**
-   * How to mend it, on that node; empty where all is ok.
+   * The fix to apply on that node. Empty if the state is "ok".
    */
   'hint'?: (string);
   /**
@@ -31,37 +31,37 @@ export interface Finding {
    */
   'app'?: (string);
   /**
-   * If `app` is set: the `reason` of the resulting Problem, for example "cron-job-failed".
+   * If `app` is set, the `reason` of the resulting Problem, for example "cron-job-failed".
    */
   'reason'?: (string);
   /**
-   * If `app` is set: the affected part of the app, for example a cron job. May be empty.
+   * If `app` is set, the affected part of the app, for example a cron job. May be empty.
    */
   'subject'?: (string);
 }
 
 /**
- * What one check of a node found, on one line each.
+ * The result of one check on one node. Each text field is a single line.
  */
 export interface Finding__Output {
   /**
-   * Node that was examined.
+   * Node that was checked.
    */
   'node': (string);
   /**
-   * Its name, for example "store space".
+   * Name of the check, for example "store space".
    */
   'check': (string);
   /**
-   * "ok", "warning" or "error".
+   * Result of the check: "ok", "warning" or "error".
    */
   'state': (string);
   /**
-   * What was seen.
+   * Description of the result.
    */
   'found': (string);
   /**
-   * How to mend it, on that node; empty where all is ok.
+   * The fix to apply on that node. Empty if the state is "ok".
    */
   'hint': (string);
   /**
@@ -70,11 +70,11 @@ export interface Finding__Output {
    */
   'app': (string);
   /**
-   * If `app` is set: the `reason` of the resulting Problem, for example "cron-job-failed".
+   * If `app` is set, the `reason` of the resulting Problem, for example "cron-job-failed".
    */
   'reason': (string);
   /**
-   * If `app` is set: the affected part of the app, for example a cron job. May be empty.
+   * If `app` is set, the affected part of the app, for example a cron job. May be empty.
    */
   'subject': (string);
 }

@@ -3,87 +3,89 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * An event, and what has become of it.
+ * A Consul event and its state.
  */
 export interface FiredEvent {
   /**
-   * Consul's id of it; that of the operation too.
+   * Consul's ID of the event, which is also the request ID of its operation.
    */
   'id'?: (string);
   /**
-   * As it was fired; empty where somebody acted on it without having put it down.
+   * Name of the event. Empty if a peer handled the event without recording it first.
    */
   'name'?: (string);
   /**
-   * As it was fired.
+   * Payload of the event, as it was fired.
    */
   'payload'?: (string);
   /**
-   * Names of the apps that it is about, as far as that can be told by it alone.
+   * Names of the affected apps, as far as they can be derived from the event alone.
    */
   'apps'?: (string)[];
   /**
-   * "fired": no peer has put it down yet; "queued"; "running"; "abandoned": who ran it has died,
-   * and another one begins it again; "done"; "failed".
+   * "fired" (no peer has recorded the event yet), "queued", "running", "abandoned" (the peer that
+   * ran it died, and another one will restart it), "done" or "failed".
    */
   'state'?: (string);
   /**
-   * Who runs, or ran, it; of a queued one who put it down; of a fired one who fired it.
+   * Node that is running or ran the event. For a queued event, the node that recorded it. For a
+   * fired event, the node that fired it.
    */
   'node'?: (string);
   /**
-   * Of the last change of its state: unix milliseconds.
+   * Time of the last state change, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
   /**
-   * Of a failed one covey's code of the error; empty where it is not known.
+   * For a failed event, covey's error code. Empty if unknown.
    */
   'errorCode'?: (string);
   /**
-   * The error's message, 500 characters of it at most.
+   * For a failed event, the error message, truncated to 500 characters.
    */
   'errorMessage'?: (string);
 }
 
 /**
- * An event, and what has become of it.
+ * A Consul event and its state.
  */
 export interface FiredEvent__Output {
   /**
-   * Consul's id of it; that of the operation too.
+   * Consul's ID of the event, which is also the request ID of its operation.
    */
   'id': (string);
   /**
-   * As it was fired; empty where somebody acted on it without having put it down.
+   * Name of the event. Empty if a peer handled the event without recording it first.
    */
   'name': (string);
   /**
-   * As it was fired.
+   * Payload of the event, as it was fired.
    */
   'payload': (string);
   /**
-   * Names of the apps that it is about, as far as that can be told by it alone.
+   * Names of the affected apps, as far as they can be derived from the event alone.
    */
   'apps': (string)[];
   /**
-   * "fired": no peer has put it down yet; "queued"; "running"; "abandoned": who ran it has died,
-   * and another one begins it again; "done"; "failed".
+   * "fired" (no peer has recorded the event yet), "queued", "running", "abandoned" (the peer that
+   * ran it died, and another one will restart it), "done" or "failed".
    */
   'state': (string);
   /**
-   * Who runs, or ran, it; of a queued one who put it down; of a fired one who fired it.
+   * Node that is running or ran the event. For a queued event, the node that recorded it. For a
+   * fired event, the node that fired it.
    */
   'node': (string);
   /**
-   * Of the last change of its state: unix milliseconds.
+   * Time of the last state change, in Unix milliseconds.
    */
   'since': (number);
   /**
-   * Of a failed one covey's code of the error; empty where it is not known.
+   * For a failed event, covey's error code. Empty if unknown.
    */
   'errorCode': (string);
   /**
-   * The error's message, 500 characters of it at most.
+   * For a failed event, the error message, truncated to 500 characters.
    */
   'errorMessage': (string);
 }

@@ -8,28 +8,29 @@ export interface FollowReply {
    */
   'app'?: (string);
   /**
-   * The branch that it follows, or has followed.
+   * Branch that is deployed automatically, or was until this call.
    */
   'branch'?: (string);
   /**
-   * Hours in which nothing is deployed by itself, with their time zone. Empty: none.
+   * Hours during which automatic deploys are blocked, with their time zone. Empty if there are
+   * none.
    */
   'notBetween'?: (string);
   /**
-   * Where the git server sends its webhooks; any other node takes them too. Empty: none was asked
-   * for.
+   * URL to which the git server should send webhooks. Every other node accepts them too. Empty
+   * unless the request set `webhook`.
    */
   'url'?: (string);
   /**
-   * What it signs them with. It is not told again.
+   * Secret with which the git server signs webhooks. It is returned only once.
    */
   'secret'?: (string);
   /**
-   * The API that is told how deploys go. Empty: none.
+   * URL of the API that receives commit statuses. Empty if reporting is off.
    */
   'report'?: (string);
   /**
-   * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
+   * Lifetime of merge request previews, such as "7d". Empty if they are off.
    */
   'trials'?: (string);
   /**
@@ -44,28 +45,29 @@ export interface FollowReply__Output {
    */
   'app': (string);
   /**
-   * The branch that it follows, or has followed.
+   * Branch that is deployed automatically, or was until this call.
    */
   'branch': (string);
   /**
-   * Hours in which nothing is deployed by itself, with their time zone. Empty: none.
+   * Hours during which automatic deploys are blocked, with their time zone. Empty if there are
+   * none.
    */
   'notBetween': (string);
   /**
-   * Where the git server sends its webhooks; any other node takes them too. Empty: none was asked
-   * for.
+   * URL to which the git server should send webhooks. Every other node accepts them too. Empty
+   * unless the request set `webhook`.
    */
   'url': (string);
   /**
-   * What it signs them with. It is not told again.
+   * Secret with which the git server signs webhooks. It is returned only once.
    */
   'secret': (string);
   /**
-   * The API that is told how deploys go. Empty: none.
+   * URL of the API that receives commit statuses. Empty if reporting is off.
    */
   'report': (string);
   /**
-   * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
+   * Lifetime of merge request previews, such as "7d". Empty if they are off.
    */
   'trials': (string);
   /**

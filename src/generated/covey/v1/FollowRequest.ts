@@ -7,41 +7,45 @@ export interface FollowRequest {
    */
   'app'?: (string);
   /**
-   * It follows no more. Its webhook is good no more either.
+   * If true, automatic deploys are turned off and the app's webhook is revoked.
    */
   'off'?: (boolean);
   /**
-   * Hours in which nothing is deployed by itself, such as "08:00-18:00" or "22:00-06:00". "none":
-   * no such hours. Empty: as before.
+   * Hours during which automatic deploys are blocked, such as "08:00-18:00" or "22:00-06:00".
+   * "none" removes the restriction. If empty, the setting is unchanged.
    */
   'notBetween'?: (string);
   /**
-   * Time zone of these hours, such as "Europe/Berlin". Empty: UTC.
+   * Time zone of `not_between`, such as "Europe/Berlin". Defaults to UTC.
    */
   'zone'?: (string);
   /**
-   * Makes a secret for webhooks of the git server. The one before is good no more.
+   * If true, a new secret for the git server's webhooks is generated, and the previous one is
+   * revoked.
    */
   'webhook'?: (boolean);
   /**
-   * Address of the git server's API, which is told how the deploy of each commit goes: it ends with
-   * "/api/v4" for GitLab and "/api/v1" for Gitea and Forgejo, and is "https://api.github.com" for
-   * GitHub. "none": it is told no more. Empty: as before. FAILED_PRECONDITION: the app has no
-   * secret "git-server-token".
+   * URL of the git server's API, to which covey reports the deploy status of each commit. It ends
+   * with "/api/v4" for GitLab and "/api/v1" for Gitea and Forgejo, and is "https://api.github.com"
+   * for GitHub. "none" turns reporting off. If empty, the setting is unchanged. Fails with
+   * FAILED_PRECONDITION if the app has no secret named "git-server-token".
    */
   'report'?: (string);
   /**
-   * As the compose file says (`x-covey: follow`), and no more as this call has said. All else is
-   * left out then. FAILED_PRECONDITION: it says nothing of it.
+   * If true, the settings from earlier calls are discarded, and `x-covey.follow` in the compose
+   * file applies. The other options must not be set. Fails with FAILED_PRECONDITION if the compose
+   * file does not contain that key.
    */
   'asDeclared'?: (boolean);
   /**
-   * Each open merge request from a branch of the app's own repository gets a try-out for that long,
-   * such as "7d", once a webhook tells of it. "none": no more. Empty: as before.
+   * Lifetime of merge request previews, such as "7d". A preview is created when a webhook reports
+   * an open merge request from a branch of the app's own repository. "none" turns previews off. If
+   * empty, the setting is unchanged.
    */
   'trials'?: (string);
   /**
-   * Accept a `report` URL that is not on the host of the repository. PERMISSION_DENIED for tenants.
+   * If true, the `report` URL may be on a different host than the repository. Fails with
+   * PERMISSION_DENIED for tenants.
    */
   'reportOtherHost'?: (boolean);
 }
@@ -52,41 +56,45 @@ export interface FollowRequest__Output {
    */
   'app': (string);
   /**
-   * It follows no more. Its webhook is good no more either.
+   * If true, automatic deploys are turned off and the app's webhook is revoked.
    */
   'off': (boolean);
   /**
-   * Hours in which nothing is deployed by itself, such as "08:00-18:00" or "22:00-06:00". "none":
-   * no such hours. Empty: as before.
+   * Hours during which automatic deploys are blocked, such as "08:00-18:00" or "22:00-06:00".
+   * "none" removes the restriction. If empty, the setting is unchanged.
    */
   'notBetween': (string);
   /**
-   * Time zone of these hours, such as "Europe/Berlin". Empty: UTC.
+   * Time zone of `not_between`, such as "Europe/Berlin". Defaults to UTC.
    */
   'zone': (string);
   /**
-   * Makes a secret for webhooks of the git server. The one before is good no more.
+   * If true, a new secret for the git server's webhooks is generated, and the previous one is
+   * revoked.
    */
   'webhook': (boolean);
   /**
-   * Address of the git server's API, which is told how the deploy of each commit goes: it ends with
-   * "/api/v4" for GitLab and "/api/v1" for Gitea and Forgejo, and is "https://api.github.com" for
-   * GitHub. "none": it is told no more. Empty: as before. FAILED_PRECONDITION: the app has no
-   * secret "git-server-token".
+   * URL of the git server's API, to which covey reports the deploy status of each commit. It ends
+   * with "/api/v4" for GitLab and "/api/v1" for Gitea and Forgejo, and is "https://api.github.com"
+   * for GitHub. "none" turns reporting off. If empty, the setting is unchanged. Fails with
+   * FAILED_PRECONDITION if the app has no secret named "git-server-token".
    */
   'report': (string);
   /**
-   * As the compose file says (`x-covey: follow`), and no more as this call has said. All else is
-   * left out then. FAILED_PRECONDITION: it says nothing of it.
+   * If true, the settings from earlier calls are discarded, and `x-covey.follow` in the compose
+   * file applies. The other options must not be set. Fails with FAILED_PRECONDITION if the compose
+   * file does not contain that key.
    */
   'asDeclared': (boolean);
   /**
-   * Each open merge request from a branch of the app's own repository gets a try-out for that long,
-   * such as "7d", once a webhook tells of it. "none": no more. Empty: as before.
+   * Lifetime of merge request previews, such as "7d". A preview is created when a webhook reports
+   * an open merge request from a branch of the app's own repository. "none" turns previews off. If
+   * empty, the setting is unchanged.
    */
   'trials': (string);
   /**
-   * Accept a `report` URL that is not on the host of the repository. PERMISSION_DENIED for tenants.
+   * If true, the `report` URL may be on a different host than the repository. Fails with
+   * PERMISSION_DENIED for tenants.
    */
   'reportOtherHost': (boolean);
 }

@@ -2,69 +2,73 @@
 
 
 /**
- * How an app follows its branch.
+ * The settings and state of an app's automatic deploys.
  */
 export interface Following {
   /**
-   * Who has it followed.
+   * User as whom automatic deploys run.
    */
   'by'?: (string);
   /**
-   * Hours in which nothing is deployed by itself, with their time zone. Empty: none.
+   * Hours during which automatic deploys are blocked, with their time zone. Empty if there are
+   * none.
    */
   'notBetween'?: (string);
   /**
-   * The newest commit, where it is not deployed. Empty: it is, or is not known.
+   * The branch's newest commit, if it is not deployed. Empty if it is deployed or unknown.
    */
   'commit'?: (string);
   /**
-   * Why it is not. Empty: nothing is in the way.
+   * Reason why the newest commit is not deployed. Empty if nothing blocks it.
    */
   'why'?: (string);
   /**
-   * It could not be deployed, or the repository can't be read.
+   * True if the deploy of the newest commit failed, or the repository cannot be read.
    */
   'failed'?: (boolean);
   /**
-   * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
+   * Lifetime of merge request previews, such as "7d". Empty if they are off.
    */
   'trials'?: (string);
   /**
-   * Why the git server did not accept the last commit status. Empty: it did, or none was sent.
+   * Reason why the git server rejected the last commit status. Empty if it was accepted or none was
+   * sent.
    */
   'reportError'?: (string);
 }
 
 /**
- * How an app follows its branch.
+ * The settings and state of an app's automatic deploys.
  */
 export interface Following__Output {
   /**
-   * Who has it followed.
+   * User as whom automatic deploys run.
    */
   'by': (string);
   /**
-   * Hours in which nothing is deployed by itself, with their time zone. Empty: none.
+   * Hours during which automatic deploys are blocked, with their time zone. Empty if there are
+   * none.
    */
   'notBetween': (string);
   /**
-   * The newest commit, where it is not deployed. Empty: it is, or is not known.
+   * The branch's newest commit, if it is not deployed. Empty if it is deployed or unknown.
    */
   'commit': (string);
   /**
-   * Why it is not. Empty: nothing is in the way.
+   * Reason why the newest commit is not deployed. Empty if nothing blocks it.
    */
   'why': (string);
   /**
-   * It could not be deployed, or the repository can't be read.
+   * True if the deploy of the newest commit failed, or the repository cannot be read.
    */
   'failed': (boolean);
   /**
-   * How long each open merge request has a try-out, such as "7d". Empty: it gets none.
+   * Lifetime of merge request previews, such as "7d". Empty if they are off.
    */
   'trials': (string);
   /**
-   * Why the git server did not accept the last commit status. Empty: it did, or none was sent.
+   * Reason why the git server rejected the last commit status. Empty if it was accepted or none was
+   * sent.
    */
   'reportError': (string);
 }

@@ -3,14 +3,14 @@
 
 export interface ForgetReply {
   /**
-   * Whether it was on the list when this was asked.
+   * True if the node was in the member list at the time of the call.
    */
   'listed'?: (boolean);
 }
 
 export interface ForgetReply__Output {
   /**
-   * Whether it was on the list when this was asked.
+   * True if the node was in the member list at the time of the call.
    */
   'listed': (boolean);
 }

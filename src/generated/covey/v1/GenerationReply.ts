@@ -3,14 +3,14 @@
 
 export interface GenerationReply {
   /**
-   * Set when the node could not apply this app's part.
+   * Reason why the node could not apply the app's configuration. Empty if it was applied.
    */
   'error'?: (string);
 }
 
 export interface GenerationReply__Output {
   /**
-   * Set when the node could not apply this app's part.
+   * Reason why the node could not apply the app's configuration. Empty if it was applied.
    */
   'error': (string);
 }

@@ -8,7 +8,7 @@ export interface GenerationRequest {
    */
   'app'?: (string);
   /**
-   * Consul's ModifyIndex of the record; 0: the record is gone.
+   * Generation of the record (Consul's ModifyIndex) to wait for. 0 waits for the record's removal.
    */
   'generation'?: (number | string | Long);
 }
@@ -19,7 +19,7 @@ export interface GenerationRequest__Output {
    */
   'app': (string);
   /**
-   * Consul's ModifyIndex of the record; 0: the record is gone.
+   * Generation of the record (Consul's ModifyIndex) to wait for. 0 waits for the record's removal.
    */
   'generation': (number);
 }

@@ -5,47 +5,49 @@ import type { GossipEntry as _covey_v1_GossipEntry, GossipEntry__Output as _cove
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * The entries of a node with versions above `from`, up to `to`.
+ * The entries of one node whose versions are greater than `from` and at most `to`.
  */
 export interface GossipDelta {
   /**
-   * How much the sender holds.
+   * The sender's stamp for the node.
    */
   'stamp'?: (_covey_v1_GossipStamp | null);
   /**
-   * A version that whoever takes this has to hold up to; 0: the entries replace all that is held.
+   * The receiver must already have all entries up to this version. If 0, the entries replace the
+   * receiver's state of the node.
    */
   'from'?: (number | string | Long);
   /**
-   * Up to this version whoever takes this holds all. Below that of the stamp where the delta was
-   * cut.
+   * After applying the delta, the receiver has all entries up to this version. It is lower than the
+   * stamp's version if the delta was truncated.
    */
   'to'?: (number | string | Long);
   /**
-   * In the order of their versions.
+   * The entries, sorted by version.
    */
   'entries'?: (_covey_v1_GossipEntry)[];
 }
 
 /**
- * The entries of a node with versions above `from`, up to `to`.
+ * The entries of one node whose versions are greater than `from` and at most `to`.
  */
 export interface GossipDelta__Output {
   /**
-   * How much the sender holds.
+   * The sender's stamp for the node.
    */
   'stamp': (_covey_v1_GossipStamp__Output | null);
   /**
-   * A version that whoever takes this has to hold up to; 0: the entries replace all that is held.
+   * The receiver must already have all entries up to this version. If 0, the entries replace the
+   * receiver's state of the node.
    */
   'from': (number);
   /**
-   * Up to this version whoever takes this holds all. Below that of the stamp where the delta was
-   * cut.
+   * After applying the delta, the receiver has all entries up to this version. It is lower than the
+   * stamp's version if the delta was truncated.
    */
   'to': (number);
   /**
-   * In the order of their versions.
+   * The entries, sorted by version.
    */
   'entries': (_covey_v1_GossipEntry__Output)[];
 }

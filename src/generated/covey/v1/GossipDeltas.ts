@@ -4,14 +4,14 @@ import type { GossipDelta as _covey_v1_GossipDelta, GossipDelta__Output as _cove
 
 export interface GossipDeltas {
   /**
-   * One for each node at most.
+   * At most one delta for each node.
    */
   'deltas'?: (_covey_v1_GossipDelta)[];
 }
 
 export interface GossipDeltas__Output {
   /**
-   * One for each node at most.
+   * At most one delta for each node.
    */
   'deltas': (_covey_v1_GossipDelta__Output)[];
 }

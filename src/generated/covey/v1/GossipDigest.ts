@@ -2,24 +2,30 @@
 
 import type { GossipStamp as _covey_v1_GossipStamp, GossipStamp__Output as _covey_v1_GossipStamp__Output } from '../../covey/v1/GossipStamp.ts';
 
+/**
+ * A summary of the gossip state that a node has.
+ */
 export interface GossipDigest {
   /**
-   * One for each node that is known, as far as there is room.
+   * One stamp for each known node, as many as fit into the message.
    */
   'stamps'?: (_covey_v1_GossipStamp)[];
   /**
-   * These are all nodes that are known, not a part of them.
+   * True if `stamps` covers all nodes that the sender knows.
    */
   'whole'?: (boolean);
 }
 
+/**
+ * A summary of the gossip state that a node has.
+ */
 export interface GossipDigest__Output {
   /**
-   * One for each node that is known, as far as there is room.
+   * One stamp for each known node, as many as fit into the message.
    */
   'stamps': (_covey_v1_GossipStamp__Output)[];
   /**
-   * These are all nodes that are known, not a part of them.
+   * True if `stamps` covers all nodes that the sender knows.
    */
   'whole': (boolean);
 }

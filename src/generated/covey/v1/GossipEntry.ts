@@ -2,33 +2,41 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A key and its value in a node's gossip state.
+ */
 export interface GossipEntry {
   /**
-   * What it is about; at most one entry of a key is held.
+   * Key of the entry. A node's state contains at most one entry for each key.
    */
   'key'?: (string);
   /**
-   * Of the change that wrote it, counted by the node from 1 in each run.
+   * Version of the change that wrote the entry. A node numbers its changes from 1 in each
+   * incarnation.
    */
   'version'?: (number | string | Long);
   /**
-   * JSON. Not set: the key is deleted.
+   * The value as JSON. Not set if the key was deleted.
    */
   'value'?: (string);
   '_value'?: "value";
 }
 
+/**
+ * A key and its value in a node's gossip state.
+ */
 export interface GossipEntry__Output {
   /**
-   * What it is about; at most one entry of a key is held.
+   * Key of the entry. A node's state contains at most one entry for each key.
    */
   'key': (string);
   /**
-   * Of the change that wrote it, counted by the node from 1 in each run.
+   * Version of the change that wrote the entry. A node numbers its changes from 1 in each
+   * incarnation.
    */
   'version': (number);
   /**
-   * JSON. Not set: the key is deleted.
+   * The value as JSON. Not set if the key was deleted.
    */
   'value'?: (string);
   '_value'?: "value";

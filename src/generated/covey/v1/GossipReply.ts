@@ -6,30 +6,30 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface GossipReply {
   /**
-   * How much is held here of nodes of which the other one has more.
+   * The responder's stamps for the nodes about which the caller has newer data.
    */
   'want'?: (_covey_v1_GossipStamp)[];
   /**
-   * What the other one lacks.
+   * The entries that the caller is missing.
    */
   'deltas'?: (_covey_v1_GossipDelta)[];
   /**
-   * By the clock of the node that answers, in unix milliseconds. 0: it does not tell.
+   * Current time according to the responder's clock, in Unix milliseconds. 0 if it is not reported.
    */
   'timeMs'?: (number | string | Long);
 }
 
 export interface GossipReply__Output {
   /**
-   * How much is held here of nodes of which the other one has more.
+   * The responder's stamps for the nodes about which the caller has newer data.
    */
   'want': (_covey_v1_GossipStamp__Output)[];
   /**
-   * What the other one lacks.
+   * The entries that the caller is missing.
    */
   'deltas': (_covey_v1_GossipDelta__Output)[];
   /**
-   * By the clock of the node that answers, in unix milliseconds. 0: it does not tell.
+   * Current time according to the responder's clock, in Unix milliseconds. 0 if it is not reported.
    */
   'timeMs': (number);
 }

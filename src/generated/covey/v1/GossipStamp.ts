@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * How much somebody holds of a node.
+ * The version of one node's gossip state that the stamp's sender has.
  */
 export interface GossipStamp {
   /**
@@ -11,25 +11,26 @@ export interface GossipStamp {
    */
   'node'?: (string);
   /**
-   * Which run of the node it is: its start in unix milliseconds, or higher. 0: nothing is held.
+   * Identifies one run of the node's peer. It is the start time in Unix milliseconds, or a higher
+   * number. 0 if the sender has no state of the node.
    */
   'incarnation'?: (number | string | Long);
   /**
-   * All entries up to this version are held.
+   * The sender has all entries up to this version.
    */
   'version'?: (number | string | Long);
   /**
-   * Tombstones up to this version are collected.
+   * Tombstones up to this version have been garbage-collected.
    */
   'floor'?: (number | string | Long);
   /**
-   * When the node left for good, in unix milliseconds. 0: it has not.
+   * Time at which the node permanently left the cluster, in Unix milliseconds. 0 if it has not.
    */
   'goneAt'?: (number | string | Long);
 }
 
 /**
- * How much somebody holds of a node.
+ * The version of one node's gossip state that the stamp's sender has.
  */
 export interface GossipStamp__Output {
   /**
@@ -37,19 +38,20 @@ export interface GossipStamp__Output {
    */
   'node': (string);
   /**
-   * Which run of the node it is: its start in unix milliseconds, or higher. 0: nothing is held.
+   * Identifies one run of the node's peer. It is the start time in Unix milliseconds, or a higher
+   * number. 0 if the sender has no state of the node.
    */
   'incarnation': (number);
   /**
-   * All entries up to this version are held.
+   * The sender has all entries up to this version.
    */
   'version': (number);
   /**
-   * Tombstones up to this version are collected.
+   * Tombstones up to this version have been garbage-collected.
    */
   'floor': (number);
   /**
-   * When the node left for good, in unix milliseconds. 0: it has not.
+   * Time at which the node permanently left the cluster, in Unix milliseconds. 0 if it has not.
    */
   'goneAt': (number);
 }

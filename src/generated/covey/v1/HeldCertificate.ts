@@ -3,37 +3,37 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * A certificate that Caddy got for a site, and renews.
+ * A site certificate that Caddy has obtained and renews.
  */
 export interface HeldCertificate {
   /**
-   * As in the certificate, for example "*.example.com".
+   * Host name in the certificate, for example `*.example.com`.
    */
   'host'?: (string);
   /**
-   * Who issued it, for people.
+   * Name of the issuer, for display.
    */
   'issuer'?: (string);
   /**
-   * When it ends.
+   * Expiry time in Unix milliseconds.
    */
   'until'?: (number | string | Long);
 }
 
 /**
- * A certificate that Caddy got for a site, and renews.
+ * A site certificate that Caddy has obtained and renews.
  */
 export interface HeldCertificate__Output {
   /**
-   * As in the certificate, for example "*.example.com".
+   * Host name in the certificate, for example `*.example.com`.
    */
   'host': (string);
   /**
-   * Who issued it, for people.
+   * Name of the issuer, for display.
    */
   'issuer': (string);
   /**
-   * When it ends.
+   * Expiry time in Unix milliseconds.
    */
   'until': (number);
 }

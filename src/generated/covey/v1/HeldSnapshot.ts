@@ -2,70 +2,78 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A snapshot on a node.
+ */
 export interface HeldSnapshot {
   /**
-   * Node that holds it.
+   * Node that stores the snapshot.
    */
   'node'?: (string);
   /**
-   * Full name of its volume.
+   * Full name of the snapshot's volume.
    */
   'volume'?: (string);
   /**
-   * For example "foobarmasterddb14_data@2026-03-01T10:00:03.214159".
+   * Name of the snapshot, for example "foobarmasterddb14_data@2026-03-01T10:00:03.214159".
    */
   'name'?: (string);
   /**
-   * Unix milliseconds; 0 where its name has no readable date.
+   * Creation time in Unix milliseconds. 0 if the name contains no valid date.
    */
   'at'?: (number | string | Long);
   /**
-   * "plain"; "sent" (a marker of Buttervolume); "aside"; "undated"; "unfinished": half received,
-   * and of no use.
+   * "plain" for a regular snapshot, "sent" for a Buttervolume marker, "aside" for a safety
+   * snapshot, "undated" if the name contains no valid date, or "unfinished" for a partially
+   * received snapshot, which is unusable.
    */
   'kind'?: (string);
   /**
-   * Of "sent" the host, of "aside" why it was put aside: "before-restore", "before-migrate",
-   * "diverged", "removed" or "undone".
+   * For the kind "sent", the destination host. For "aside", the reason for the safety snapshot:
+   * "before-restore", "before-migrate", "diverged", "removed" or "undone".
    */
   'mark'?: (string);
   /**
-   * The newest plain one of its volume on its node: what a restore takes if it is not told
-   * otherwise.
+   * True for the newest regular snapshot of the volume on this node, which a restore uses by
+   * default.
    */
   'newest'?: (boolean);
 }
 
+/**
+ * A snapshot on a node.
+ */
 export interface HeldSnapshot__Output {
   /**
-   * Node that holds it.
+   * Node that stores the snapshot.
    */
   'node': (string);
   /**
-   * Full name of its volume.
+   * Full name of the snapshot's volume.
    */
   'volume': (string);
   /**
-   * For example "foobarmasterddb14_data@2026-03-01T10:00:03.214159".
+   * Name of the snapshot, for example "foobarmasterddb14_data@2026-03-01T10:00:03.214159".
    */
   'name': (string);
   /**
-   * Unix milliseconds; 0 where its name has no readable date.
+   * Creation time in Unix milliseconds. 0 if the name contains no valid date.
    */
   'at': (number);
   /**
-   * "plain"; "sent" (a marker of Buttervolume); "aside"; "undated"; "unfinished": half received,
-   * and of no use.
+   * "plain" for a regular snapshot, "sent" for a Buttervolume marker, "aside" for a safety
+   * snapshot, "undated" if the name contains no valid date, or "unfinished" for a partially
+   * received snapshot, which is unusable.
    */
   'kind': (string);
   /**
-   * Of "sent" the host, of "aside" why it was put aside: "before-restore", "before-migrate",
-   * "diverged", "removed" or "undone".
+   * For the kind "sent", the destination host. For "aside", the reason for the safety snapshot:
+   * "before-restore", "before-migrate", "diverged", "removed" or "undone".
    */
   'mark': (string);
   /**
-   * The newest plain one of its volume on its node: what a restore takes if it is not told
-   * otherwise.
+   * True for the newest regular snapshot of the volume on this node, which a restore uses by
+   * default.
    */
   'newest': (boolean);
 }

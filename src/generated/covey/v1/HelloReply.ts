@@ -8,11 +8,11 @@ export interface HelloReply {
    */
   'name'?: (string);
   /**
-   * Version of its covey.
+   * Version of covey that the node runs.
    */
   'version'?: (string);
   /**
-   * By the node's clock, in unix milliseconds.
+   * Current time according to the node's clock, in Unix milliseconds.
    */
   'timeMs'?: (number | string | Long);
   /**
@@ -27,11 +27,11 @@ export interface HelloReply__Output {
    */
   'name': (string);
   /**
-   * Version of its covey.
+   * Version of covey that the node runs.
    */
   'version': (string);
   /**
-   * By the node's clock, in unix milliseconds.
+   * Current time according to the node's clock, in Unix milliseconds.
    */
   'timeMs': (number);
   /**

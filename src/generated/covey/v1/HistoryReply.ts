@@ -5,7 +5,7 @@ import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem
 
 export interface HistoryReply {
   /**
-   * The newest last.
+   * The operations, oldest first.
    */
   'operations'?: (_covey_v1_PastOperation)[];
   /**
@@ -21,7 +21,7 @@ export interface HistoryReply {
 
 export interface HistoryReply__Output {
   /**
-   * The newest last.
+   * The operations, oldest first.
    */
   'operations': (_covey_v1_PastOperation__Output)[];
   /**

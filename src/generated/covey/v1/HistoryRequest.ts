@@ -3,22 +3,22 @@
 
 export interface HistoryRequest {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, the operations of all apps are listed.
    */
   'app'?: (string);
   /**
-   * Only the newest so many, 1 to 1000. 0: 20.
+   * Number of most recent operations to return, from 1 to 1000. 0 selects the default of 20.
    */
   'limit'?: (number);
 }
 
 export interface HistoryRequest__Output {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, the operations of all apps are listed.
    */
   'app': (string);
   /**
-   * Only the newest so many, 1 to 1000. 0: 20.
+   * Number of most recent operations to return, from 1 to 1000. 0 selects the default of 20.
    */
   'limit': (number);
 }

@@ -3,22 +3,22 @@
 
 export interface InternalRootReply {
   /**
-   * PEM of the certificate.
+   * The root certificate in PEM format.
    */
   'certificate'?: (string);
   /**
-   * PEM of its key.
+   * The root's private key in PEM format.
    */
   'key'?: (string);
 }
 
 export interface InternalRootReply__Output {
   /**
-   * PEM of the certificate.
+   * The root certificate in PEM format.
    */
   'certificate': (string);
   /**
-   * PEM of its key.
+   * The root's private key in PEM format.
    */
   'key': (string);
 }

@@ -3,14 +3,14 @@
 
 export interface InternalRootRequest {
   /**
-   * SHA-256 of the certificate that is asked for, in hexadecimal with colons.
+   * SHA-256 fingerprint of the requested certificate, in hexadecimal with colons.
    */
   'fingerprint'?: (string);
 }
 
 export interface InternalRootRequest__Output {
   /**
-   * SHA-256 of the certificate that is asked for, in hexadecimal with colons.
+   * SHA-256 fingerprint of the requested certificate, in hexadecimal with colons.
    */
   'fingerprint': (string);
 }

@@ -2,7 +2,8 @@
 
 
 /**
- * A release that an app's slave could not take from the master yet. It is tried again.
+ * A release that an app's slave has not been able to fetch from the master. The slave keeps
+ * retrying.
  */
 export interface LackingRelease {
   /**
@@ -10,13 +11,14 @@ export interface LackingRelease {
    */
   'app'?: (string);
   /**
-   * Why.
+   * Reason why the last attempt failed.
    */
   'error'?: (string);
 }
 
 /**
- * A release that an app's slave could not take from the master yet. It is tried again.
+ * A release that an app's slave has not been able to fetch from the master. The slave keeps
+ * retrying.
  */
 export interface LackingRelease__Output {
   /**
@@ -24,7 +26,7 @@ export interface LackingRelease__Output {
    */
   'app': (string);
   /**
-   * Why.
+   * Reason why the last attempt failed.
    */
   'error': (string);
 }

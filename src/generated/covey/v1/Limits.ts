@@ -3,105 +3,109 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a tenant may have, all of his apps together. What is 0 has no limit.
+ * A tenant's limits, which apply to all of their apps together. A quota of 0 means unlimited.
  */
 export interface Limits {
   /**
-   * Patterns of the URLs that he may deploy from: "*" stands for anything but "/", "**" for
-   * anything. Empty: none.
+   * Patterns for the repository URLs that the tenant may deploy from. `*` matches any characters
+   * except "/", and `**` matches any characters. If empty, no repository is allowed.
    */
   'repositories'?: (string)[];
   /**
-   * Hosts of his sites; "*.example.com" has all below example.com. Empty: none.
+   * Host names that the tenant's sites may use. `*.example.com` matches all subdomains of
+   * example.com. If empty, no host name is allowed.
    */
   'domains'?: (string)[];
   /**
-   * Names of the nodes that his apps may be on. Empty: all.
+   * Names of the nodes that the tenant's apps may use. If empty, all nodes are allowed.
    */
   'nodes'?: (string)[];
   /**
-   * How many apps.
+   * Maximum number of apps.
    */
   'apps'?: (number);
   /**
-   * Processors.
+   * Maximum number of CPUs.
    */
   'cpus'?: (number | string);
   /**
-   * Bytes of memory.
+   * Maximum memory, in bytes.
    */
   'memoryBytes'?: (number | string | Long);
   /**
-   * Bytes of his volumes and containers, on each node.
+   * Maximum size of the tenant's volumes and containers on each node, in bytes.
    */
   'diskBytes'?: (number | string | Long);
   /**
-   * Bytes of his images, on each node.
+   * Maximum size of the tenant's images on each node, in bytes.
    */
   'imageBytes'?: (number | string | Long);
   /**
-   * The first of the nodes' ports that his apps may publish; 0: they may publish none.
+   * First port of the range that the tenant's apps may publish on the nodes. 0 means that they may
+   * not publish any ports.
    */
   'firstPort'?: (number);
   /**
-   * The last one.
+   * Last port of the range that the tenant's apps may publish on the nodes.
    */
   'lastPort'?: (number);
   /**
-   * Which of Docker's runtimes all of his containers have, such as runsc (gVisor). Empty: that of
-   * the node.
+   * Docker runtime for all of the tenant's containers, such as "runsc" (gVisor). If empty, the
+   * node's default runtime is used.
    */
   'runtime'?: (string);
 }
 
 /**
- * What a tenant may have, all of his apps together. What is 0 has no limit.
+ * A tenant's limits, which apply to all of their apps together. A quota of 0 means unlimited.
  */
 export interface Limits__Output {
   /**
-   * Patterns of the URLs that he may deploy from: "*" stands for anything but "/", "**" for
-   * anything. Empty: none.
+   * Patterns for the repository URLs that the tenant may deploy from. `*` matches any characters
+   * except "/", and `**` matches any characters. If empty, no repository is allowed.
    */
   'repositories': (string)[];
   /**
-   * Hosts of his sites; "*.example.com" has all below example.com. Empty: none.
+   * Host names that the tenant's sites may use. `*.example.com` matches all subdomains of
+   * example.com. If empty, no host name is allowed.
    */
   'domains': (string)[];
   /**
-   * Names of the nodes that his apps may be on. Empty: all.
+   * Names of the nodes that the tenant's apps may use. If empty, all nodes are allowed.
    */
   'nodes': (string)[];
   /**
-   * How many apps.
+   * Maximum number of apps.
    */
   'apps': (number);
   /**
-   * Processors.
+   * Maximum number of CPUs.
    */
   'cpus': (number);
   /**
-   * Bytes of memory.
+   * Maximum memory, in bytes.
    */
   'memoryBytes': (number);
   /**
-   * Bytes of his volumes and containers, on each node.
+   * Maximum size of the tenant's volumes and containers on each node, in bytes.
    */
   'diskBytes': (number);
   /**
-   * Bytes of his images, on each node.
+   * Maximum size of the tenant's images on each node, in bytes.
    */
   'imageBytes': (number);
   /**
-   * The first of the nodes' ports that his apps may publish; 0: they may publish none.
+   * First port of the range that the tenant's apps may publish on the nodes. 0 means that they may
+   * not publish any ports.
    */
   'firstPort': (number);
   /**
-   * The last one.
+   * Last port of the range that the tenant's apps may publish on the nodes.
    */
   'lastPort': (number);
   /**
-   * Which of Docker's runtimes all of his containers have, such as runsc (gVisor). Empty: that of
-   * the node.
+   * Docker runtime for all of the tenant's containers, such as "runsc" (gVisor). If empty, the
+   * node's default runtime is used.
    */
   'runtime': (string);
 }

@@ -7,19 +7,20 @@ export interface LoadBackupRequest {
    */
   'app'?: (string);
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id'?: (string);
   /**
-   * Brings what the app needs besides: its release, and secrets and certificates that are gone.
+   * If true, the app's release is also restored, together with any missing secrets and
+   * certificates.
    */
   'whole'?: (boolean);
   /**
-   * Full names of the volumes that are to come.
+   * Full names of the volumes to download.
    */
   'volumes'?: (string)[];
   /**
-   * Also the images that the app ran.
+   * If true, the images that the app ran are also restored.
    */
   'images'?: (boolean);
 }
@@ -30,19 +31,20 @@ export interface LoadBackupRequest__Output {
    */
   'app': (string);
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id': (string);
   /**
-   * Brings what the app needs besides: its release, and secrets and certificates that are gone.
+   * If true, the app's release is also restored, together with any missing secrets and
+   * certificates.
    */
   'whole': (boolean);
   /**
-   * Full names of the volumes that are to come.
+   * Full names of the volumes to download.
    */
   'volumes': (string)[];
   /**
-   * Also the images that the app ran.
+   * If true, the images that the app ran are also restored.
    */
   'images': (boolean);
 }

@@ -5,22 +5,22 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface LoadsReply {
   /**
-   * By name.
+   * The load history of each node, sorted by name.
    */
   'nodes'?: (_covey_v1_PastLoad)[];
   /**
-   * When the last ten minutes began that numbers are of: unix milliseconds.
+   * Start of the last ten-minute interval in the series, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
 }
 
 export interface LoadsReply__Output {
   /**
-   * By name.
+   * The load history of each node, sorted by name.
    */
   'nodes': (_covey_v1_PastLoad__Output)[];
   /**
-   * When the last ten minutes began that numbers are of: unix milliseconds.
+   * Start of the last ten-minute interval in the series, in Unix milliseconds.
    */
   'since': (number);
 }

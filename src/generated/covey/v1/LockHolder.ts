@@ -2,50 +2,58 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * The operation that holds an app's lock. All fields are empty if a program other than covey wrote
+ * the lock.
+ */
 export interface LockHolder {
   /**
-   * "deploy", "destroy" and so on, as in Plan; "recover" and "leave" are what nodes do by
-   * themselves.
+   * Type of the operation, as in Plan. "recover" and "leave" are operations that nodes start
+   * automatically.
    */
   'operation'?: (string);
   /**
-   * Node that coordinates it.
+   * Node that coordinates the operation.
    */
   'node'?: (string);
   /**
-   * Who asked, as in PastOperation; empty where an older version holds it.
+   * Initiator of the operation, as in PastOperation. Empty if an older version holds the lock.
    */
   'by'?: (string);
   /**
-   * When it took the lock: unix milliseconds.
+   * Time at which the lock was acquired, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
   /**
-   * Id of the request.
+   * Request ID of the operation.
    */
   'requestId'?: (string);
 }
 
+/**
+ * The operation that holds an app's lock. All fields are empty if a program other than covey wrote
+ * the lock.
+ */
 export interface LockHolder__Output {
   /**
-   * "deploy", "destroy" and so on, as in Plan; "recover" and "leave" are what nodes do by
-   * themselves.
+   * Type of the operation, as in Plan. "recover" and "leave" are operations that nodes start
+   * automatically.
    */
   'operation': (string);
   /**
-   * Node that coordinates it.
+   * Node that coordinates the operation.
    */
   'node': (string);
   /**
-   * Who asked, as in PastOperation; empty where an older version holds it.
+   * Initiator of the operation, as in PastOperation. Empty if an older version holds the lock.
    */
   'by': (string);
   /**
-   * When it took the lock: unix milliseconds.
+   * Time at which the lock was acquired, in Unix milliseconds.
    */
   'since': (number);
   /**
-   * Id of the request.
+   * Request ID of the operation.
    */
   'requestId': (string);
 }

@@ -6,15 +6,15 @@
  */
 export interface LoginBinding {
   /**
-   * The claim `iss`. Empty if the account has not signed in since an admin bound it.
+   * The account's `iss` claim. Empty if the account has not signed in since an admin bound it.
    */
   'issuer'?: (string);
   /**
-   * The claim `sub`.
+   * The account's `sub` claim.
    */
   'subject'?: (string);
   /**
-   * No account may sign in under the name.
+   * True if no account may sign in under the name.
    */
   'disabled'?: (boolean);
 }
@@ -24,15 +24,15 @@ export interface LoginBinding {
  */
 export interface LoginBinding__Output {
   /**
-   * The claim `iss`. Empty if the account has not signed in since an admin bound it.
+   * The account's `iss` claim. Empty if the account has not signed in since an admin bound it.
    */
   'issuer': (string);
   /**
-   * The claim `sub`.
+   * The account's `sub` claim.
    */
   'subject': (string);
   /**
-   * No account may sign in under the name.
+   * True if no account may sign in under the name.
    */
   'disabled': (boolean);
 }

@@ -4,7 +4,7 @@
 // Original file: proto/covey/v1/cluster.proto
 
 /**
- * Where a container writes to.
+ * An output stream of a container.
  */
 export const _covey_v1_LogsEvent_Stream = {
   /**
@@ -12,17 +12,17 @@ export const _covey_v1_LogsEvent_Stream = {
    */
   STREAM_UNSPECIFIED: 'STREAM_UNSPECIFIED',
   /**
-   * Its standard output; of one with a terminal all that it writes.
+   * Standard output. If the container has a terminal, this includes all of its output.
    */
   STDOUT: 'STDOUT',
   /**
-   * Its standard error.
+   * Standard error.
    */
   STDERR: 'STDERR',
 } as const;
 
 /**
- * Where a container writes to.
+ * An output stream of a container.
  */
 export type _covey_v1_LogsEvent_Stream =
   /**
@@ -31,23 +31,23 @@ export type _covey_v1_LogsEvent_Stream =
   | 'STREAM_UNSPECIFIED'
   | 0
   /**
-   * Its standard output; of one with a terminal all that it writes.
+   * Standard output. If the container has a terminal, this includes all of its output.
    */
   | 'STDOUT'
   | 1
   /**
-   * Its standard error.
+   * Standard error.
    */
   | 'STDERR'
   | 2
 
 /**
- * Where a container writes to.
+ * An output stream of a container.
  */
 export type _covey_v1_LogsEvent_Stream__Output = typeof _covey_v1_LogsEvent_Stream[keyof typeof _covey_v1_LogsEvent_Stream]
 
 /**
- * A line that a container wrote.
+ * A line of a container's log.
  */
 export interface LogsEvent {
   /**
@@ -55,30 +55,31 @@ export interface LogsEvent {
    */
   'container'?: (string);
   /**
-   * Its service in the compose file.
+   * Name of the container's service in the compose file.
    */
   'service'?: (string);
   /**
-   * Which of its streams.
+   * The stream to which the line was written.
    */
   'stream'?: (_covey_v1_LogsEvent_Stream);
   /**
-   * When Docker took it, by the node's clock: RFC 3339 in UTC with nine digits of fraction.
+   * Time at which Docker received the line, according to the node's clock. The format is RFC 3339
+   * in UTC with nine fractional digits.
    */
   'time'?: (string);
   /**
-   * The line as it was written, without its end; at most 64 KiB.
+   * The raw line without its line ending, up to 64 KiB.
    */
   'line'?: (Buffer | Uint8Array | string);
   /**
-   * The line goes on in the next event of this container and stream: Docker keeps long ones in
-   * pieces.
+   * True if the line continues in the next event of the same container and stream. Docker splits
+   * long lines.
    */
   'partial'?: (boolean);
 }
 
 /**
- * A line that a container wrote.
+ * A line of a container's log.
  */
 export interface LogsEvent__Output {
   /**
@@ -86,24 +87,25 @@ export interface LogsEvent__Output {
    */
   'container': (string);
   /**
-   * Its service in the compose file.
+   * Name of the container's service in the compose file.
    */
   'service': (string);
   /**
-   * Which of its streams.
+   * The stream to which the line was written.
    */
   'stream': (_covey_v1_LogsEvent_Stream__Output);
   /**
-   * When Docker took it, by the node's clock: RFC 3339 in UTC with nine digits of fraction.
+   * Time at which Docker received the line, according to the node's clock. The format is RFC 3339
+   * in UTC with nine fractional digits.
    */
   'time': (string);
   /**
-   * The line as it was written, without its end; at most 64 KiB.
+   * The raw line without its line ending, up to 64 KiB.
    */
   'line': (Buffer);
   /**
-   * The line goes on in the next event of this container and stream: Docker keeps long ones in
-   * pieces.
+   * True if the line continues in the next event of the same container and stream. Docker splits
+   * long lines.
    */
   'partial': (boolean);
 }

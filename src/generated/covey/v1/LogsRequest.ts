@@ -7,29 +7,31 @@ export interface LogsRequest {
    */
   'app'?: (string);
   /**
-   * Only the containers of this service of the compose file. Empty: all.
+   * Selects only the containers of this compose service. If empty, all services are included.
    */
   'service'?: (string);
   /**
-   * Only the container of this name. Empty: all.
+   * Selects only the container with this name. If empty, all containers are included.
    */
   'container'?: (string);
   /**
-   * The last lines of each container, at most 10000. Not set: 100, and with `since` 10000.
+   * Number of most recent lines to return for each container, up to 10000. Defaults to 100, or to
+   * 10000 if `since` is set.
    */
   'tail'?: (number);
   /**
-   * Only what was written since then: "2026-03-01T10:00:00Z", or how long ago, "2h". A time without
-   * an offset is UTC. Empty: whenever.
+   * Selects only the lines written since this time. The value is a timestamp such as
+   * "2026-03-01T10:00:00Z", or an age such as "2h". A timestamp without an offset is in UTC. If
+   * empty, lines are not filtered by time.
    */
   'since'?: (string);
   /**
-   * Go on with what is written from now on, until the caller cancels.
+   * If true, new lines are streamed until the caller cancels.
    */
   'follow'?: (boolean);
   /**
-   * One of the nodes that run services of the app. It is followed there, as long as it has any
-   * there. Empty: the master.
+   * Node to read the logs from, which must run services of the app. With `follow`, the stream stays
+   * on this node for as long as it runs any of them. Defaults to the master.
    */
   'node'?: (string);
   '_tail'?: "tail";
@@ -41,29 +43,31 @@ export interface LogsRequest__Output {
    */
   'app': (string);
   /**
-   * Only the containers of this service of the compose file. Empty: all.
+   * Selects only the containers of this compose service. If empty, all services are included.
    */
   'service': (string);
   /**
-   * Only the container of this name. Empty: all.
+   * Selects only the container with this name. If empty, all containers are included.
    */
   'container': (string);
   /**
-   * The last lines of each container, at most 10000. Not set: 100, and with `since` 10000.
+   * Number of most recent lines to return for each container, up to 10000. Defaults to 100, or to
+   * 10000 if `since` is set.
    */
   'tail'?: (number);
   /**
-   * Only what was written since then: "2026-03-01T10:00:00Z", or how long ago, "2h". A time without
-   * an offset is UTC. Empty: whenever.
+   * Selects only the lines written since this time. The value is a timestamp such as
+   * "2026-03-01T10:00:00Z", or an age such as "2h". A timestamp without an offset is in UTC. If
+   * empty, lines are not filtered by time.
    */
   'since': (string);
   /**
-   * Go on with what is written from now on, until the caller cancels.
+   * If true, new lines are streamed until the caller cancels.
    */
   'follow': (boolean);
   /**
-   * One of the nodes that run services of the app. It is followed there, as long as it has any
-   * there. Empty: the master.
+   * Node to read the logs from, which must run services of the app. With `follow`, the stream stays
+   * on this node for as long as it runs any of them. Defaults to the master.
    */
   'node': (string);
   '_tail'?: "tail";

@@ -7,7 +7,7 @@ export interface MaintenanceRequest {
    */
   'app'?: (string);
   /**
-   * True begins it, false ends it.
+   * True turns maintenance mode on, and false turns it off.
    */
   'on'?: (boolean);
 }
@@ -18,7 +18,7 @@ export interface MaintenanceRequest__Output {
    */
   'app': (string);
   /**
-   * True begins it, false ends it.
+   * True turns maintenance mode on, and false turns it off.
    */
   'on': (boolean);
 }

@@ -4,22 +4,22 @@ import type { Token as _covey_v1_Token, Token__Output as _covey_v1_Token__Output
 
 export interface MakeTokenReply {
   /**
-   * What there is to see of it from now on.
+   * The token's metadata, as Cluster.Tokens lists it.
    */
   'token'?: (_covey_v1_Token | null);
   /**
-   * The token itself. Whoever has it is that user.
+   * The secret token. Anyone who has it can act as the user.
    */
   'text'?: (string);
 }
 
 export interface MakeTokenReply__Output {
   /**
-   * What there is to see of it from now on.
+   * The token's metadata, as Cluster.Tokens lists it.
    */
   'token': (_covey_v1_Token__Output | null);
   /**
-   * The token itself. Whoever has it is that user.
+   * The secret token. Anyone who has it can act as the user.
    */
   'text': (string);
 }

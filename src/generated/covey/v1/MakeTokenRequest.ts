@@ -8,11 +8,11 @@ export interface MakeTokenRequest {
    */
   'user'?: (string);
   /**
-   * What it is for, 200 characters at most.
+   * Description of the token's purpose, up to 200 characters.
    */
   'note'?: (string);
   /**
-   * For how many seconds it counts; 0: until it is taken back.
+   * Lifetime of the token, in seconds. If 0, the token is valid until it is revoked.
    */
   'seconds'?: (number | string | Long);
 }
@@ -23,11 +23,11 @@ export interface MakeTokenRequest__Output {
    */
   'user': (string);
   /**
-   * What it is for, 200 characters at most.
+   * Description of the token's purpose, up to 200 characters.
    */
   'note': (string);
   /**
-   * For how many seconds it counts; 0: until it is taken back.
+   * Lifetime of the token, in seconds. If 0, the token is valid until it is revoked.
    */
   'seconds': (number);
 }

@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * One member of a service that goes on as long as most of them do, as its healthcheck says.
+ * A member of a quorum service, as reported by its health check.
  */
 export interface Member {
   /**
@@ -11,17 +11,17 @@ export interface Member {
    */
   'service'?: (string);
   /**
-   * "leader" or "replica".
+   * Role of the member: "leader" or "replica".
    */
   'role'?: (string);
   /**
-   * What a replica lacks of what the leader has; 0 below a megabyte.
+   * Number of bytes by which a replica lags behind the leader, rounded down to a multiple of 1 MiB.
    */
   'lagBytes'?: (number | string | Long);
 }
 
 /**
- * One member of a service that goes on as long as most of them do, as its healthcheck says.
+ * A member of a quorum service, as reported by its health check.
  */
 export interface Member__Output {
   /**
@@ -29,11 +29,11 @@ export interface Member__Output {
    */
   'service': (string);
   /**
-   * "leader" or "replica".
+   * Role of the member: "leader" or "replica".
    */
   'role': (string);
   /**
-   * What a replica lacks of what the leader has; 0 below a megabyte.
+   * Number of bytes by which a replica lags behind the leader, rounded down to a multiple of 1 MiB.
    */
   'lagBytes': (number);
 }

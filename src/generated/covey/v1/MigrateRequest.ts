@@ -4,56 +4,58 @@ import type { AppRef as _covey_v1_AppRef, AppRef__Output as _covey_v1_AppRef__Ou
 
 export interface MigrateRequest {
   /**
-   * The app whose data it is. Required; its master is alive.
+   * App to copy the data from. Its master must be alive. Required.
    */
   'source'?: (_covey_v1_AppRef | null);
   /**
-   * The app that gets it: another one, whose master is alive. Without a name, what it omits of repo
-   * and branch is taken from the source; one of the two is given.
+   * App to copy the data to. It must differ from the source, and its master must be alive. If it
+   * has no `name`, at least one of `repo` and `branch` is required, and the other defaults to that
+   * of the source.
    */
   'target'?: (_covey_v1_AppRef | null);
   /**
-   * Do not run update.sh of the target, which else runs after its post_migrate.sh.
+   * If true, the target's update.sh is skipped. By default it runs after post_migrate.sh.
    */
   'noUpdate'?: (boolean);
   /**
-   * Queue behind whoever holds a lock of either app instead of failing with ABORTED.
+   * If true, the call waits for the locks of both apps instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
   /**
-   * Identifies the request, as in DeployRequest.
+   * Idempotency key, as in DeployRequest: requests with the same ID are executed only once.
    */
   'requestId'?: (string);
 }
 
 export interface MigrateRequest__Output {
   /**
-   * The app whose data it is. Required; its master is alive.
+   * App to copy the data from. Its master must be alive. Required.
    */
   'source': (_covey_v1_AppRef__Output | null);
   /**
-   * The app that gets it: another one, whose master is alive. Without a name, what it omits of repo
-   * and branch is taken from the source; one of the two is given.
+   * App to copy the data to. It must differ from the source, and its master must be alive. If it
+   * has no `name`, at least one of `repo` and `branch` is required, and the other defaults to that
+   * of the source.
    */
   'target': (_covey_v1_AppRef__Output | null);
   /**
-   * Do not run update.sh of the target, which else runs after its post_migrate.sh.
+   * If true, the target's update.sh is skipped. By default it runs after post_migrate.sh.
    */
   'noUpdate': (boolean);
   /**
-   * Queue behind whoever holds a lock of either app instead of failing with ABORTED.
+   * If true, the call waits for the locks of both apps instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
   /**
-   * Identifies the request, as in DeployRequest.
+   * Idempotency key, as in DeployRequest: requests with the same ID are executed only once.
    */
   'requestId': (string);
 }

@@ -2,88 +2,96 @@
 
 import type { NodeLoad as _covey_v1_NodeLoad, NodeLoad__Output as _covey_v1_NodeLoad__Output } from '../../covey/v1/NodeLoad.ts';
 
+/**
+ * A member of the cluster.
+ */
 export interface Node {
   /**
-   * As in Consul.
+   * Name of the node in Consul.
    */
   'name'?: (string);
   /**
-   * IP address that the other members use.
+   * IP address at which the other nodes reach this node.
    */
   'address'?: (string);
   /**
-   * "alive", "failed" or "left", as Consul says.
+   * The node's state in Consul: "alive", "failed" or "left".
    */
   'state'?: (string);
   /**
-   * Version of its peer, as it was last told; empty where it never was.
+   * Last reported version of the node's peer. Empty if it has never reported one.
    */
   'version'?: (string);
   /**
-   * Apps whose master it is.
+   * Number of apps whose master is this node.
    */
   'masters'?: (number);
   /**
-   * Apps whose slave it is.
+   * Number of apps whose slave is this node.
    */
   'slaves'?: (number);
   /**
-   * Its peer does not answer.
+   * True if the node's peer is unreachable.
    */
   'silent'?: (boolean);
   /**
-   * Not set while it has told nothing of it.
+   * The node's load. Not set until the node has reported it.
    */
   'load'?: (_covey_v1_NodeLoad | null);
   /**
-   * Apps of other masters of which it runs services, as their records say.
+   * Number of apps that have another master and, according to their records, run services on this
+   * node.
    */
   'servicesOf'?: (number);
   /**
-   * Abbreviated git commit of its peer. Empty if unknown, as for peers before 0.3.0.
+   * Abbreviated git commit of the node's peer. Empty if unknown, as for peers before 0.3.0.
    */
   'commit'?: (string);
 }
 
+/**
+ * A member of the cluster.
+ */
 export interface Node__Output {
   /**
-   * As in Consul.
+   * Name of the node in Consul.
    */
   'name': (string);
   /**
-   * IP address that the other members use.
+   * IP address at which the other nodes reach this node.
    */
   'address': (string);
   /**
-   * "alive", "failed" or "left", as Consul says.
+   * The node's state in Consul: "alive", "failed" or "left".
    */
   'state': (string);
   /**
-   * Version of its peer, as it was last told; empty where it never was.
+   * Last reported version of the node's peer. Empty if it has never reported one.
    */
   'version': (string);
   /**
-   * Apps whose master it is.
+   * Number of apps whose master is this node.
    */
   'masters': (number);
   /**
-   * Apps whose slave it is.
+   * Number of apps whose slave is this node.
    */
   'slaves': (number);
   /**
-   * Its peer does not answer.
+   * True if the node's peer is unreachable.
    */
   'silent': (boolean);
   /**
-   * Not set while it has told nothing of it.
+   * The node's load. Not set until the node has reported it.
    */
   'load': (_covey_v1_NodeLoad__Output | null);
   /**
-   * Apps of other masters of which it runs services, as their records say.
+   * Number of apps that have another master and, according to their records, run services on this
+   * node.
    */
   'servicesOf': (number);
   /**
-   * Abbreviated git commit of its peer. Empty if unknown, as for peers before 0.3.0.
+   * Abbreviated git commit of the node's peer. Empty if unknown, as for peers before 0.3.0.
    */
   'commit': (string);
 }

@@ -3,69 +3,69 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * How busy a node is, measured every ten seconds.
+ * A node's load and capacity, measured every ten seconds.
  */
 export interface NodeLoad {
   /**
-   * Processes that ran or wanted to, on average of the last minute.
+   * One-minute load average.
    */
   'load'?: (number | string);
   /**
-   * Processors.
+   * Number of CPUs.
    */
   'cpus'?: (number);
   /**
-   * Bytes of memory.
+   * Total memory, in bytes.
    */
   'memoryBytes'?: (number | string | Long);
   /**
-   * Of these, how many programs can still have.
+   * Available memory, in bytes.
    */
   'memoryAvailableBytes'?: (number | string | Long);
   /**
-   * Bytes of the file system with the volumes and snapshots.
+   * Size of the volume store, in bytes.
    */
   'storeBytes'?: (number | string | Long);
   /**
-   * Of these, how many are free.
+   * Free space in the volume store, in bytes.
    */
   'storeFreeBytes'?: (number | string | Long);
   /**
-   * Bytes a second that cross its network, both ways, as the average of ten seconds.
+   * Network throughput in bytes per second, sent and received together, averaged over ten seconds.
    */
   'networkBytes'?: (number | string | Long);
 }
 
 /**
- * How busy a node is, measured every ten seconds.
+ * A node's load and capacity, measured every ten seconds.
  */
 export interface NodeLoad__Output {
   /**
-   * Processes that ran or wanted to, on average of the last minute.
+   * One-minute load average.
    */
   'load': (number);
   /**
-   * Processors.
+   * Number of CPUs.
    */
   'cpus': (number);
   /**
-   * Bytes of memory.
+   * Total memory, in bytes.
    */
   'memoryBytes': (number);
   /**
-   * Of these, how many programs can still have.
+   * Available memory, in bytes.
    */
   'memoryAvailableBytes': (number);
   /**
-   * Bytes of the file system with the volumes and snapshots.
+   * Size of the volume store, in bytes.
    */
   'storeBytes': (number);
   /**
-   * Of these, how many are free.
+   * Free space in the volume store, in bytes.
    */
   'storeFreeBytes': (number);
   /**
-   * Bytes a second that cross its network, both ways, as the average of ten seconds.
+   * Network throughput in bytes per second, sent and received together, averaged over ten seconds.
    */
   'networkBytes': (number);
 }

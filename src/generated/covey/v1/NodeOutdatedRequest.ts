@@ -7,11 +7,13 @@ export interface NodeOutdatedRequest {
    */
   'app'?: (string);
   /**
-   * Ask registries now, since an update is about to.
+   * If true, the registries are queried even if there is a cached result. An update sets this
+   * field.
    */
   'now'?: (boolean);
   /**
-   * How long it may take, in milliseconds. What is not known by then is asked for all the same.
+   * Time limit for the response, in milliseconds. Registry queries that take longer continue in the
+   * background.
    */
   'withinMs'?: (number);
 }
@@ -22,11 +24,13 @@ export interface NodeOutdatedRequest__Output {
    */
   'app': (string);
   /**
-   * Ask registries now, since an update is about to.
+   * If true, the registries are queried even if there is a cached result. An update sets this
+   * field.
    */
   'now': (boolean);
   /**
-   * How long it may take, in milliseconds. What is not known by then is asked for all the same.
+   * Time limit for the response, in milliseconds. Registry queries that take longer continue in the
+   * background.
    */
   'withinMs': (number);
 }

@@ -3,38 +3,40 @@
 
 export interface NodeSnapshotsReply {
   /**
-   * Names of whole snapshots.
+   * Names of the complete snapshots.
    */
   'snapshots'?: (string)[];
   /**
-   * Names of those that are writable: half received.
+   * Names of the partially received snapshots, which are still writable.
    */
   'unfinished'?: (string)[];
   /**
-   * The images asked for that are here.
+   * IDs of the requested images that exist on this node.
    */
   'images'?: (string)[];
   /**
-   * Of these, by id, those that were pulled: name and digest, such as "postgres@sha256:…".
+   * Maps the ID of each image that was pulled from a registry to its name and digest, such as
+   * "postgres@sha256:…".
    */
   'pulled'?: ({[key: string]: string});
 }
 
 export interface NodeSnapshotsReply__Output {
   /**
-   * Names of whole snapshots.
+   * Names of the complete snapshots.
    */
   'snapshots': (string)[];
   /**
-   * Names of those that are writable: half received.
+   * Names of the partially received snapshots, which are still writable.
    */
   'unfinished': (string)[];
   /**
-   * The images asked for that are here.
+   * IDs of the requested images that exist on this node.
    */
   'images': (string)[];
   /**
-   * Of these, by id, those that were pulled: name and digest, such as "postgres@sha256:…".
+   * Maps the ID of each image that was pulled from a registry to its name and digest, such as
+   * "postgres@sha256:…".
    */
   'pulled': ({[key: string]: string});
 }

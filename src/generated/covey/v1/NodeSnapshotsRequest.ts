@@ -3,38 +3,40 @@
 
 export interface NodeSnapshotsRequest {
   /**
-   * The app's compose project: snapshots of all volumes whose names begin with it and "_".
+   * The app's compose project. It selects all volumes whose names start with the project name and
+   * "_".
    */
   'project'?: (string);
   /**
-   * Further volumes.
+   * Full names of additional volumes to include.
    */
   'volumes'?: (string)[];
   /**
-   * Ids of images that may be here too.
+   * IDs of images to look for on this node.
    */
   'images'?: (string)[];
   /**
-   * Also tell which of them were pulled.
+   * If true, the response also reports which of the images were pulled from a registry.
    */
   'origins'?: (boolean);
 }
 
 export interface NodeSnapshotsRequest__Output {
   /**
-   * The app's compose project: snapshots of all volumes whose names begin with it and "_".
+   * The app's compose project. It selects all volumes whose names start with the project name and
+   * "_".
    */
   'project': (string);
   /**
-   * Further volumes.
+   * Full names of additional volumes to include.
    */
   'volumes': (string)[];
   /**
-   * Ids of images that may be here too.
+   * IDs of images to look for on this node.
    */
   'images': (string)[];
   /**
-   * Also tell which of them were pulled.
+   * If true, the response also reports which of the images were pulled from a registry.
    */
   'origins': (boolean);
 }

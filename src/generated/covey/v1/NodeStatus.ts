@@ -11,8 +11,7 @@ import type { TenantDisk as _covey_v1_TenantDisk, TenantDisk__Output as _covey_v
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a node tells of itself, as the peer that is asked has last heard it. Times are unix
- * milliseconds.
+ * The state that a node has reported, as last received by the responding peer.
  */
 export interface NodeStatus {
   /**
@@ -20,12 +19,12 @@ export interface NodeStatus {
    */
   'name'?: (string);
   /**
-   * False: its peer does not answer. The rest is then what it told last, and empty where it never
-   * told anything.
+   * True if the node's peer is reachable. If false, the other fields contain the node's last
+   * report, or are empty if it has never reported.
    */
   'reachable'?: (boolean);
   /**
-   * Consul's index of the records that its proxies serve.
+   * Consul index of the records that the node's proxies serve.
    */
   'generation'?: (number | string | Long);
   /**
@@ -33,53 +32,52 @@ export interface NodeStatus {
    */
   'containers'?: (_covey_v1_ContainerStatus)[];
   /**
-   * What this node could not apply, per app.
+   * Parts of apps' configuration that this node has quarantined.
    */
   'quarantines'?: (_covey_v1_Quarantine)[];
   /**
-   * Replicated volumes of the apps, of which this node has anything.
+   * Replicated volumes that exist on this node or have snapshots on it.
    */
   'volumes'?: (_covey_v1_VolumeStatus)[];
   /**
-   * Version of its peer.
+   * Version of the node's peer.
    */
   'version'?: (string);
   /**
-   * Not set while it has told nothing of it.
+   * The node's load. Not set until the node has reported it.
    */
   'load'?: (_covey_v1_NodeLoad | null);
   /**
-   * How it reaches the peers of the others, by name. Those that it has not talked with yet are left
-   * out.
+   * Whether this node can reach each other node's peer, sorted by name. Nodes that it has not
+   * contacted yet are omitted.
    */
   'reach'?: (_covey_v1_Reach)[];
   /**
-   * Why it is not reachable; empty where it is.
+   * Reason why the node is unreachable. Empty if it is reachable.
    */
   'error'?: (string);
   /**
-   * Releases that it should have as the apps' slave, and has not got yet: it could take over only
-   * with git, or a registry.
+   * Releases that this node needs as a slave but has not received yet. A failover of these apps
+   * would need the git server or a registry.
    */
   'lacking'?: (_covey_v1_LackingRelease)[];
   /**
-   * What is not well with it by its own look, once a minute: its disks and its certificate. See
-   * Doctor, which looks at more.
+   * Problems found by the checks that the node runs once a minute, for example on its disks and its
+   * certificate. Cluster.Doctor runs more checks.
    */
   'findings'?: (_covey_v1_Finding)[];
   /**
-   * What tenants have on its disk.
+   * Disk usage of each tenant on this node.
    */
   'tenants'?: (_covey_v1_TenantDisk)[];
   /**
-   * Abbreviated git commit of its peer. Empty if unknown, as for peers before 0.3.0.
+   * Abbreviated git commit of the node's peer. Empty if unknown, as for peers before 0.3.0.
    */
   'commit'?: (string);
 }
 
 /**
- * What a node tells of itself, as the peer that is asked has last heard it. Times are unix
- * milliseconds.
+ * The state that a node has reported, as last received by the responding peer.
  */
 export interface NodeStatus__Output {
   /**
@@ -87,12 +85,12 @@ export interface NodeStatus__Output {
    */
   'name': (string);
   /**
-   * False: its peer does not answer. The rest is then what it told last, and empty where it never
-   * told anything.
+   * True if the node's peer is reachable. If false, the other fields contain the node's last
+   * report, or are empty if it has never reported.
    */
   'reachable': (boolean);
   /**
-   * Consul's index of the records that its proxies serve.
+   * Consul index of the records that the node's proxies serve.
    */
   'generation': (number);
   /**
@@ -100,46 +98,46 @@ export interface NodeStatus__Output {
    */
   'containers': (_covey_v1_ContainerStatus__Output)[];
   /**
-   * What this node could not apply, per app.
+   * Parts of apps' configuration that this node has quarantined.
    */
   'quarantines': (_covey_v1_Quarantine__Output)[];
   /**
-   * Replicated volumes of the apps, of which this node has anything.
+   * Replicated volumes that exist on this node or have snapshots on it.
    */
   'volumes': (_covey_v1_VolumeStatus__Output)[];
   /**
-   * Version of its peer.
+   * Version of the node's peer.
    */
   'version': (string);
   /**
-   * Not set while it has told nothing of it.
+   * The node's load. Not set until the node has reported it.
    */
   'load': (_covey_v1_NodeLoad__Output | null);
   /**
-   * How it reaches the peers of the others, by name. Those that it has not talked with yet are left
-   * out.
+   * Whether this node can reach each other node's peer, sorted by name. Nodes that it has not
+   * contacted yet are omitted.
    */
   'reach': (_covey_v1_Reach__Output)[];
   /**
-   * Why it is not reachable; empty where it is.
+   * Reason why the node is unreachable. Empty if it is reachable.
    */
   'error': (string);
   /**
-   * Releases that it should have as the apps' slave, and has not got yet: it could take over only
-   * with git, or a registry.
+   * Releases that this node needs as a slave but has not received yet. A failover of these apps
+   * would need the git server or a registry.
    */
   'lacking': (_covey_v1_LackingRelease__Output)[];
   /**
-   * What is not well with it by its own look, once a minute: its disks and its certificate. See
-   * Doctor, which looks at more.
+   * Problems found by the checks that the node runs once a minute, for example on its disks and its
+   * certificate. Cluster.Doctor runs more checks.
    */
   'findings': (_covey_v1_Finding__Output)[];
   /**
-   * What tenants have on its disk.
+   * Disk usage of each tenant on this node.
    */
   'tenants': (_covey_v1_TenantDisk__Output)[];
   /**
-   * Abbreviated git commit of its peer. Empty if unknown, as for peers before 0.3.0.
+   * Abbreviated git commit of the node's peer. Empty if unknown, as for peers before 0.3.0.
    */
   'commit': (string);
 }

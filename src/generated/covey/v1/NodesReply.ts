@@ -4,14 +4,14 @@ import type { Node as _covey_v1_Node, Node__Output as _covey_v1_Node__Output } f
 
 export interface NodesReply {
   /**
-   * By name.
+   * The nodes, sorted by name.
    */
   'nodes'?: (_covey_v1_Node)[];
 }
 
 export interface NodesReply__Output {
   /**
-   * By name.
+   * The nodes, sorted by name.
    */
   'nodes': (_covey_v1_Node__Output)[];
 }

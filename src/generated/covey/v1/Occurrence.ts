@@ -3,61 +3,63 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * One thing that has happened. docs/guides/webhooks.md lists the kinds with their details.
+ * A cluster event. docs/guides/webhooks.md lists the kinds and their details.
  */
 export interface Occurrence {
   /**
-   * For example "node.lost".
+   * Kind of the event, for example "node.lost".
    */
   'kind'?: (string);
   /**
-   * When it was seen, in unix milliseconds; of operations when it was so.
+   * Time at which the event was observed, in Unix milliseconds. For an operation, this is the time
+   * at which the event actually happened.
    */
   'at'?: (number | string | Long);
   /**
-   * App that it is about; empty: none.
+   * Name of the affected app. Empty if there is none.
    */
   'app'?: (string);
   /**
-   * Node that it is about; empty: none.
+   * Name of the affected node. Empty if there is none.
    */
   'node'?: (string);
   /**
-   * One sentence for people, with the names in it.
+   * One-sentence description of the event, for display.
    */
   'text'?: (string);
   /**
-   * What else is known of it, by name.
+   * Additional fields, which depend on the kind.
    */
   'details'?: ({[key: string]: string});
 }
 
 /**
- * One thing that has happened. docs/guides/webhooks.md lists the kinds with their details.
+ * A cluster event. docs/guides/webhooks.md lists the kinds and their details.
  */
 export interface Occurrence__Output {
   /**
-   * For example "node.lost".
+   * Kind of the event, for example "node.lost".
    */
   'kind': (string);
   /**
-   * When it was seen, in unix milliseconds; of operations when it was so.
+   * Time at which the event was observed, in Unix milliseconds. For an operation, this is the time
+   * at which the event actually happened.
    */
   'at': (number);
   /**
-   * App that it is about; empty: none.
+   * Name of the affected app. Empty if there is none.
    */
   'app': (string);
   /**
-   * Node that it is about; empty: none.
+   * Name of the affected node. Empty if there is none.
    */
   'node': (string);
   /**
-   * One sentence for people, with the names in it.
+   * One-sentence description of the event, for display.
    */
   'text': (string);
   /**
-   * What else is known of it, by name.
+   * Additional fields, which depend on the kind.
    */
   'details': ({[key: string]: string});
 }

@@ -2,74 +2,84 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * The result of a successful operation.
+ */
 export interface Outcome {
   /**
    * Name of the app.
    */
   'app'?: (string);
   /**
-   * That of the app's release, which the operation may have left as it was; empty where its record
-   * has none.
+   * Deploy ID of the app's current release, which the operation may not have changed. Empty if the
+   * record has none.
    */
   'deployId'?: (string);
   /**
-   * Consul's ModifyIndex of the app's record: the generation that every node serves.
+   * Generation of the app's record (Consul's ModifyIndex) that the nodes now serve.
    */
   'generation'?: (number | string | Long);
   /**
-   * Time that the operation took, in milliseconds.
+   * Duration of the operation, in milliseconds.
    */
   'elapsedMs'?: (number | string | Long);
   /**
-   * Live nodes that had not acknowledged the generation in time.
+   * Live nodes that did not acknowledge the generation in time.
    */
   'silentNodes'?: (string)[];
   /**
-   * Of a snapshot, a restore or a migrate: the snapshots that were made of what the volumes held.
+   * For a snapshot, a restore or a migration, the snapshots that the operation created of the
+   * volumes' existing data.
    */
   'snapshots'?: (string)[];
   /**
-   * Bytes of volumes that went from node to node, in all steps together.
+   * Total bytes of volume data that the operation transferred between nodes.
    */
   'sentBytes'?: (number | string | Long);
   /**
-   * Node that was the app's slave, where it has none any more: no replica is kept from now on.
+   * The app's former slave, if the operation left the app without one. The app's volumes are then
+   * no longer replicated.
    */
   'formerSlave'?: (string);
 }
 
+/**
+ * The result of a successful operation.
+ */
 export interface Outcome__Output {
   /**
    * Name of the app.
    */
   'app': (string);
   /**
-   * That of the app's release, which the operation may have left as it was; empty where its record
-   * has none.
+   * Deploy ID of the app's current release, which the operation may not have changed. Empty if the
+   * record has none.
    */
   'deployId': (string);
   /**
-   * Consul's ModifyIndex of the app's record: the generation that every node serves.
+   * Generation of the app's record (Consul's ModifyIndex) that the nodes now serve.
    */
   'generation': (number);
   /**
-   * Time that the operation took, in milliseconds.
+   * Duration of the operation, in milliseconds.
    */
   'elapsedMs': (number);
   /**
-   * Live nodes that had not acknowledged the generation in time.
+   * Live nodes that did not acknowledge the generation in time.
    */
   'silentNodes': (string)[];
   /**
-   * Of a snapshot, a restore or a migrate: the snapshots that were made of what the volumes held.
+   * For a snapshot, a restore or a migration, the snapshots that the operation created of the
+   * volumes' existing data.
    */
   'snapshots': (string)[];
   /**
-   * Bytes of volumes that went from node to node, in all steps together.
+   * Total bytes of volume data that the operation transferred between nodes.
    */
   'sentBytes': (number);
   /**
-   * Node that was the app's slave, where it has none any more: no replica is kept from now on.
+   * The app's former slave, if the operation left the app without one. The app's volumes are then
+   * no longer replicated.
    */
   'formerSlave': (string);
 }

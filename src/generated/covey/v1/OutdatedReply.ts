@@ -5,7 +5,7 @@ import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem
 
 export interface OutdatedReply {
   /**
-   * By app and service.
+   * The images, sorted by app and service.
    */
   'images'?: (_covey_v1_AppImage)[];
   /**
@@ -20,7 +20,7 @@ export interface OutdatedReply {
 
 export interface OutdatedReply__Output {
   /**
-   * By app and service.
+   * The images, sorted by app and service.
    */
   'images': (_covey_v1_AppImage__Output)[];
   /**

@@ -3,14 +3,14 @@
 
 export interface OutdatedRequest {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, all apps are checked.
    */
   'app'?: (string);
 }
 
 export interface OutdatedRequest__Output {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, all apps are checked.
    */
   'app': (string);
 }

@@ -2,8 +2,8 @@
 
 
 /**
- * Percentages, one for each ten minutes, of which it is the highest. The last one is of those that
- * go on. -1: nothing was heard.
+ * A node's load history. Each series contains the peak value of each ten-minute interval, and ends
+ * with the current interval. -1 means that there is no data for the interval.
  */
 export interface PastLoad {
   /**
@@ -11,26 +11,26 @@ export interface PastLoad {
    */
   'name'?: (string);
   /**
-   * Of its processors, as the average of a minute.
+   * One-minute load average, as a percentage of the number of CPUs.
    */
   'cpu'?: (number)[];
   /**
-   * Of its memory.
+   * Memory usage, in percent.
    */
   'memory'?: (number)[];
   /**
-   * Of the file system with the volumes and snapshots.
+   * Usage of the volume store, in percent.
    */
   'store'?: (number)[];
   /**
-   * No percentage: thousands of bytes a second that crossed its network.
+   * Network throughput, in kilobytes (1000 bytes) per second.
    */
   'networkKb'?: (number)[];
 }
 
 /**
- * Percentages, one for each ten minutes, of which it is the highest. The last one is of those that
- * go on. -1: nothing was heard.
+ * A node's load history. Each series contains the peak value of each ten-minute interval, and ends
+ * with the current interval. -1 means that there is no data for the interval.
  */
 export interface PastLoad__Output {
   /**
@@ -38,19 +38,19 @@ export interface PastLoad__Output {
    */
   'name': (string);
   /**
-   * Of its processors, as the average of a minute.
+   * One-minute load average, as a percentage of the number of CPUs.
    */
   'cpu': (number)[];
   /**
-   * Of its memory.
+   * Memory usage, in percent.
    */
   'memory': (number)[];
   /**
-   * Of the file system with the volumes and snapshots.
+   * Usage of the volume store, in percent.
    */
   'store': (number)[];
   /**
-   * No percentage: thousands of bytes a second that crossed its network.
+   * Network throughput, in kilobytes (1000 bytes) per second.
    */
   'networkKb': (number)[];
 }

@@ -3,195 +3,203 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * An operation that has ended. Times are unix milliseconds.
+ * A finished operation.
  */
 export interface PastOperation {
   /**
-   * Name of the app; of a migrate, of the one that got the data.
+   * Name of the app. For a migration, this is the target app.
    */
   'app'?: (string);
   /**
-   * As in Plan, or "maintenance on" or "maintenance off", or "cron NAME": a command by the clock.
+   * Type of the operation, as in Plan. Other values include "update", "maintenance on",
+   * "maintenance off", and "cron NAME" for a cron job.
    */
   'operation'?: (string);
   /**
-   * Id of the request.
+   * Request ID of the operation.
    */
   'id'?: (string);
   /**
-   * Who asked: the name in the caller's certificate, "NAME (token ID)", or "event ID"; without
-   * certificates its address. Empty: not known.
+   * Initiator of the operation: the name in the caller's certificate, "NAME (token ID)",
+   * "event ID", or the caller's address if TLS is off. Empty if unknown.
    */
   'by'?: (string);
   /**
-   * Node whose peer ran it.
+   * Node whose peer ran the operation.
    */
   'coordinator'?: (string);
   /**
-   * When it was asked for.
+   * Time of the request, in Unix milliseconds.
    */
   'begun'?: (number | string | Long);
   /**
-   * When it had ended.
+   * Time at which the operation finished, in Unix milliseconds.
    */
   'ended'?: (number | string | Long);
   /**
-   * "done", "failed" or "cancelled": what is not done was undone, or never begun.
+   * "done", "failed" or "cancelled". A failed or cancelled operation was undone or never started.
    */
   'outcome'?: (string);
   /**
-   * Something of it is left to be undone or, where it is done, to be cleared up. It is tried again.
+   * True if steps remain to be undone or, after a successful operation, to be cleaned up. They are
+   * retried automatically.
    */
   'pending'?: (boolean);
   /**
-   * Node that undid or finished what the coordinator had left; empty: nothing was left.
+   * Node that undid or finished the steps that the coordinator left incomplete. Empty if there were
+   * none.
    */
   'endedBy'?: (string);
   /**
-   * covey's code of the error; empty where it is done.
+   * covey's error code. Empty if the operation succeeded.
    */
   'errorCode'?: (string);
   /**
-   * The error's message, 500 characters of it at most.
+   * The error message, truncated to 500 characters.
    */
   'errorMessage'?: (string);
   /**
-   * Where the app was before. Empty: it was new, or nothing was to change, or that was not found
-   * out.
+   * The app's master before the operation. Empty if the app was new, if nothing was to be changed,
+   * or if the master was not determined.
    */
   'fromMaster'?: (string);
   /**
-   * As `from_master`; empty too: it had none.
+   * The app's slave before the operation. Empty if it had none, and whenever `from_master` is
+   * empty.
    */
   'fromSlave'?: (string);
   /**
-   * Where the app was to be.
+   * The app's intended master after the operation.
    */
   'toMaster'?: (string);
   /**
-   * As `to_master`; empty too: none.
+   * The app's intended slave after the operation. Empty if there is none.
    */
   'toSlave'?: (string);
   /**
-   * Hash of the git commit that was to run.
+   * Hash of the git commit that the operation was to deploy.
    */
   'commit'?: (string);
   /**
-   * Consul's ModifyIndex of the record, as in Outcome; 0 where nothing was committed, and where the
-   * record has gone.
+   * Generation of the app's record, as in Outcome. 0 if nothing was committed or the record was
+   * deleted.
    */
   'generation'?: (number | string | Long);
   /**
-   * Of a migrate: the app whose data it is.
+   * For a migration, the name of the source app.
    */
   'source'?: (string);
   /**
-   * The new master took over from its replica.
+   * True if the operation was a failover, in which the new master started from its replicas.
    */
   'takeover'?: (boolean);
   /**
-   * What a command by the clock wrote last, 500 characters of it at most; empty where it failed.
+   * For a cron job, the last 500 characters of its output at most. Empty if the job failed.
    */
   'output'?: (string);
   /**
-   * For how long requests had to wait until it was done, in milliseconds; 0: they did not.
+   * Time for which requests were held, in milliseconds. 0 if they were not held.
    */
   'held'?: (number | string | Long);
 }
 
 /**
- * An operation that has ended. Times are unix milliseconds.
+ * A finished operation.
  */
 export interface PastOperation__Output {
   /**
-   * Name of the app; of a migrate, of the one that got the data.
+   * Name of the app. For a migration, this is the target app.
    */
   'app': (string);
   /**
-   * As in Plan, or "maintenance on" or "maintenance off", or "cron NAME": a command by the clock.
+   * Type of the operation, as in Plan. Other values include "update", "maintenance on",
+   * "maintenance off", and "cron NAME" for a cron job.
    */
   'operation': (string);
   /**
-   * Id of the request.
+   * Request ID of the operation.
    */
   'id': (string);
   /**
-   * Who asked: the name in the caller's certificate, "NAME (token ID)", or "event ID"; without
-   * certificates its address. Empty: not known.
+   * Initiator of the operation: the name in the caller's certificate, "NAME (token ID)",
+   * "event ID", or the caller's address if TLS is off. Empty if unknown.
    */
   'by': (string);
   /**
-   * Node whose peer ran it.
+   * Node whose peer ran the operation.
    */
   'coordinator': (string);
   /**
-   * When it was asked for.
+   * Time of the request, in Unix milliseconds.
    */
   'begun': (number);
   /**
-   * When it had ended.
+   * Time at which the operation finished, in Unix milliseconds.
    */
   'ended': (number);
   /**
-   * "done", "failed" or "cancelled": what is not done was undone, or never begun.
+   * "done", "failed" or "cancelled". A failed or cancelled operation was undone or never started.
    */
   'outcome': (string);
   /**
-   * Something of it is left to be undone or, where it is done, to be cleared up. It is tried again.
+   * True if steps remain to be undone or, after a successful operation, to be cleaned up. They are
+   * retried automatically.
    */
   'pending': (boolean);
   /**
-   * Node that undid or finished what the coordinator had left; empty: nothing was left.
+   * Node that undid or finished the steps that the coordinator left incomplete. Empty if there were
+   * none.
    */
   'endedBy': (string);
   /**
-   * covey's code of the error; empty where it is done.
+   * covey's error code. Empty if the operation succeeded.
    */
   'errorCode': (string);
   /**
-   * The error's message, 500 characters of it at most.
+   * The error message, truncated to 500 characters.
    */
   'errorMessage': (string);
   /**
-   * Where the app was before. Empty: it was new, or nothing was to change, or that was not found
-   * out.
+   * The app's master before the operation. Empty if the app was new, if nothing was to be changed,
+   * or if the master was not determined.
    */
   'fromMaster': (string);
   /**
-   * As `from_master`; empty too: it had none.
+   * The app's slave before the operation. Empty if it had none, and whenever `from_master` is
+   * empty.
    */
   'fromSlave': (string);
   /**
-   * Where the app was to be.
+   * The app's intended master after the operation.
    */
   'toMaster': (string);
   /**
-   * As `to_master`; empty too: none.
+   * The app's intended slave after the operation. Empty if there is none.
    */
   'toSlave': (string);
   /**
-   * Hash of the git commit that was to run.
+   * Hash of the git commit that the operation was to deploy.
    */
   'commit': (string);
   /**
-   * Consul's ModifyIndex of the record, as in Outcome; 0 where nothing was committed, and where the
-   * record has gone.
+   * Generation of the app's record, as in Outcome. 0 if nothing was committed or the record was
+   * deleted.
    */
   'generation': (number);
   /**
-   * Of a migrate: the app whose data it is.
+   * For a migration, the name of the source app.
    */
   'source': (string);
   /**
-   * The new master took over from its replica.
+   * True if the operation was a failover, in which the new master started from its replicas.
    */
   'takeover': (boolean);
   /**
-   * What a command by the clock wrote last, 500 characters of it at most; empty where it failed.
+   * For a cron job, the last 500 characters of its output at most. Empty if the job failed.
    */
   'output': (string);
   /**
-   * For how long requests had to wait until it was done, in milliseconds; 0: they did not.
+   * Time for which requests were held, in milliseconds. 0 if they were not held.
    */
   'held': (number);
 }

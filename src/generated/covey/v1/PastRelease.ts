@@ -2,48 +2,52 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A current or earlier release of an app.
+ */
 export interface PastRelease {
   /**
-   * What `to` of a RollbackRequest names it by.
+   * ID of the release, for use in `RollbackRequest.to`.
    */
   'deployId'?: (string);
   /**
-   * Unix milliseconds; 0 where its record has no readable date.
+   * Time of the deploy in Unix milliseconds. 0 if the release's record contains no valid date.
    */
   'deployedAt'?: (number | string | Long);
   /**
-   * Hash of its git commit.
+   * Hash of the release's git commit.
    */
   'commit'?: (string);
   /**
-   * Where it ran.
+   * Node that ran the release.
    */
   'master'?: (string);
   /**
-   * When another release took its place (unix milliseconds); 0: it is the present one.
+   * Time at which another release replaced this one, in Unix milliseconds. 0 for the current
+   * release.
    */
   'endedAt'?: (number | string | Long);
   /**
-   * Snapshots of what its volumes held when it ended.
+   * Snapshots of the app's volumes from the time when the release was replaced.
    */
   'snapshots'?: (string)[];
   /**
-   * Those of them that the app's master does not hold.
+   * The entries of `snapshots` that the app's master does not have.
    */
   'missing'?: (string)[];
   /**
-   * The app's master has all of its images. Else a rollback takes them from the node `images_from`;
-   * without one they are made anew.
+   * True if the app's master has all images of the release. Otherwise a rollback fetches them from
+   * `images_from`, or pulls and builds them again if that field is empty.
    */
   'hasImages'?: (boolean);
   /**
-   * The node on which it went on: the next one is the same release after a move. Empty: another
-   * took its place, or it runs.
+   * If the release ended with a move, the new master. The next entry is then the same release on
+   * that node. Empty if the release was replaced or is still running.
    */
   'movedTo'?: (string);
   /**
-   * The node that has those of its images that the app's master lacks. Empty: that has all, or no
-   * live node gives them.
+   * Node that has the images that are missing on the app's master. Empty if none are missing or no
+   * live node can provide them.
    */
   'imagesFrom'?: (string);
   /**
@@ -52,48 +56,52 @@ export interface PastRelease {
   'app'?: (string);
 }
 
+/**
+ * A current or earlier release of an app.
+ */
 export interface PastRelease__Output {
   /**
-   * What `to` of a RollbackRequest names it by.
+   * ID of the release, for use in `RollbackRequest.to`.
    */
   'deployId': (string);
   /**
-   * Unix milliseconds; 0 where its record has no readable date.
+   * Time of the deploy in Unix milliseconds. 0 if the release's record contains no valid date.
    */
   'deployedAt': (number);
   /**
-   * Hash of its git commit.
+   * Hash of the release's git commit.
    */
   'commit': (string);
   /**
-   * Where it ran.
+   * Node that ran the release.
    */
   'master': (string);
   /**
-   * When another release took its place (unix milliseconds); 0: it is the present one.
+   * Time at which another release replaced this one, in Unix milliseconds. 0 for the current
+   * release.
    */
   'endedAt': (number);
   /**
-   * Snapshots of what its volumes held when it ended.
+   * Snapshots of the app's volumes from the time when the release was replaced.
    */
   'snapshots': (string)[];
   /**
-   * Those of them that the app's master does not hold.
+   * The entries of `snapshots` that the app's master does not have.
    */
   'missing': (string)[];
   /**
-   * The app's master has all of its images. Else a rollback takes them from the node `images_from`;
-   * without one they are made anew.
+   * True if the app's master has all images of the release. Otherwise a rollback fetches them from
+   * `images_from`, or pulls and builds them again if that field is empty.
    */
   'hasImages': (boolean);
   /**
-   * The node on which it went on: the next one is the same release after a move. Empty: another
-   * took its place, or it runs.
+   * If the release ended with a move, the new master. The next entry is then the same release on
+   * that node. Empty if the release was replaced or is still running.
    */
   'movedTo': (string);
   /**
-   * The node that has those of its images that the app's master lacks. Empty: that has all, or no
-   * live node gives them.
+   * Node that has the images that are missing on the app's master. Empty if none are missing or no
+   * live node can provide them.
    */
   'imagesFrom': (string);
   /**

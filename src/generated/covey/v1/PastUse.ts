@@ -2,8 +2,8 @@
 
 
 /**
- * Numbers are one for each ten minutes, of which each is the highest that was seen. -1: nobody has
- * looked, or there is nothing to see.
+ * An app's resource usage history on one node. Each series contains the peak value of each
+ * ten-minute interval. -1 means that there is no data for the interval.
  */
 export interface PastUse {
   /**
@@ -11,22 +11,22 @@ export interface PastUse {
    */
   'node'?: (string);
   /**
-   * Percentages of one processor.
+   * CPU usage, as a percentage of one CPU.
    */
   'cpu'?: (number)[];
   /**
-   * Megabytes of memory.
+   * Memory usage, in megabytes.
    */
   'memoryMb'?: (number)[];
   /**
-   * How old the oldest copy of its data was on the slave, in seconds.
+   * Largest replication lag of the app's volumes, in seconds.
    */
   'lagS'?: (number)[];
 }
 
 /**
- * Numbers are one for each ten minutes, of which each is the highest that was seen. -1: nobody has
- * looked, or there is nothing to see.
+ * An app's resource usage history on one node. Each series contains the peak value of each
+ * ten-minute interval. -1 means that there is no data for the interval.
  */
 export interface PastUse__Output {
   /**
@@ -34,15 +34,15 @@ export interface PastUse__Output {
    */
   'node': (string);
   /**
-   * Percentages of one processor.
+   * CPU usage, as a percentage of one CPU.
    */
   'cpu': (number)[];
   /**
-   * Megabytes of memory.
+   * Memory usage, in megabytes.
    */
   'memoryMb': (number)[];
   /**
-   * How old the oldest copy of its data was on the slave, in seconds.
+   * Largest replication lag of the app's volumes, in seconds.
    */
   'lagS': (number)[];
 }

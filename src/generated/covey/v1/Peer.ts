@@ -51,20 +51,20 @@ import type { TrafficRequest as _covey_v1_TrafficRequest, TrafficRequest__Output
 import type { TryBackupRequest as _covey_v1_TryBackupRequest, TryBackupRequest__Output as _covey_v1_TryBackupRequest__Output } from '../../covey/v1/TryBackupRequest.ts';
 
 /**
- * What nodes ask of each other. Only certificates with the role "peer" may call it.
+ * The internal API between nodes. Only certificates with the role "peer" may call it.
  */
 export interface PeerClient extends grpc.Client {
   /**
-   * Answers once this node serves the record of the app at that generation or
-   * a later one, or has quarantined it.
+   * Waits until this node serves the app's record at the specified generation or a later one, or
+   * has quarantined it.
    */
   AwaitGeneration(argument: _covey_v1_GenerationRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   AwaitGeneration(argument: _covey_v1_GenerationRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   AwaitGeneration(argument: _covey_v1_GenerationRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   AwaitGeneration(argument: _covey_v1_GenerationRequest, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Answers once this node serves the record of the app at that generation or
-   * a later one, or has quarantined it.
+   * Waits until this node serves the app's record at the specified generation or a later one, or
+   * has quarantined it.
    */
   awaitGeneration(argument: _covey_v1_GenerationRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   awaitGeneration(argument: _covey_v1_GenerationRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
@@ -72,55 +72,53 @@ export interface PeerClient extends grpc.Client {
   awaitGeneration(argument: _covey_v1_GenerationRequest, callback: grpc.requestCallback<_covey_v1_GenerationReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The certificates that this node's Caddy keeps of some hosts, with their
-   * keys; of a host without one nothing comes. Error: FAILED_PRECONDITION
-   * without TLS.
+   * Streams the certificates and private keys that this node's Caddy has for the specified hosts.
+   * Hosts without a certificate are skipped. Fails with FAILED_PRECONDITION if TLS is off.
    */
   Certificates(argument: _covey_v1_CertificatesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_SiteCertificate__Output>;
   Certificates(argument: _covey_v1_CertificatesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_SiteCertificate__Output>;
   /**
-   * The certificates that this node's Caddy keeps of some hosts, with their
-   * keys; of a host without one nothing comes. Error: FAILED_PRECONDITION
-   * without TLS.
+   * Streams the certificates and private keys that this node's Caddy has for the specified hosts.
+   * Hosts without a certificate are skipped. Fails with FAILED_PRECONDITION if TLS is off.
    */
   certificates(argument: _covey_v1_CertificatesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_SiteCertificate__Output>;
   certificates(argument: _covey_v1_CertificatesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_SiteCertificate__Output>;
   
   /**
-   * As Cluster.Exec, in a container on this node.
+   * Like Cluster.Exec, in a container on this node.
    */
   ContainerExec(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   ContainerExec(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   /**
-   * As Cluster.Exec, in a container on this node.
+   * Like Cluster.Exec, in a container on this node.
    */
   containerExec(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   containerExec(options?: grpc.CallOptions): grpc.ClientDuplexStream<_covey_v1_ExecInput, _covey_v1_ExecOutput__Output>;
   
   /**
-   * As Cluster.Logs, of the containers on this node. With `follow` it ends once this node is no
-   * longer the app's master, or where `node` names this one once it runs nothing of the app, and
-   * what was written here has been sent.
+   * Like Cluster.Logs, for the containers on this node. With `follow`, the stream sends the
+   * remaining lines and finishes when this node is no longer the app's master. If `node` names this
+   * node, it finishes when the node no longer runs any services of the app.
    */
   ContainerLogs(argument: _covey_v1_LogsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   ContainerLogs(argument: _covey_v1_LogsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   /**
-   * As Cluster.Logs, of the containers on this node. With `follow` it ends once this node is no
-   * longer the app's master, or where `node` names this one once it runs nothing of the app, and
-   * what was written here has been sent.
+   * Like Cluster.Logs, for the containers on this node. With `follow`, the stream sends the
+   * remaining lines and finishes when this node is no longer the app's master. If `node` names this
+   * node, it finishes when the node no longer runs any services of the app.
    */
   containerLogs(argument: _covey_v1_LogsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   containerLogs(argument: _covey_v1_LogsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_LogsEvent__Output>;
   
   /**
-   * As Cluster.Doctor, of this node; the request is not looked at.
+   * Like Cluster.Doctor, for this node. The request's fields are ignored.
    */
   Doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   Doctor(argument: _covey_v1_DoctorRequest, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   /**
-   * As Cluster.Doctor, of this node; the request is not looked at.
+   * Like Cluster.Doctor, for this node. The request's fields are ignored.
    */
   doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   doctor(argument: _covey_v1_DoctorRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
@@ -128,18 +126,18 @@ export interface PeerClient extends grpc.Client {
   doctor(argument: _covey_v1_DoctorRequest, callback: grpc.requestCallback<_covey_v1_DoctorReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * This node's Consul takes a node that has left off its list of members, unless that one is alive
-   * there. To be asked until the node is not listed any more: Consul passes over what it has heard
-   * too late.
+   * Removes a node that has left from the member list of this node's Consul agent, unless the agent
+   * lists it as alive. Consul ignores a removal that arrives too late, so the caller must repeat
+   * the call until the node is no longer listed.
    */
   Forget(argument: _covey_v1_ForgetRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   Forget(argument: _covey_v1_ForgetRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   Forget(argument: _covey_v1_ForgetRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   Forget(argument: _covey_v1_ForgetRequest, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   /**
-   * This node's Consul takes a node that has left off its list of members, unless that one is alive
-   * there. To be asked until the node is not listed any more: Consul passes over what it has heard
-   * too late.
+   * Removes a node that has left from the member list of this node's Consul agent, unless the agent
+   * lists it as alive. Consul ignores a removal that arrives too late, so the caller must repeat
+   * the call until the node is no longer listed.
    */
   forget(argument: _covey_v1_ForgetRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   forget(argument: _covey_v1_ForgetRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
@@ -147,14 +145,14 @@ export interface PeerClient extends grpc.Client {
   forget(argument: _covey_v1_ForgetRequest, callback: grpc.requestCallback<_covey_v1_ForgetReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * One message of the gossip between nodes, and its answer: docs/design/gossip.md.
+   * Exchanges one gossip message and its reply. See docs/design/gossip.md.
    */
   Gossip(argument: _covey_v1_GossipRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   Gossip(argument: _covey_v1_GossipRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   Gossip(argument: _covey_v1_GossipRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   Gossip(argument: _covey_v1_GossipRequest, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   /**
-   * One message of the gossip between nodes, and its answer: docs/design/gossip.md.
+   * Exchanges one gossip message and its reply. See docs/design/gossip.md.
    */
   gossip(argument: _covey_v1_GossipRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   gossip(argument: _covey_v1_GossipRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
@@ -162,14 +160,14 @@ export interface PeerClient extends grpc.Client {
   gossip(argument: _covey_v1_GossipRequest, callback: grpc.requestCallback<_covey_v1_GossipReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Version, name and time; the cheapest question.
+   * Returns this node's name, version and time. This is the cheapest call to a peer.
    */
   Hello(argument: _covey_v1_HelloRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   Hello(argument: _covey_v1_HelloRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   Hello(argument: _covey_v1_HelloRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   Hello(argument: _covey_v1_HelloRequest, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   /**
-   * Version, name and time; the cheapest question.
+   * Returns this node's name, version and time. This is the cheapest call to a peer.
    */
   hello(argument: _covey_v1_HelloRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   hello(argument: _covey_v1_HelloRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
@@ -177,18 +175,20 @@ export interface PeerClient extends grpc.Client {
   hello(argument: _covey_v1_HelloRequest, callback: grpc.requestCallback<_covey_v1_HelloReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The root that the internal certificates of all nodes end in, with its key.
-   * Errors: NOT_FOUND where this node has another one, FAILED_PRECONDITION
-   * without TLS.
+   * Returns the root certificate and private key of the cluster's internal CA. Errors:
+   * 
+   * - NOT_FOUND: this node has a different root.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   InternalRoot(argument: _covey_v1_InternalRootRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   InternalRoot(argument: _covey_v1_InternalRootRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   InternalRoot(argument: _covey_v1_InternalRootRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   InternalRoot(argument: _covey_v1_InternalRootRequest, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The root that the internal certificates of all nodes end in, with its key.
-   * Errors: NOT_FOUND where this node has another one, FAILED_PRECONDITION
-   * without TLS.
+   * Returns the root certificate and private key of the cluster's internal CA. Errors:
+   * 
+   * - NOT_FOUND: this node has a different root.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   internalRoot(argument: _covey_v1_InternalRootRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   internalRoot(argument: _covey_v1_InternalRootRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
@@ -196,16 +196,16 @@ export interface PeerClient extends grpc.Client {
   internalRoot(argument: _covey_v1_InternalRootRequest, callback: grpc.requestCallback<_covey_v1_InternalRootReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * As Cluster.Leave, of this node; `node` is not looked at. Cluster.Leave has looked whether it
-   * may.
+   * Like Cluster.Leave, for this node. `node` is ignored. The preconditions are checked by
+   * Cluster.Leave and not by this call.
    */
   Leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   Leave(argument: _covey_v1_LeaveRequest, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   /**
-   * As Cluster.Leave, of this node; `node` is not looked at. Cluster.Leave has looked whether it
-   * may.
+   * Like Cluster.Leave, for this node. `node` is ignored. The preconditions are checked by
+   * Cluster.Leave and not by this call.
    */
   leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   leave(argument: _covey_v1_LeaveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
@@ -213,27 +213,27 @@ export interface PeerClient extends grpc.Client {
   leave(argument: _covey_v1_LeaveRequest, callback: grpc.requestCallback<_covey_v1_LeaveReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Brings the volumes of a backup here, as snapshots that are put aside. NOT_FOUND: there is no
-   * such backup.
+   * Downloads the volumes of a backup to this node, as safety snapshots. Fails with NOT_FOUND if
+   * the backup does not exist.
    */
   LoadBackup(argument: _covey_v1_LoadBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   LoadBackup(argument: _covey_v1_LoadBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   /**
-   * Brings the volumes of a backup here, as snapshots that are put aside. NOT_FOUND: there is no
-   * such backup.
+   * Downloads the volumes of a backup to this node, as safety snapshots. Fails with NOT_FOUND if
+   * the backup does not exist.
    */
   loadBackup(argument: _covey_v1_LoadBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   loadBackup(argument: _covey_v1_LoadBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   
   /**
-   * What this node knows of itself.
+   * Returns this node's own state.
    */
   Observe(argument: _covey_v1_ObserveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   Observe(argument: _covey_v1_ObserveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   Observe(argument: _covey_v1_ObserveRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   Observe(argument: _covey_v1_ObserveRequest, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   /**
-   * What this node knows of itself.
+   * Returns this node's own state.
    */
   observe(argument: _covey_v1_ObserveRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   observe(argument: _covey_v1_ObserveRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
@@ -241,14 +241,16 @@ export interface PeerClient extends grpc.Client {
   observe(argument: _covey_v1_ObserveRequest, callback: grpc.requestCallback<_covey_v1_NodeStatus__Output>): grpc.ClientUnaryCall;
   
   /**
-   * As Cluster.Outdated, of an app whose master this node is; of any other nothing.
+   * Like Cluster.Outdated, for an app whose master is this node. The response is empty for other
+   * apps.
    */
   Outdated(argument: _covey_v1_NodeOutdatedRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_NodeOutdatedRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_NodeOutdatedRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   Outdated(argument: _covey_v1_NodeOutdatedRequest, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   /**
-   * As Cluster.Outdated, of an app whose master this node is; of any other nothing.
+   * Like Cluster.Outdated, for an app whose master is this node. The response is empty for other
+   * apps.
    */
   outdated(argument: _covey_v1_NodeOutdatedRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   outdated(argument: _covey_v1_NodeOutdatedRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
@@ -256,40 +258,40 @@ export interface PeerClient extends grpc.Client {
   outdated(argument: _covey_v1_NodeOutdatedRequest, callback: grpc.requestCallback<_covey_v1_OutdatedReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Commits that were pushed to the cluster, for a node that lacks them, as a pack of git. Error:
-   * NOT_FOUND.
+   * Streams commits that were uploaded with Cluster.Push, as a git pack. Fails with NOT_FOUND if
+   * this node does not have them.
    */
   Pushed(argument: _covey_v1_PushedRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_PushedChunk__Output>;
   Pushed(argument: _covey_v1_PushedRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_PushedChunk__Output>;
   /**
-   * Commits that were pushed to the cluster, for a node that lacks them, as a pack of git. Error:
-   * NOT_FOUND.
+   * Streams commits that were uploaded with Cluster.Push, as a git pack. Fails with NOT_FOUND if
+   * this node does not have them.
    */
   pushed(argument: _covey_v1_PushedRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_PushedChunk__Output>;
   pushed(argument: _covey_v1_PushedRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_PushedChunk__Output>;
   
   /**
-   * A release that this node has, for a node that takes it from here instead
-   * of from git. Error: NOT_FOUND.
+   * Streams a release from this node to a node that fetches it from here instead of from git. Fails
+   * with NOT_FOUND if this node does not have the release.
    */
   Release(argument: _covey_v1_ReleaseRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_ReleaseChunk__Output>;
   Release(argument: _covey_v1_ReleaseRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_ReleaseChunk__Output>;
   /**
-   * A release that this node has, for a node that takes it from here instead
-   * of from git. Error: NOT_FOUND.
+   * Streams a release from this node to a node that fetches it from here instead of from git. Fails
+   * with NOT_FOUND if this node does not have the release.
    */
   release(argument: _covey_v1_ReleaseRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_ReleaseChunk__Output>;
   release(argument: _covey_v1_ReleaseRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_ReleaseChunk__Output>;
   
   /**
-   * As Cluster.Render, of this node; `node` is not looked at.
+   * Like Cluster.Render, for this node. `node` is ignored.
    */
   Render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   Render(argument: _covey_v1_RenderRequest, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   /**
-   * As Cluster.Render, of this node; `node` is not looked at.
+   * Like Cluster.Render, for this node. `node` is ignored.
    */
   render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   render(argument: _covey_v1_RenderRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
@@ -297,14 +299,16 @@ export interface PeerClient extends grpc.Client {
   render(argument: _covey_v1_RenderRequest, callback: grpc.requestCallback<_covey_v1_RenderReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * What a purge would remove on this node, of one app's volumes or of all. Removes nothing.
+   * Returns the snapshots that a purge would remove on this node, for one app or for all apps. The
+   * call removes nothing.
    */
   Retention(argument: _covey_v1_RetentionRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   Retention(argument: _covey_v1_RetentionRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   Retention(argument: _covey_v1_RetentionRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   Retention(argument: _covey_v1_RetentionRequest, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   /**
-   * What a purge would remove on this node, of one app's volumes or of all. Removes nothing.
+   * Returns the snapshots that a purge would remove on this node, for one app or for all apps. The
+   * call removes nothing.
    */
   retention(argument: _covey_v1_RetentionRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   retention(argument: _covey_v1_RetentionRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
@@ -312,40 +316,48 @@ export interface PeerClient extends grpc.Client {
   retention(argument: _covey_v1_RetentionRequest, callback: grpc.requestCallback<_covey_v1_RetentionReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Runs one step of a plan on this node. Running it twice does no harm.
+   * Runs one step of a plan on this node. The call is idempotent.
    */
   RunStep(argument: _covey_v1_StepRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   RunStep(argument: _covey_v1_StepRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   /**
-   * Runs one step of a plan on this node. Running it twice does no harm.
+   * Runs one step of a plan on this node. The call is idempotent.
    */
   runStep(argument: _covey_v1_StepRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   runStep(argument: _covey_v1_StepRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   
   /**
-   * Sends these snapshots of an app to the store of backups, with its record, release, secrets and
-   * certificates. One after the other; a caller that goes ends it, and the next one goes on there.
+   * Uploads snapshots of an app to the backup store, together with its record, release, secrets and
+   * certificates. Uploads run one at a time. If the caller disconnects, the upload stops, and the
+   * next call resumes it.
    */
   SaveBackup(argument: _covey_v1_SaveBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   SaveBackup(argument: _covey_v1_SaveBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   /**
-   * Sends these snapshots of an app to the store of backups, with its record, release, secrets and
-   * certificates. One after the other; a caller that goes ends it, and the next one goes on there.
+   * Uploads snapshots of an app to the backup store, together with its record, release, secrets and
+   * certificates. Uploads run one at a time. If the caller disconnects, the upload stops, and the
+   * next call resumes it.
    */
   saveBackup(argument: _covey_v1_SaveBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   saveBackup(argument: _covey_v1_SaveBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   
   /**
-   * The key of the cluster's secrets. Errors: NOT_FOUND where this node has it not,
-   * FAILED_PRECONDITION without TLS.
+   * Returns the key that encrypts the cluster's secrets, or makes this node fetch it from another
+   * node. Errors:
+   * 
+   * - NOT_FOUND: this node does not have the key.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   SecretKey(argument: _covey_v1_SecretKeyRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   SecretKey(argument: _covey_v1_SecretKeyRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   SecretKey(argument: _covey_v1_SecretKeyRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   SecretKey(argument: _covey_v1_SecretKeyRequest, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The key of the cluster's secrets. Errors: NOT_FOUND where this node has it not,
-   * FAILED_PRECONDITION without TLS.
+   * Returns the key that encrypts the cluster's secrets, or makes this node fetch it from another
+   * node. Errors:
+   * 
+   * - NOT_FOUND: this node does not have the key.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   secretKey(argument: _covey_v1_SecretKeyRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   secretKey(argument: _covey_v1_SecretKeyRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
@@ -353,14 +365,14 @@ export interface PeerClient extends grpc.Client {
   secretKey(argument: _covey_v1_SecretKeyRequest, callback: grpc.requestCallback<_covey_v1_SecretKeyReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * The snapshots that this node has of an app's volumes.
+   * Lists the snapshots of an app's volumes on this node.
    */
   Snapshots(argument: _covey_v1_NodeSnapshotsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_NodeSnapshotsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_NodeSnapshotsRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   Snapshots(argument: _covey_v1_NodeSnapshotsRequest, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   /**
-   * The snapshots that this node has of an app's volumes.
+   * Lists the snapshots of an app's volumes on this node.
    */
   snapshots(argument: _covey_v1_NodeSnapshotsRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   snapshots(argument: _covey_v1_NodeSnapshotsRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
@@ -368,25 +380,25 @@ export interface PeerClient extends grpc.Client {
   snapshots(argument: _covey_v1_NodeSnapshotsRequest, callback: grpc.requestCallback<_covey_v1_NodeSnapshotsReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * As Cluster.Steps, of an operation that this node coordinates, or did.
+   * Like Cluster.Steps, for an operation that this node coordinates or coordinated.
    */
   Steps(argument: _covey_v1_StepsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   Steps(argument: _covey_v1_StepsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   /**
-   * As Cluster.Steps, of an operation that this node coordinates, or did.
+   * Like Cluster.Steps, for an operation that this node coordinates or coordinated.
    */
   steps(argument: _covey_v1_StepsRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   steps(argument: _covey_v1_StepsRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_Progress__Output>;
   
   /**
-   * As Cluster.Traffic, of this node alone; of an app that it does not know nothing.
+   * Like Cluster.Traffic, for this node only. The response is empty for an unknown app.
    */
   Traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   Traffic(argument: _covey_v1_TrafficRequest, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   /**
-   * As Cluster.Traffic, of this node alone; of an app that it does not know nothing.
+   * Like Cluster.Traffic, for this node only. The response is empty for an unknown app.
    */
   traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   traffic(argument: _covey_v1_TrafficRequest, metadata: grpc.Metadata, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
@@ -394,38 +406,42 @@ export interface PeerClient extends grpc.Client {
   traffic(argument: _covey_v1_TrafficRequest, callback: grpc.requestCallback<_covey_v1_TrafficReply__Output>): grpc.ClientUnaryCall;
   
   /**
-   * Restores a backup into a copy of the app that nobody reaches, waits until that answers, and
-   * removes it. FAILED_PRECONDITION: there is no room for it here. NOT_FOUND: there is no such
-   * backup, or no node gives an image.
+   * Runs a test restore on this node: restores a backup into an isolated copy of the app, waits
+   * until the copy responds, and removes it. Errors:
+   * 
+   * - FAILED_PRECONDITION: this node does not have enough free space.
+   * - NOT_FOUND: the backup does not exist, or no node can provide one of its images.
    */
   TryBackup(argument: _covey_v1_TryBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   TryBackup(argument: _covey_v1_TryBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   /**
-   * Restores a backup into a copy of the app that nobody reaches, waits until that answers, and
-   * removes it. FAILED_PRECONDITION: there is no room for it here. NOT_FOUND: there is no such
-   * backup, or no node gives an image.
+   * Runs a test restore on this node: restores a backup into an isolated copy of the app, waits
+   * until the copy responds, and removes it. Errors:
+   * 
+   * - FAILED_PRECONDITION: this node does not have enough free space.
+   * - NOT_FOUND: the backup does not exist, or no node can provide one of its images.
    */
   tryBackup(argument: _covey_v1_TryBackupRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   tryBackup(argument: _covey_v1_TryBackupRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   
   /**
-   * Undoes one step, whether it had finished, had begun or had never run.
+   * Undoes one step, regardless of whether it finished, was interrupted or never started.
    */
   UndoStep(argument: _covey_v1_StepRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   UndoStep(argument: _covey_v1_StepRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   /**
-   * Undoes one step, whether it had finished, had begun or had never run.
+   * Undoes one step, regardless of whether it finished, was interrupted or never started.
    */
   undoStep(argument: _covey_v1_StepRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   undoStep(argument: _covey_v1_StepRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_StepEvent__Output>;
   
   /**
-   * As Cluster.Files, on this node. The volume goes by its full name.
+   * Like Cluster.Files, on this node. The request must contain the volume's full name.
    */
   VolumeFiles(argument: _covey_v1_FilesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   VolumeFiles(argument: _covey_v1_FilesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   /**
-   * As Cluster.Files, on this node. The volume goes by its full name.
+   * Like Cluster.Files, on this node. The request must contain the volume's full name.
    */
   volumeFiles(argument: _covey_v1_FilesRequest, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
   volumeFiles(argument: _covey_v1_FilesRequest, options?: grpc.CallOptions): grpc.ClientReadableStream<_covey_v1_FilesEvent__Output>;
@@ -433,153 +449,161 @@ export interface PeerClient extends grpc.Client {
 }
 
 /**
- * What nodes ask of each other. Only certificates with the role "peer" may call it.
+ * The internal API between nodes. Only certificates with the role "peer" may call it.
  */
 export interface PeerHandlers extends grpc.UntypedServiceImplementation {
   /**
-   * Answers once this node serves the record of the app at that generation or
-   * a later one, or has quarantined it.
+   * Waits until this node serves the app's record at the specified generation or a later one, or
+   * has quarantined it.
    */
   AwaitGeneration: grpc.handleUnaryCall<_covey_v1_GenerationRequest__Output, _covey_v1_GenerationReply>;
   
   /**
-   * The certificates that this node's Caddy keeps of some hosts, with their
-   * keys; of a host without one nothing comes. Error: FAILED_PRECONDITION
-   * without TLS.
+   * Streams the certificates and private keys that this node's Caddy has for the specified hosts.
+   * Hosts without a certificate are skipped. Fails with FAILED_PRECONDITION if TLS is off.
    */
   Certificates: grpc.handleServerStreamingCall<_covey_v1_CertificatesRequest__Output, _covey_v1_SiteCertificate>;
   
   /**
-   * As Cluster.Exec, in a container on this node.
+   * Like Cluster.Exec, in a container on this node.
    */
   ContainerExec: grpc.handleBidiStreamingCall<_covey_v1_ExecInput__Output, _covey_v1_ExecOutput>;
   
   /**
-   * As Cluster.Logs, of the containers on this node. With `follow` it ends once this node is no
-   * longer the app's master, or where `node` names this one once it runs nothing of the app, and
-   * what was written here has been sent.
+   * Like Cluster.Logs, for the containers on this node. With `follow`, the stream sends the
+   * remaining lines and finishes when this node is no longer the app's master. If `node` names this
+   * node, it finishes when the node no longer runs any services of the app.
    */
   ContainerLogs: grpc.handleServerStreamingCall<_covey_v1_LogsRequest__Output, _covey_v1_LogsEvent>;
   
   /**
-   * As Cluster.Doctor, of this node; the request is not looked at.
+   * Like Cluster.Doctor, for this node. The request's fields are ignored.
    */
   Doctor: grpc.handleUnaryCall<_covey_v1_DoctorRequest__Output, _covey_v1_DoctorReply>;
   
   /**
-   * This node's Consul takes a node that has left off its list of members, unless that one is alive
-   * there. To be asked until the node is not listed any more: Consul passes over what it has heard
-   * too late.
+   * Removes a node that has left from the member list of this node's Consul agent, unless the agent
+   * lists it as alive. Consul ignores a removal that arrives too late, so the caller must repeat
+   * the call until the node is no longer listed.
    */
   Forget: grpc.handleUnaryCall<_covey_v1_ForgetRequest__Output, _covey_v1_ForgetReply>;
   
   /**
-   * One message of the gossip between nodes, and its answer: docs/design/gossip.md.
+   * Exchanges one gossip message and its reply. See docs/design/gossip.md.
    */
   Gossip: grpc.handleUnaryCall<_covey_v1_GossipRequest__Output, _covey_v1_GossipReply>;
   
   /**
-   * Version, name and time; the cheapest question.
+   * Returns this node's name, version and time. This is the cheapest call to a peer.
    */
   Hello: grpc.handleUnaryCall<_covey_v1_HelloRequest__Output, _covey_v1_HelloReply>;
   
   /**
-   * The root that the internal certificates of all nodes end in, with its key.
-   * Errors: NOT_FOUND where this node has another one, FAILED_PRECONDITION
-   * without TLS.
+   * Returns the root certificate and private key of the cluster's internal CA. Errors:
+   * 
+   * - NOT_FOUND: this node has a different root.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   InternalRoot: grpc.handleUnaryCall<_covey_v1_InternalRootRequest__Output, _covey_v1_InternalRootReply>;
   
   /**
-   * As Cluster.Leave, of this node; `node` is not looked at. Cluster.Leave has looked whether it
-   * may.
+   * Like Cluster.Leave, for this node. `node` is ignored. The preconditions are checked by
+   * Cluster.Leave and not by this call.
    */
   Leave: grpc.handleUnaryCall<_covey_v1_LeaveRequest__Output, _covey_v1_LeaveReply>;
   
   /**
-   * Brings the volumes of a backup here, as snapshots that are put aside. NOT_FOUND: there is no
-   * such backup.
+   * Downloads the volumes of a backup to this node, as safety snapshots. Fails with NOT_FOUND if
+   * the backup does not exist.
    */
   LoadBackup: grpc.handleServerStreamingCall<_covey_v1_LoadBackupRequest__Output, _covey_v1_StepEvent>;
   
   /**
-   * What this node knows of itself.
+   * Returns this node's own state.
    */
   Observe: grpc.handleUnaryCall<_covey_v1_ObserveRequest__Output, _covey_v1_NodeStatus>;
   
   /**
-   * As Cluster.Outdated, of an app whose master this node is; of any other nothing.
+   * Like Cluster.Outdated, for an app whose master is this node. The response is empty for other
+   * apps.
    */
   Outdated: grpc.handleUnaryCall<_covey_v1_NodeOutdatedRequest__Output, _covey_v1_OutdatedReply>;
   
   /**
-   * Commits that were pushed to the cluster, for a node that lacks them, as a pack of git. Error:
-   * NOT_FOUND.
+   * Streams commits that were uploaded with Cluster.Push, as a git pack. Fails with NOT_FOUND if
+   * this node does not have them.
    */
   Pushed: grpc.handleServerStreamingCall<_covey_v1_PushedRequest__Output, _covey_v1_PushedChunk>;
   
   /**
-   * A release that this node has, for a node that takes it from here instead
-   * of from git. Error: NOT_FOUND.
+   * Streams a release from this node to a node that fetches it from here instead of from git. Fails
+   * with NOT_FOUND if this node does not have the release.
    */
   Release: grpc.handleServerStreamingCall<_covey_v1_ReleaseRequest__Output, _covey_v1_ReleaseChunk>;
   
   /**
-   * As Cluster.Render, of this node; `node` is not looked at.
+   * Like Cluster.Render, for this node. `node` is ignored.
    */
   Render: grpc.handleUnaryCall<_covey_v1_RenderRequest__Output, _covey_v1_RenderReply>;
   
   /**
-   * What a purge would remove on this node, of one app's volumes or of all. Removes nothing.
+   * Returns the snapshots that a purge would remove on this node, for one app or for all apps. The
+   * call removes nothing.
    */
   Retention: grpc.handleUnaryCall<_covey_v1_RetentionRequest__Output, _covey_v1_RetentionReply>;
   
   /**
-   * Runs one step of a plan on this node. Running it twice does no harm.
+   * Runs one step of a plan on this node. The call is idempotent.
    */
   RunStep: grpc.handleServerStreamingCall<_covey_v1_StepRequest__Output, _covey_v1_StepEvent>;
   
   /**
-   * Sends these snapshots of an app to the store of backups, with its record, release, secrets and
-   * certificates. One after the other; a caller that goes ends it, and the next one goes on there.
+   * Uploads snapshots of an app to the backup store, together with its record, release, secrets and
+   * certificates. Uploads run one at a time. If the caller disconnects, the upload stops, and the
+   * next call resumes it.
    */
   SaveBackup: grpc.handleServerStreamingCall<_covey_v1_SaveBackupRequest__Output, _covey_v1_StepEvent>;
   
   /**
-   * The key of the cluster's secrets. Errors: NOT_FOUND where this node has it not,
-   * FAILED_PRECONDITION without TLS.
+   * Returns the key that encrypts the cluster's secrets, or makes this node fetch it from another
+   * node. Errors:
+   * 
+   * - NOT_FOUND: this node does not have the key.
+   * - FAILED_PRECONDITION: TLS is off.
    */
   SecretKey: grpc.handleUnaryCall<_covey_v1_SecretKeyRequest__Output, _covey_v1_SecretKeyReply>;
   
   /**
-   * The snapshots that this node has of an app's volumes.
+   * Lists the snapshots of an app's volumes on this node.
    */
   Snapshots: grpc.handleUnaryCall<_covey_v1_NodeSnapshotsRequest__Output, _covey_v1_NodeSnapshotsReply>;
   
   /**
-   * As Cluster.Steps, of an operation that this node coordinates, or did.
+   * Like Cluster.Steps, for an operation that this node coordinates or coordinated.
    */
   Steps: grpc.handleServerStreamingCall<_covey_v1_StepsRequest__Output, _covey_v1_Progress>;
   
   /**
-   * As Cluster.Traffic, of this node alone; of an app that it does not know nothing.
+   * Like Cluster.Traffic, for this node only. The response is empty for an unknown app.
    */
   Traffic: grpc.handleUnaryCall<_covey_v1_TrafficRequest__Output, _covey_v1_TrafficReply>;
   
   /**
-   * Restores a backup into a copy of the app that nobody reaches, waits until that answers, and
-   * removes it. FAILED_PRECONDITION: there is no room for it here. NOT_FOUND: there is no such
-   * backup, or no node gives an image.
+   * Runs a test restore on this node: restores a backup into an isolated copy of the app, waits
+   * until the copy responds, and removes it. Errors:
+   * 
+   * - FAILED_PRECONDITION: this node does not have enough free space.
+   * - NOT_FOUND: the backup does not exist, or no node can provide one of its images.
    */
   TryBackup: grpc.handleServerStreamingCall<_covey_v1_TryBackupRequest__Output, _covey_v1_StepEvent>;
   
   /**
-   * Undoes one step, whether it had finished, had begun or had never run.
+   * Undoes one step, regardless of whether it finished, was interrupted or never started.
    */
   UndoStep: grpc.handleServerStreamingCall<_covey_v1_StepRequest__Output, _covey_v1_StepEvent>;
   
   /**
-   * As Cluster.Files, on this node. The volume goes by its full name.
+   * Like Cluster.Files, on this node. The request must contain the volume's full name.
    */
   VolumeFiles: grpc.handleServerStreamingCall<_covey_v1_FilesRequest__Output, _covey_v1_FilesEvent>;
   

@@ -5,7 +5,7 @@ import type { Expected as _covey_v1_Expected, Expected__Output as _covey_v1_Expe
 import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 /**
- * What an operation will do, in order.
+ * The steps that an operation will run.
  */
 export interface Plan {
   /**
@@ -13,11 +13,12 @@ export interface Plan {
    */
   'app'?: (string);
   /**
-   * "deploy", "destroy", "snapshot", "restore", "clone", "migrate" or "rollback".
+   * Type of the operation: "deploy", "destroy", "snapshot", "restore", "clone", "migrate",
+   * "rollback", or "prove" for a test restore.
    */
   'operation'?: (string);
   /**
-   * In the order in which they begin.
+   * The steps, in the order in which they start.
    */
   'steps'?: (_covey_v1_PlanStep)[];
   /**
@@ -25,19 +26,21 @@ export interface Plan {
    */
   'warnings'?: (string)[];
   /**
-   * Of a restore: the snapshots that are put in place, to ask for just these.
+   * For a restore, the snapshots that will be restored. Pass them in `RestoreRequest.snapshots` to
+   * restore exactly these.
    */
   'snapshots'?: (string)[];
   /**
-   * Of a rollback: deploy id of the release that it goes back to, to ask for just this one.
+   * For a rollback, the deploy ID of the release to roll back to. Pass it in `RollbackRequest.to`
+   * to select exactly this release.
    */
   'target'?: (string);
   /**
-   * Of a rollback: deploy id of the release that runs, which the plan is made for.
+   * For a rollback, the deploy ID of the release that was running when the plan was computed.
    */
   'from'?: (string);
   /**
-   * Of a move that is only planned.
+   * Estimated cost of a move. It is set only if the request has `plan_only`.
    */
   'expected'?: (_covey_v1_Expected | null);
   /**
@@ -48,7 +51,7 @@ export interface Plan {
 }
 
 /**
- * What an operation will do, in order.
+ * The steps that an operation will run.
  */
 export interface Plan__Output {
   /**
@@ -56,11 +59,12 @@ export interface Plan__Output {
    */
   'app': (string);
   /**
-   * "deploy", "destroy", "snapshot", "restore", "clone", "migrate" or "rollback".
+   * Type of the operation: "deploy", "destroy", "snapshot", "restore", "clone", "migrate",
+   * "rollback", or "prove" for a test restore.
    */
   'operation': (string);
   /**
-   * In the order in which they begin.
+   * The steps, in the order in which they start.
    */
   'steps': (_covey_v1_PlanStep__Output)[];
   /**
@@ -68,19 +72,21 @@ export interface Plan__Output {
    */
   'warnings': (string)[];
   /**
-   * Of a restore: the snapshots that are put in place, to ask for just these.
+   * For a restore, the snapshots that will be restored. Pass them in `RestoreRequest.snapshots` to
+   * restore exactly these.
    */
   'snapshots': (string)[];
   /**
-   * Of a rollback: deploy id of the release that it goes back to, to ask for just this one.
+   * For a rollback, the deploy ID of the release to roll back to. Pass it in `RollbackRequest.to`
+   * to select exactly this release.
    */
   'target': (string);
   /**
-   * Of a rollback: deploy id of the release that runs, which the plan is made for.
+   * For a rollback, the deploy ID of the release that was running when the plan was computed.
    */
   'from': (string);
   /**
-   * Of a move that is only planned.
+   * Estimated cost of a move. It is set only if the request has `plan_only`.
    */
   'expected': (_covey_v1_Expected__Output | null);
   /**

@@ -5,7 +5,7 @@ import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem
 
 export interface PlanReply {
   /**
-   * As it comes in Progress.
+   * The plan, as the operation would send it in Progress.
    */
   'plan'?: (_covey_v1_Plan | null);
   /**
@@ -21,7 +21,7 @@ export interface PlanReply {
 
 export interface PlanReply__Output {
   /**
-   * As it comes in Progress.
+   * The plan, as the operation would send it in Progress.
    */
   'plan': (_covey_v1_Plan__Output | null);
   /**

@@ -8,72 +8,78 @@ import type { CloneRequest as _covey_v1_CloneRequest, CloneRequest__Output as _c
 import type { MigrateRequest as _covey_v1_MigrateRequest, MigrateRequest__Output as _covey_v1_MigrateRequest__Output } from '../../covey/v1/MigrateRequest.ts';
 import type { RollbackRequest as _covey_v1_RollbackRequest, RollbackRequest__Output as _covey_v1_RollbackRequest__Output } from '../../covey/v1/RollbackRequest.ts';
 
+/**
+ * Exactly one field must be set.
+ */
 export interface PlanRequest {
   /**
-   * A deploy, a move or a takeover.
+   * Plans a deploy, a move or a failover.
    */
   'deploy'?: (_covey_v1_DeployRequest | null);
   /**
-   * The end of an app.
+   * Plans the removal of an app.
    */
   'destroy'?: (_covey_v1_DestroyRequest | null);
   /**
-   * Snapshots of an app's volumes.
+   * Plans snapshots of an app's volumes.
    */
   'snapshot'?: (_covey_v1_SnapshotRequest | null);
   /**
-   * Volumes put back to snapshots.
+   * Plans a restore of an app's volumes.
    */
   'restore'?: (_covey_v1_RestoreRequest | null);
   /**
-   * A copy of a volume.
+   * Plans a copy of a volume.
    */
   'clone'?: (_covey_v1_CloneRequest | null);
   /**
-   * Data of one app for another.
+   * Plans a migration of data from one app to another.
    */
   'migrate'?: (_covey_v1_MigrateRequest | null);
   /**
-   * An earlier release.
+   * Plans a rollback to an earlier release.
    */
   'rollback'?: (_covey_v1_RollbackRequest | null);
   /**
-   * What is to be planned. Required.
+   * The operation to plan. Required.
    */
   'operation'?: "deploy"|"destroy"|"snapshot"|"restore"|"clone"|"migrate"|"rollback";
 }
 
+/**
+ * Exactly one field must be set.
+ */
 export interface PlanRequest__Output {
   /**
-   * A deploy, a move or a takeover.
+   * Plans a deploy, a move or a failover.
    */
   'deploy'?: (_covey_v1_DeployRequest__Output | null);
   /**
-   * The end of an app.
+   * Plans the removal of an app.
    */
   'destroy'?: (_covey_v1_DestroyRequest__Output | null);
   /**
-   * Snapshots of an app's volumes.
+   * Plans snapshots of an app's volumes.
    */
   'snapshot'?: (_covey_v1_SnapshotRequest__Output | null);
   /**
-   * Volumes put back to snapshots.
+   * Plans a restore of an app's volumes.
    */
   'restore'?: (_covey_v1_RestoreRequest__Output | null);
   /**
-   * A copy of a volume.
+   * Plans a copy of a volume.
    */
   'clone'?: (_covey_v1_CloneRequest__Output | null);
   /**
-   * Data of one app for another.
+   * Plans a migration of data from one app to another.
    */
   'migrate'?: (_covey_v1_MigrateRequest__Output | null);
   /**
-   * An earlier release.
+   * Plans a rollback to an earlier release.
    */
   'rollback'?: (_covey_v1_RollbackRequest__Output | null);
   /**
-   * What is to be planned. Required.
+   * The operation to plan. Required.
    */
   'operation'?: "deploy"|"destroy"|"snapshot"|"restore"|"clone"|"migrate"|"rollback";
 }

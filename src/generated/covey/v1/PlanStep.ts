@@ -1,40 +1,46 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * One step of a plan.
+ */
 export interface PlanStep {
   /**
-   * Unique in the plan, for example "build@node1".
+   * ID of the step, which is unique within the plan, for example "build@node1".
    */
   'id'?: (string);
   /**
-   * Node that does it.
+   * Node that runs the step.
    */
   'node'?: (string);
   /**
-   * One line for people.
+   * One-line description of the step, for display.
    */
   'title'?: (string);
   /**
-   * True from the step that commits: what comes before it is undone on a failure.
+   * True for the commit step and all later steps. Earlier steps are undone if the operation fails.
    */
   'afterCommit'?: (boolean);
 }
 
+/**
+ * One step of a plan.
+ */
 export interface PlanStep__Output {
   /**
-   * Unique in the plan, for example "build@node1".
+   * ID of the step, which is unique within the plan, for example "build@node1".
    */
   'id': (string);
   /**
-   * Node that does it.
+   * Node that runs the step.
    */
   'node': (string);
   /**
-   * One line for people.
+   * One-line description of the step, for display.
    */
   'title': (string);
   /**
-   * True from the step that commits: what comes before it is undone on a failure.
+   * True for the commit step and all later steps. Earlier steps are undone if the operation fails.
    */
   'afterCommit': (boolean);
 }

@@ -43,11 +43,11 @@ export interface Problem {
    */
   'since'?: (number | string | Long);
   /**
-   * A description for people, on one line.
+   * One-line description of the problem, for display.
    */
   'message'?: (string);
   /**
-   * What to do about it, usually with a command. Empty if there is nothing to do.
+   * The recommended action, usually with a command. Empty if no action is needed.
    */
   'fix'?: (string);
 }
@@ -93,11 +93,11 @@ export interface Problem__Output {
    */
   'since': (number);
   /**
-   * A description for people, on one line.
+   * One-line description of the problem, for display.
    */
   'message': (string);
   /**
-   * What to do about it, usually with a command. Empty if there is nothing to do.
+   * The recommended action, usually with a command. Empty if no action is needed.
    */
   'fix': (string);
 }

@@ -20,7 +20,7 @@ export interface ProblemTime {
    */
   'until'?: (number | string | Long);
   /**
-   * The problem already existed when the peer started, so it may be older than `since`.
+   * True if the problem already existed when the peer started, so it may be older than `since`.
    */
   'orEarlier'?: (boolean);
   /**
@@ -46,7 +46,7 @@ export interface ProblemTime__Output {
    */
   'until': (number);
   /**
-   * The problem already existed when the peer started, so it may be older than `since`.
+   * True if the problem already existed when the peer started, so it may be older than `since`.
    */
   'orEarlier': (boolean);
   /**

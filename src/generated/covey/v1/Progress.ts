@@ -6,11 +6,11 @@ import type { Outcome as _covey_v1_Outcome, Outcome__Output as _covey_v1_Outcome
 import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem__Output } from '../../covey/v1/Problem.ts';
 
 /**
- * One change in the life of a running operation.
+ * A progress update of a running operation.
  */
 export interface Progress {
   /**
-   * The whole plan; comes once, when the release has been fetched and inspected.
+   * The complete plan. It is sent once, after the release has been fetched and inspected.
    */
   'plan'?: (_covey_v1_Plan | null);
   /**
@@ -22,7 +22,7 @@ export interface Progress {
    */
   'warning'?: (string);
   /**
-   * Set in the last message of a successful operation.
+   * The result. It is set only in the last message of a successful operation.
    */
   'outcome'?: (_covey_v1_Outcome | null);
   /**
@@ -33,11 +33,11 @@ export interface Progress {
 }
 
 /**
- * One change in the life of a running operation.
+ * A progress update of a running operation.
  */
 export interface Progress__Output {
   /**
-   * The whole plan; comes once, when the release has been fetched and inspected.
+   * The complete plan. It is sent once, after the release has been fetched and inspected.
    */
   'plan': (_covey_v1_Plan__Output | null);
   /**
@@ -49,7 +49,7 @@ export interface Progress__Output {
    */
   'warning': (string);
   /**
-   * Set in the last message of a successful operation.
+   * The result. It is set only in the last message of a successful operation.
    */
   'outcome': (_covey_v1_Outcome__Output | null);
   /**

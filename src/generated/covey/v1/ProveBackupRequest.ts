@@ -7,7 +7,7 @@ export interface ProveBackupRequest {
    */
   'app'?: (string);
   /**
-   * For another backup that is being proven; else that is an error.
+   * If true, the call waits for another test restore to finish instead of failing with ABORTED.
    */
   'wait'?: (boolean);
 }
@@ -18,7 +18,7 @@ export interface ProveBackupRequest__Output {
    */
   'app': (string);
   /**
-   * For another backup that is being proven; else that is an error.
+   * If true, the call waits for another test restore to finish instead of failing with ABORTED.
    */
   'wait': (boolean);
 }

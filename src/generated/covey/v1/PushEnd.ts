@@ -1,9 +1,12 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * The result of a push.
+ */
 export interface PushEnd {
   /**
-   * Name of the app that a deploy of it makes, or has made.
+   * Name of the app that a deploy of this branch creates or updates.
    */
   'app'?: (string);
   /**
@@ -11,14 +14,17 @@ export interface PushEnd {
    */
   'nodes'?: (string)[];
   /**
-   * Those that are to have it and have not got it yet. They take it by themselves.
+   * Nodes that should store the commit but have not received it yet. They fetch it automatically.
    */
   'lacking'?: (string)[];
 }
 
+/**
+ * The result of a push.
+ */
 export interface PushEnd__Output {
   /**
-   * Name of the app that a deploy of it makes, or has made.
+   * Name of the app that a deploy of this branch creates or updates.
    */
   'app': (string);
   /**
@@ -26,7 +32,7 @@ export interface PushEnd__Output {
    */
   'nodes': (string)[];
   /**
-   * Those that are to have it and have not got it yet. They take it by themselves.
+   * Nodes that should store the commit but have not received it yet. They fetch it automatically.
    */
   'lacking': (string)[];
 }

@@ -3,37 +3,37 @@
 import type { PushStart as _covey_v1_PushStart, PushStart__Output as _covey_v1_PushStart__Output } from '../../covey/v1/PushStart.ts';
 
 /**
- * One of them.
+ * A request message of Cluster.Push. Exactly one field must be set.
  */
 export interface PushInput {
   /**
-   * What comes: in the first message, and there alone.
+   * The description of the push. It must be set in the first message and in no other.
    */
   'start'?: (_covey_v1_PushStart | null);
   /**
-   * The next bytes of a pack of git, as `git pack-objects --revs --stdout --thin` makes it.
+   * The next chunk of a git pack, as created by `git pack-objects --revs --stdout --thin`.
    */
   'pack'?: (Buffer | Uint8Array | string);
   /**
-   * What to send.
+   * The content of this message.
    */
   'input'?: "start"|"pack";
 }
 
 /**
- * One of them.
+ * A request message of Cluster.Push. Exactly one field must be set.
  */
 export interface PushInput__Output {
   /**
-   * What comes: in the first message, and there alone.
+   * The description of the push. It must be set in the first message and in no other.
    */
   'start'?: (_covey_v1_PushStart__Output | null);
   /**
-   * The next bytes of a pack of git, as `git pack-objects --revs --stdout --thin` makes it.
+   * The next chunk of a git pack, as created by `git pack-objects --revs --stdout --thin`.
    */
   'pack'?: (Buffer);
   /**
-   * What to send.
+   * The content of this message.
    */
   'input'?: "start"|"pack";
 }

@@ -4,37 +4,37 @@ import type { PushThere as _covey_v1_PushThere, PushThere__Output as _covey_v1_P
 import type { PushEnd as _covey_v1_PushEnd, PushEnd__Output as _covey_v1_PushEnd__Output } from '../../covey/v1/PushEnd.ts';
 
 /**
- * One of them.
+ * A response message of Cluster.Push. Exactly one field is set.
  */
 export interface PushOutput {
   /**
-   * What is there: the first answer.
+   * The state of the branch before the push. This is the first response.
    */
   'there'?: (_covey_v1_PushThere | null);
   /**
-   * How it ended: the last one.
+   * The result of the push. This is the last response.
    */
   'end'?: (_covey_v1_PushEnd | null);
   /**
-   * What the node says.
+   * The content of this message.
    */
   'output'?: "there"|"end";
 }
 
 /**
- * One of them.
+ * A response message of Cluster.Push. Exactly one field is set.
  */
 export interface PushOutput__Output {
   /**
-   * What is there: the first answer.
+   * The state of the branch before the push. This is the first response.
    */
   'there'?: (_covey_v1_PushThere__Output | null);
   /**
-   * How it ended: the last one.
+   * The result of the push. This is the last response.
    */
   'end'?: (_covey_v1_PushEnd__Output | null);
   /**
-   * What the node says.
+   * The content of this message.
    */
   'output'?: "there"|"end";
 }

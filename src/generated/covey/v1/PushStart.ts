@@ -1,56 +1,66 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * The branch that Cluster.Push uploads.
+ */
 export interface PushStart {
   /**
-   * Address of what is pushed: "covey:NAME", of a to z, 0 to 9, ".", "_" and "-". Required.
+   * Repository URL in the form "covey:NAME". NAME consists of a to z, 0 to 9, ".", "_" and "-".
+   * Required.
    */
   'repo'?: (string);
   /**
-   * Branch. Required.
+   * Name of the branch. Required.
    */
   'branch'?: (string);
   /**
-   * Its newest commit, by its whole name. Required.
+   * Full hash of the branch's newest commit. Required.
    */
   'commit'?: (string);
   /**
-   * Node that is to run the app. Empty: where it runs; required before there is one.
+   * Node that will run the app. Defaults to its current master. Required if the app does not exist
+   * yet.
    */
   'master'?: (string);
   /**
-   * Node that is to keep a replica.
+   * Node that will store the app's replicas.
    */
   'slave'?: (string);
   /**
-   * What is there may be replaced by another history.
+   * If true, the push may replace the stored branch even if it is not a fast-forward.
    */
   'force'?: (boolean);
 }
 
+/**
+ * The branch that Cluster.Push uploads.
+ */
 export interface PushStart__Output {
   /**
-   * Address of what is pushed: "covey:NAME", of a to z, 0 to 9, ".", "_" and "-". Required.
+   * Repository URL in the form "covey:NAME". NAME consists of a to z, 0 to 9, ".", "_" and "-".
+   * Required.
    */
   'repo': (string);
   /**
-   * Branch. Required.
+   * Name of the branch. Required.
    */
   'branch': (string);
   /**
-   * Its newest commit, by its whole name. Required.
+   * Full hash of the branch's newest commit. Required.
    */
   'commit': (string);
   /**
-   * Node that is to run the app. Empty: where it runs; required before there is one.
+   * Node that will run the app. Defaults to its current master. Required if the app does not exist
+   * yet.
    */
   'master': (string);
   /**
-   * Node that is to keep a replica.
+   * Node that will store the app's replicas.
    */
   'slave': (string);
   /**
-   * What is there may be replaced by another history.
+   * If true, the push may replace the stored branch even if it is not a fast-forward.
    */
   'force': (boolean);
 }

@@ -2,32 +2,38 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * The state of a branch in the cluster before a push.
+ */
 export interface PushThere {
   /**
-   * The commit that was pushed last. Empty: none was.
+   * Hash of the last pushed commit. Empty if this is the first push.
    */
   'commit'?: (string);
   /**
-   * The node has it, so the pack may leave it out with all before it.
+   * True if the responding node has that commit, so the pack may omit it and its ancestors.
    */
   'known'?: (boolean);
   /**
-   * What a branch may have with its history, in bytes.
+   * Maximum size of a branch including its history, in bytes.
    */
   'most'?: (number | string | Long);
 }
 
+/**
+ * The state of a branch in the cluster before a push.
+ */
 export interface PushThere__Output {
   /**
-   * The commit that was pushed last. Empty: none was.
+   * Hash of the last pushed commit. Empty if this is the first push.
    */
   'commit': (string);
   /**
-   * The node has it, so the pack may leave it out with all before it.
+   * True if the responding node has that commit, so the pack may omit it and its ancestors.
    */
   'known': (boolean);
   /**
-   * What a branch may have with its history, in bytes.
+   * Maximum size of a branch including its history, in bytes.
    */
   'most': (number);
 }

@@ -3,14 +3,14 @@
 
 export interface PushedChunk {
   /**
-   * The next part of the pack, which says itself where it ends.
+   * The next chunk of the git pack. The pack format marks its own end.
    */
   'pack'?: (Buffer | Uint8Array | string);
 }
 
 export interface PushedChunk__Output {
   /**
-   * The next part of the pack, which says itself where it ends.
+   * The next chunk of the git pack. The pack format marks its own end.
    */
   'pack': (Buffer);
 }

@@ -7,11 +7,11 @@ export interface PushedRequest {
    */
   'app'?: (string);
   /**
-   * The commit that is wanted, by its whole name.
+   * Full hash of the requested commit.
    */
   'commit'?: (string);
   /**
-   * One that the caller has with all before it. Empty: none.
+   * Hash of a commit that the caller already has, including its ancestors. Empty if there is none.
    */
   'known'?: (string);
 }
@@ -22,11 +22,11 @@ export interface PushedRequest__Output {
    */
   'app': (string);
   /**
-   * The commit that is wanted, by its whole name.
+   * Full hash of the requested commit.
    */
   'commit': (string);
   /**
-   * One that the caller has with all before it. Empty: none.
+   * Hash of a commit that the caller already has, including its ancestors. Empty if there is none.
    */
   'known': (string);
 }

@@ -2,37 +2,37 @@
 
 
 /**
- * A part of the configuration that was refused; the last good one stays live.
+ * A part of the configuration that was rejected. Its last valid version stays live.
  */
 export interface Quarantine {
   /**
-   * Its name, or "swarm/<key>".
+   * Name of the app, or "swarm/<key>".
    */
   'app'?: (string);
   /**
-   * "record", "caddy" or "haproxy"; "swarm" for what a swarm key says.
+   * The rejected part: "record", "caddy", "haproxy", or "swarm" for a swarm key.
    */
   'part'?: (string);
   /**
-   * Why, as the part's reader or its proxy says.
+   * The error message of the parser or proxy that rejected the part.
    */
   'error'?: (string);
 }
 
 /**
- * A part of the configuration that was refused; the last good one stays live.
+ * A part of the configuration that was rejected. Its last valid version stays live.
  */
 export interface Quarantine__Output {
   /**
-   * Its name, or "swarm/<key>".
+   * Name of the app, or "swarm/<key>".
    */
   'app': (string);
   /**
-   * "record", "caddy" or "haproxy"; "swarm" for what a swarm key says.
+   * The rejected part: "record", "caddy", "haproxy", or "swarm" for a swarm key.
    */
   'part': (string);
   /**
-   * Why, as the part's reader or its proxy says.
+   * The error message of the parser or proxy that rejected the part.
    */
   'error': (string);
 }

@@ -2,7 +2,7 @@
 
 
 /**
- * A service that goes on as long as most of its members do.
+ * A quorum service, which works as long as a majority of its members is healthy.
  */
 export interface Quorum {
   /**
@@ -10,21 +10,21 @@ export interface Quorum {
    */
   'service'?: (string);
   /**
-   * One on each node.
+   * Number of members. Each of the service's nodes runs one.
    */
   'members'?: (number);
   /**
-   * Those of them that are well.
+   * Number of healthy members.
    */
   'well'?: (number);
   /**
-   * So many have to be, or nothing is written.
+   * Number of healthy members that the service needs to accept writes.
    */
   'needed'?: (number);
 }
 
 /**
- * A service that goes on as long as most of its members do.
+ * A quorum service, which works as long as a majority of its members is healthy.
  */
 export interface Quorum__Output {
   /**
@@ -32,15 +32,15 @@ export interface Quorum__Output {
    */
   'service': (string);
   /**
-   * One on each node.
+   * Number of members. Each of the service's nodes runs one.
    */
   'members': (number);
   /**
-   * Those of them that are well.
+   * Number of healthy members.
    */
   'well': (number);
   /**
-   * So many have to be, or nothing is written.
+   * Number of healthy members that the service needs to accept writes.
    */
   'needed': (number);
 }

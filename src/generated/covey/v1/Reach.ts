@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Whether one node reaches the peer of another.
+ * Whether one node can reach the peer of another node.
  */
 export interface Reach {
   /**
@@ -11,17 +11,17 @@ export interface Reach {
    */
   'node'?: (string);
   /**
-   * Its peer answers.
+   * True if the other node's peer responds.
    */
   'reached'?: (boolean);
   /**
-   * Since when that is so.
+   * Time at which `reached` last changed, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
 }
 
 /**
- * Whether one node reaches the peer of another.
+ * Whether one node can reach the peer of another node.
  */
 export interface Reach__Output {
   /**
@@ -29,11 +29,11 @@ export interface Reach__Output {
    */
   'node': (string);
   /**
-   * Its peer answers.
+   * True if the other node's peer responds.
    */
   'reached': (boolean);
   /**
-   * Since when that is so.
+   * Time at which `reached` last changed, in Unix milliseconds.
    */
   'since': (number);
 }

@@ -2,45 +2,45 @@
 
 
 /**
- * What tells one record of an app from another.
+ * The fields that distinguish two records of the same app.
  */
 export interface RecordSummary {
   /**
-   * Node that runs it.
+   * Node that runs the app.
    */
   'master'?: (string);
   /**
-   * Node that keeps its replica; empty: none.
+   * Node that stores the app's replicas. Empty if there is none.
    */
   'slave'?: (string);
   /**
-   * Hash of the git commit that runs; empty where the record does not say it.
+   * Hash of the deployed git commit. Empty if the record contains none.
    */
   'commit'?: (string);
   /**
-   * When it was deployed: UTC, as in the record.
+   * Time of the deploy in UTC, formatted as in `App.deploy_date`.
    */
   'deployDate'?: (string);
 }
 
 /**
- * What tells one record of an app from another.
+ * The fields that distinguish two records of the same app.
  */
 export interface RecordSummary__Output {
   /**
-   * Node that runs it.
+   * Node that runs the app.
    */
   'master': (string);
   /**
-   * Node that keeps its replica; empty: none.
+   * Node that stores the app's replicas. Empty if there is none.
    */
   'slave': (string);
   /**
-   * Hash of the git commit that runs; empty where the record does not say it.
+   * Hash of the deployed git commit. Empty if the record contains none.
    */
   'commit': (string);
   /**
-   * When it was deployed: UTC, as in the record.
+   * Time of the deploy in UTC, formatted as in `App.deploy_date`.
    */
   'deployDate': (string);
 }

@@ -4,14 +4,14 @@ import type { DisputedRecord as _covey_v1_DisputedRecord, DisputedRecord__Output
 
 export interface RecordsReply {
   /**
-   * By app.
+   * The record conflicts, sorted by app name.
    */
   'records'?: (_covey_v1_DisputedRecord)[];
 }
 
 export interface RecordsReply__Output {
   /**
-   * By app.
+   * The record conflicts, sorted by app name.
    */
   'records': (_covey_v1_DisputedRecord__Output)[];
 }

@@ -3,31 +3,31 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Either a part of a tar archive of the folder's content, or its end.
+ * A chunk of a tar archive of the release directory, or the end marker of that archive.
  */
 export interface ReleaseChunk {
   /**
-   * The next part of the archive.
+   * The next chunk of the archive.
    */
   'data'?: (Buffer | Uint8Array | string);
   /**
-   * In the last message, alone: the length of the whole archive. An archive
-   * without it was cut.
+   * Total length of the archive, in bytes. It is the only field of the last message. An archive
+   * without it is truncated.
    */
   'total'?: (number | string | Long);
 }
 
 /**
- * Either a part of a tar archive of the folder's content, or its end.
+ * A chunk of a tar archive of the release directory, or the end marker of that archive.
  */
 export interface ReleaseChunk__Output {
   /**
-   * The next part of the archive.
+   * The next chunk of the archive.
    */
   'data': (Buffer);
   /**
-   * In the last message, alone: the length of the whole archive. An archive
-   * without it was cut.
+   * Total length of the archive, in bytes. It is the only field of the last message. An archive
+   * without it is truncated.
    */
   'total': (number);
 }

@@ -7,12 +7,12 @@ export interface ReleaseRequest {
    */
   'app'?: (string);
   /**
-   * Name of the release's folder below the deploy root, which has to be one of the app's.
+   * Name of the release directory within the deploy root. It must belong to the app.
    */
   'folder'?: (string);
   /**
-   * Only what git keeps of it, the content of its folder .git: its files are
-   * made of that. A peer that does not know this gives the whole folder.
+   * If true, only the contents of the release's .git directory are sent, from which the caller
+   * checks out the files. An older peer ignores this field and sends the complete directory.
    */
   'gitOnly'?: (boolean);
 }
@@ -23,12 +23,12 @@ export interface ReleaseRequest__Output {
    */
   'app': (string);
   /**
-   * Name of the release's folder below the deploy root, which has to be one of the app's.
+   * Name of the release directory within the deploy root. It must belong to the app.
    */
   'folder': (string);
   /**
-   * Only what git keeps of it, the content of its folder .git: its files are
-   * made of that. A peer that does not know this gives the whole folder.
+   * If true, only the contents of the release's .git directory are sent, from which the caller
+   * checks out the files. An older peer ignores this field and sends the complete directory.
    */
   'gitOnly': (boolean);
 }

@@ -4,24 +4,24 @@ import type { PastRelease as _covey_v1_PastRelease, PastRelease__Output as _cove
 
 export interface ReleasesReply {
   /**
-   * By app, oldest first.
+   * The releases, grouped by app, oldest first.
    */
   'releases'?: (_covey_v1_PastRelease)[];
   /**
-   * Why it is not known what is there of the releases, of the app's master; empty where it is
-   * known.
+   * Reason why the app's master could not report which snapshots and images it has. Empty if it
+   * could.
    */
   'problem'?: (string);
 }
 
 export interface ReleasesReply__Output {
   /**
-   * By app, oldest first.
+   * The releases, grouped by app, oldest first.
    */
   'releases': (_covey_v1_PastRelease__Output)[];
   /**
-   * Why it is not known what is there of the releases, of the app's master; empty where it is
-   * known.
+   * Reason why the app's master could not report which snapshots and images it has. Empty if it
+   * could.
    */
   'problem': (string);
 }

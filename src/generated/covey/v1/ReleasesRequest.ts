@@ -3,16 +3,16 @@
 
 export interface ReleasesRequest {
   /**
-   * Name of the app. Empty: all, also some that are gone; what is there of their releases is not
-   * looked at.
+   * Name of the app. If empty, the releases of all apps are listed, including those of some
+   * destroyed apps, and the availability of their snapshots and images is not checked.
    */
   'app'?: (string);
 }
 
 export interface ReleasesRequest__Output {
   /**
-   * Name of the app. Empty: all, also some that are gone; what is there of their releases is not
-   * looked at.
+   * Name of the app. If empty, the releases of all apps are listed, including those of some
+   * destroyed apps, and the availability of their snapshots and images is not checked.
    */
   'app': (string);
 }

@@ -3,46 +3,48 @@
 
 export interface RemoveSecretRequest {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app'?: (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo'?: (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch'?: (string);
   /**
-   * As in Secret.
+   * Name of the secret in the compose file.
    */
   'name'?: (string);
   /**
-   * Also where the running release asks for it: then it can't start any more.
+   * If true, the secret is removed even if the running release uses it. The services that use it
+   * can then no longer start.
    */
   'force'?: (boolean);
 }
 
 export interface RemoveSecretRequest__Output {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app': (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo': (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch': (string);
   /**
-   * As in Secret.
+   * Name of the secret in the compose file.
    */
   'name': (string);
   /**
-   * Also where the running release asks for it: then it can't start any more.
+   * If true, the secret is removed even if the running release uses it. The services that use it
+   * can then no longer start.
    */
   'force': (boolean);
 }

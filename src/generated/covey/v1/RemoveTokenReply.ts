@@ -4,14 +4,14 @@ import type { Token as _covey_v1_Token, Token__Output as _covey_v1_Token__Output
 
 export interface RemoveTokenReply {
   /**
-   * The token that counts no more.
+   * The token that was revoked.
    */
   'token'?: (_covey_v1_Token | null);
 }
 
 export interface RemoveTokenReply__Output {
   /**
-   * The token that counts no more.
+   * The token that was revoked.
    */
   'token': (_covey_v1_Token__Output | null);
 }

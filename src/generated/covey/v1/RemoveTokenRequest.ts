@@ -3,14 +3,14 @@
 
 export interface RemoveTokenRequest {
   /**
-   * Id of the token. Required.
+   * ID of the token. Required.
    */
   'id'?: (string);
 }
 
 export interface RemoveTokenRequest__Output {
   /**
-   * Id of the token. Required.
+   * ID of the token. Required.
    */
   'id': (string);
 }

@@ -7,11 +7,11 @@ export interface RemoveUserReply {
    */
   'name'?: (string);
   /**
-   * Names of his apps, which go on, and are the operators' to look after.
+   * Names of the user's apps. They keep running, and the operators are now responsible for them.
    */
   'apps'?: (string)[];
   /**
-   * Ids of his tokens, which count no more.
+   * IDs of the tokens that were revoked.
    */
   'tokens'?: (string)[];
 }
@@ -22,11 +22,11 @@ export interface RemoveUserReply__Output {
    */
   'name': (string);
   /**
-   * Names of his apps, which go on, and are the operators' to look after.
+   * Names of the user's apps. They keep running, and the operators are now responsible for them.
    */
   'apps': (string)[];
   /**
-   * Ids of his tokens, which count no more.
+   * IDs of the tokens that were revoked.
    */
   'tokens': (string)[];
 }

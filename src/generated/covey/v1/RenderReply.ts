@@ -5,38 +5,38 @@ import type { Quarantine as _covey_v1_Quarantine, Quarantine__Output as _covey_v
 
 export interface RenderReply {
   /**
-   * Node that it was rendered for.
+   * Node for which the configuration was rendered.
    */
   'node'?: (string);
   /**
-   * haproxy.cfg, domains.map and Caddyfile; with `diff` only those that differ.
+   * The files haproxy.cfg, domains.map and Caddyfile. With `diff`, only those that differ.
    */
   'files'?: (_covey_v1_RenderedFile)[];
   /**
-   * With `diff`: the node does not serve what the records say.
+   * With `diff`, true if the node's live configuration does not match the records.
    */
   'differs'?: (boolean);
   /**
-   * What was refused, of the app or of all.
+   * The rejected parts of the requested app, or of all apps.
    */
   'refused'?: (_covey_v1_Quarantine)[];
 }
 
 export interface RenderReply__Output {
   /**
-   * Node that it was rendered for.
+   * Node for which the configuration was rendered.
    */
   'node': (string);
   /**
-   * haproxy.cfg, domains.map and Caddyfile; with `diff` only those that differ.
+   * The files haproxy.cfg, domains.map and Caddyfile. With `diff`, only those that differ.
    */
   'files': (_covey_v1_RenderedFile__Output)[];
   /**
-   * With `diff`: the node does not serve what the records say.
+   * With `diff`, true if the node's live configuration does not match the records.
    */
   'differs': (boolean);
   /**
-   * What was refused, of the app or of all.
+   * The rejected parts of the requested app, or of all apps.
    */
   'refused': (_covey_v1_Quarantine__Output)[];
 }

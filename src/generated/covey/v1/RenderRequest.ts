@@ -3,30 +3,34 @@
 
 export interface RenderRequest {
   /**
-   * Only what this app, or "swarm/<key>", brings. Empty: the whole files.
+   * Name of an app, or "swarm/<key>", whose part of the configuration to render. If empty, the
+   * complete files are rendered.
    */
   'app'?: (string);
   /**
-   * Empty: the app's master, and without an app, or for a swarm key, the node that is asked.
+   * Node for which to render the configuration. Defaults to the app's master. For the complete
+   * files or a swarm key, it defaults to the responding node.
    */
   'node'?: (string);
   /**
-   * Only how it differs from what is live.
+   * If true, only the differences from the live configuration are returned.
    */
   'diff'?: (boolean);
 }
 
 export interface RenderRequest__Output {
   /**
-   * Only what this app, or "swarm/<key>", brings. Empty: the whole files.
+   * Name of an app, or "swarm/<key>", whose part of the configuration to render. If empty, the
+   * complete files are rendered.
    */
   'app': (string);
   /**
-   * Empty: the app's master, and without an app, or for a swarm key, the node that is asked.
+   * Node for which to render the configuration. Defaults to the app's master. For the complete
+   * files or a swarm key, it defaults to the responding node.
    */
   'node': (string);
   /**
-   * Only how it differs from what is live.
+   * If true, only the differences from the live configuration are returned.
    */
   'diff': (boolean);
 }

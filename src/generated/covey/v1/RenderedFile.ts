@@ -1,24 +1,32 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * A rendered proxy configuration file.
+ */
 export interface RenderedFile {
   /**
-   * "haproxy.cfg", "domains.map" or "Caddyfile".
+   * Name of the file: "haproxy.cfg", "domains.map" or "Caddyfile".
    */
   'name'?: (string);
   /**
-   * The file, or with `diff` a unified diff from what is live to what the records ask for.
+   * Contents of the file. With `diff`, a unified diff from the live configuration to the one that
+   * the records produce.
    */
   'text'?: (string);
 }
 
+/**
+ * A rendered proxy configuration file.
+ */
 export interface RenderedFile__Output {
   /**
-   * "haproxy.cfg", "domains.map" or "Caddyfile".
+   * Name of the file: "haproxy.cfg", "domains.map" or "Caddyfile".
    */
   'name': (string);
   /**
-   * The file, or with `diff` a unified diff from what is live to what the records ask for.
+   * Contents of the file. With `diff`, a unified diff from the live configuration to the one that
+   * the records produce.
    */
   'text': (string);
 }

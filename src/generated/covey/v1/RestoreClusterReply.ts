@@ -5,46 +5,46 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface RestoreClusterReply {
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id'?: (string);
   /**
-   * In unix milliseconds.
+   * Time of the backup, in Unix milliseconds.
    */
   'at'?: (number | string | Long);
   /**
-   * Node that sent it.
+   * Node that uploaded the backup.
    */
   'node'?: (string);
   /**
-   * What the backup has and the cluster has not, or otherwise.
+   * Entries of the backup that are missing from the cluster or differ from it.
    */
   'parts'?: (_covey_v1_ClusterPart)[];
   /**
-   * What did not come, and why.
+   * One line for each entry that was not restored, with the reason.
    */
   'warnings'?: (string)[];
 }
 
 export interface RestoreClusterReply__Output {
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id': (string);
   /**
-   * In unix milliseconds.
+   * Time of the backup, in Unix milliseconds.
    */
   'at': (number);
   /**
-   * Node that sent it.
+   * Node that uploaded the backup.
    */
   'node': (string);
   /**
-   * What the backup has and the cluster has not, or otherwise.
+   * Entries of the backup that are missing from the cluster or differ from it.
    */
   'parts': (_covey_v1_ClusterPart__Output)[];
   /**
-   * What did not come, and why.
+   * One line for each entry that was not restored, with the reason.
    */
   'warnings': (string)[];
 }

@@ -3,38 +3,42 @@
 
 export interface RestoreClusterRequest {
   /**
-   * The newest backup of that time or before, as in RestoreRequest. Empty: the newest.
+   * Selects the newest backup from this time or earlier, in the format of `RestoreRequest.at`. If
+   * empty, the newest backup is used.
    */
   'at'?: (string);
   /**
-   * The backup of that id, as a plan has named it; `at` is empty then.
+   * Selects the backup with this ID, normally from a `plan_only` response. If set, `at` must be
+   * empty.
    */
   'id'?: (string);
   /**
-   * Also what is there and differs.
+   * If true, existing entries that differ from the backup are replaced.
    */
   'overwrite'?: (boolean);
   /**
-   * Only say what would come.
+   * If true, the response lists the entries to restore and nothing is changed.
    */
   'planOnly'?: (boolean);
 }
 
 export interface RestoreClusterRequest__Output {
   /**
-   * The newest backup of that time or before, as in RestoreRequest. Empty: the newest.
+   * Selects the newest backup from this time or earlier, in the format of `RestoreRequest.at`. If
+   * empty, the newest backup is used.
    */
   'at': (string);
   /**
-   * The backup of that id, as a plan has named it; `at` is empty then.
+   * Selects the backup with this ID, normally from a `plan_only` response. If set, `at` must be
+   * empty.
    */
   'id': (string);
   /**
-   * Also what is there and differs.
+   * If true, existing entries that differ from the backup are replaced.
    */
   'overwrite': (boolean);
   /**
-   * Only say what would come.
+   * If true, the response lists the entries to restore and nothing is changed.
    */
   'planOnly': (boolean);
 }

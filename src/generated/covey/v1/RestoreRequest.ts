@@ -7,38 +7,40 @@ export interface RestoreRequest {
    */
   'app'?: (string);
   /**
-   * Replicated volumes of the app, by short or full name. Empty: all.
+   * Replicated volumes to restore, by short or full name. If empty, all are restored.
    */
   'volumes'?: (string)[];
   /**
-   * The newest snapshot of each volume of that time or before: "2026-03-01T10:00:00Z", or how long
-   * ago, "2h". A time without an offset is UTC. Empty: the newest.
+   * Selects each volume's newest snapshot from this time or earlier. The value is a timestamp such
+   * as "2026-03-01T10:00:00Z", or an age such as "2h". A timestamp without an offset is in UTC. If
+   * empty, the newest snapshot is used.
    */
   'at'?: (string);
   /**
-   * These snapshots, one a volume; `volumes` and `at` are empty then.
+   * Names of the snapshots to restore, one per volume. If set, `volumes` and `at` must be empty.
    */
   'snapshots'?: (string)[];
   /**
-   * Full name of another volume that gets the state of the one volume that is meant; the app goes
-   * on. Empty: none.
+   * Full name of another volume to restore into. The request must select exactly one volume, and
+   * the app keeps running unchanged. If empty, the app's own volumes are restored.
    */
   'to'?: (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
   /**
-   * From the newest backup of `at` or before, in place of snapshots of the master; `snapshots` are
-   * those that a plan has named. An app that is gone comes back with its record and its secrets.
+   * If true, the data comes from the newest backup from `at` or earlier, instead of from the
+   * master's snapshots. `snapshots` may then contain the names that a plan returned. An app that no
+   * longer exists is recreated with its record and secrets.
    */
   'fromBackup'?: (boolean);
   /**
-   * Node for an app that is gone; empty: the one that it ran on.
+   * Node on which to recreate an app that no longer exists. If empty, its former master is used.
    */
   'master'?: (string);
 }
@@ -49,38 +51,40 @@ export interface RestoreRequest__Output {
    */
   'app': (string);
   /**
-   * Replicated volumes of the app, by short or full name. Empty: all.
+   * Replicated volumes to restore, by short or full name. If empty, all are restored.
    */
   'volumes': (string)[];
   /**
-   * The newest snapshot of each volume of that time or before: "2026-03-01T10:00:00Z", or how long
-   * ago, "2h". A time without an offset is UTC. Empty: the newest.
+   * Selects each volume's newest snapshot from this time or earlier. The value is a timestamp such
+   * as "2026-03-01T10:00:00Z", or an age such as "2h". A timestamp without an offset is in UTC. If
+   * empty, the newest snapshot is used.
    */
   'at': (string);
   /**
-   * These snapshots, one a volume; `volumes` and `at` are empty then.
+   * Names of the snapshots to restore, one per volume. If set, `volumes` and `at` must be empty.
    */
   'snapshots': (string)[];
   /**
-   * Full name of another volume that gets the state of the one volume that is meant; the app goes
-   * on. Empty: none.
+   * Full name of another volume to restore into. The request must select exactly one volume, and
+   * the app keeps running unchanged. If empty, the app's own volumes are restored.
    */
   'to': (string);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
   /**
-   * From the newest backup of `at` or before, in place of snapshots of the master; `snapshots` are
-   * those that a plan has named. An app that is gone comes back with its record and its secrets.
+   * If true, the data comes from the newest backup from `at` or earlier, instead of from the
+   * master's snapshots. `snapshots` may then contain the names that a plan returned. An app that no
+   * longer exists is recreated with its record and secrets.
    */
   'fromBackup': (boolean);
   /**
-   * Node for an app that is gone; empty: the one that it ran on.
+   * Node on which to recreate an app that no longer exists. If empty, its former master is used.
    */
   'master': (string);
 }

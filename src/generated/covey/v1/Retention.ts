@@ -2,7 +2,7 @@
 
 
 /**
- * The snapshots of a volume on a node by its retention pattern. Nothing is removed by asking.
+ * The result of a dry run of a purge, for one volume on one node.
  */
 export interface Retention {
   /**
@@ -14,30 +14,30 @@ export interface Retention {
    */
   'volume'?: (string);
   /**
-   * Node whose snapshots they are.
+   * Node that stores the snapshots.
    */
   'node'?: (string);
   /**
-   * For example "1h:1d:1w:4w:1y", or "off".
+   * The volume's retention pattern, such as "1h:1d:1w:4w:1y", or "off".
    */
   'pattern'?: (string);
   /**
-   * How many snapshots of the volume there are, of all kinds.
+   * Number of snapshots of the volume on the node, of all kinds.
    */
   'snapshots'?: (number);
   /**
-   * Those that a purge would remove now, oldest first.
+   * Snapshots that a purge would remove now, oldest first.
    */
   'remove'?: (string)[];
   /**
-   * Why nothing would be removed whatever the pattern says, or why the node has not answered; empty
-   * otherwise.
+   * Reason why purging is suspended regardless of the pattern, or why the node did not respond.
+   * Empty otherwise.
    */
   'held'?: (string);
 }
 
 /**
- * The snapshots of a volume on a node by its retention pattern. Nothing is removed by asking.
+ * The result of a dry run of a purge, for one volume on one node.
  */
 export interface Retention__Output {
   /**
@@ -49,24 +49,24 @@ export interface Retention__Output {
    */
   'volume': (string);
   /**
-   * Node whose snapshots they are.
+   * Node that stores the snapshots.
    */
   'node': (string);
   /**
-   * For example "1h:1d:1w:4w:1y", or "off".
+   * The volume's retention pattern, such as "1h:1d:1w:4w:1y", or "off".
    */
   'pattern': (string);
   /**
-   * How many snapshots of the volume there are, of all kinds.
+   * Number of snapshots of the volume on the node, of all kinds.
    */
   'snapshots': (number);
   /**
-   * Those that a purge would remove now, oldest first.
+   * Snapshots that a purge would remove now, oldest first.
    */
   'remove': (string)[];
   /**
-   * Why nothing would be removed whatever the pattern says, or why the node has not answered; empty
-   * otherwise.
+   * Reason why purging is suspended regardless of the pattern, or why the node did not respond.
+   * Empty otherwise.
    */
   'held': (string);
 }

@@ -4,14 +4,14 @@ import type { Retention as _covey_v1_Retention, Retention__Output as _covey_v1_R
 
 export interface RetentionReply {
   /**
-   * By app and volume.
+   * The result for each volume, sorted by app and volume.
    */
   'retention'?: (_covey_v1_Retention)[];
 }
 
 export interface RetentionReply__Output {
   /**
-   * By app and volume.
+   * The result for each volume, sorted by app and volume.
    */
   'retention': (_covey_v1_Retention__Output)[];
 }

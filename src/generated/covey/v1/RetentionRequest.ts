@@ -3,14 +3,14 @@
 
 export interface RetentionRequest {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, all apps are included.
    */
   'app'?: (string);
 }
 
 export interface RetentionRequest__Output {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, all apps are included.
    */
   'app': (string);
 }

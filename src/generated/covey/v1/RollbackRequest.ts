@@ -7,34 +7,34 @@ export interface RollbackRequest {
    */
   'app'?: (string);
   /**
-   * Deploy id of the release to go back to, or how it begins. Empty: the one before the present
-   * one.
+   * Deploy ID of the release to roll back to, or a prefix of that ID. If empty, the previous
+   * release is used.
    */
   'to'?: (string);
   /**
-   * Only commit and images: the data stays.
+   * If true, only the commit and the images are rolled back, and the data is unchanged.
    */
   'codeOnly'?: (boolean);
   /**
-   * Only the volumes: the release stays.
+   * If true, only the volumes are rolled back, and the release is unchanged.
    */
   'dataOnly'?: (boolean);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
   /**
-   * Deploy id of the present release, as it was when somebody saw the plan: with another one it is
-   * refused. Empty: whichever.
+   * Expected deploy ID of the current release, normally from `Plan.from`. The request is rejected
+   * if another release is running. If empty, the current release is not checked.
    */
   'from'?: (string);
   /**
-   * Identifies the request, as in DeployRequest, and becomes the deploy_id: asked for once more, a
-   * rollback would else go forth again. Not used with `data_only`, which commits no release.
+   * Idempotency key, as in DeployRequest, which becomes the `deploy_id`. Without it, a retried
+   * rollback would undo the first one. It is ignored with `data_only`, which creates no release.
    */
   'requestId'?: (string);
 }
@@ -45,34 +45,34 @@ export interface RollbackRequest__Output {
    */
   'app': (string);
   /**
-   * Deploy id of the release to go back to, or how it begins. Empty: the one before the present
-   * one.
+   * Deploy ID of the release to roll back to, or a prefix of that ID. If empty, the previous
+   * release is used.
    */
   'to': (string);
   /**
-   * Only commit and images: the data stays.
+   * If true, only the commit and the images are rolled back, and the data is unchanged.
    */
   'codeOnly': (boolean);
   /**
-   * Only the volumes: the release stays.
+   * If true, only the volumes are rolled back, and the release is unchanged.
    */
   'dataOnly': (boolean);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
   /**
-   * Deploy id of the present release, as it was when somebody saw the plan: with another one it is
-   * refused. Empty: whichever.
+   * Expected deploy ID of the current release, normally from `Plan.from`. The request is rejected
+   * if another release is running. If empty, the current release is not checked.
    */
   'from': (string);
   /**
-   * Identifies the request, as in DeployRequest, and becomes the deploy_id: asked for once more, a
-   * rollback would else go forth again. Not used with `data_only`, which commits no release.
+   * Idempotency key, as in DeployRequest, which becomes the `deploy_id`. Without it, a retried
+   * rollback would undo the first one. It is ignored with `data_only`, which creates no release.
    */
   'requestId': (string);
 }

@@ -3,38 +3,38 @@
 
 export interface RootCertificateReply {
   /**
-   * PEM.
+   * The root certificate in PEM format.
    */
   'certificate'?: (string);
   /**
-   * Its SHA-256, in hexadecimal with colons.
+   * SHA-256 fingerprint of the certificate, in hexadecimal with colons.
    */
   'fingerprint'?: (string);
   /**
-   * The node that had it first.
+   * Node from which the root originated.
    */
   'node'?: (string);
   /**
-   * When it became the cluster's, as in "2026-03-01T10:00:00.000Z".
+   * Time at which the cluster adopted the root, for example "2026-03-01T10:00:00.000Z".
    */
   'since'?: (string);
 }
 
 export interface RootCertificateReply__Output {
   /**
-   * PEM.
+   * The root certificate in PEM format.
    */
   'certificate': (string);
   /**
-   * Its SHA-256, in hexadecimal with colons.
+   * SHA-256 fingerprint of the certificate, in hexadecimal with colons.
    */
   'fingerprint': (string);
   /**
-   * The node that had it first.
+   * Node from which the root originated.
    */
   'node': (string);
   /**
-   * When it became the cluster's, as in "2026-03-01T10:00:00.000Z".
+   * Time at which the cluster adopted the root, for example "2026-03-01T10:00:00.000Z".
    */
   'since': (string);
 }

@@ -3,22 +3,22 @@
 
 export interface RotateSecretsReply {
   /**
-   * How many secrets were written anew.
+   * Number of secrets that were re-encrypted.
    */
   'secrets'?: (number);
   /**
-   * SHA-256 of the new key, in hexadecimal.
+   * SHA-256 fingerprint of the new key, in hexadecimal.
    */
   'fingerprint'?: (string);
 }
 
 export interface RotateSecretsReply__Output {
   /**
-   * How many secrets were written anew.
+   * Number of secrets that were re-encrypted.
    */
   'secrets': (number);
   /**
-   * SHA-256 of the new key, in hexadecimal.
+   * SHA-256 fingerprint of the new key, in hexadecimal.
    */
   'fingerprint': (string);
 }

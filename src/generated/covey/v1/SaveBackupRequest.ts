@@ -8,15 +8,15 @@ export interface SaveBackupRequest {
    */
   'app'?: (string);
   /**
-   * Names of the snapshots, one a volume; this node has them.
+   * Names of the snapshots to upload, one per volume. They must exist on this node.
    */
   'snapshots'?: (string)[];
   /**
-   * When they were made, in unix milliseconds.
+   * Creation time of the snapshots, in Unix milliseconds.
    */
   'at'?: (number | string | Long);
   /**
-   * Images of the app's release that a node has pulled, as in NodeSnapshotsReply.
+   * The release's images that were pulled from a registry, as in `NodeSnapshotsReply.pulled`.
    */
   'pulled'?: ({[key: string]: string});
 }
@@ -27,15 +27,15 @@ export interface SaveBackupRequest__Output {
    */
   'app': (string);
   /**
-   * Names of the snapshots, one a volume; this node has them.
+   * Names of the snapshots to upload, one per volume. They must exist on this node.
    */
   'snapshots': (string)[];
   /**
-   * When they were made, in unix milliseconds.
+   * Creation time of the snapshots, in Unix milliseconds.
    */
   'at': (number);
   /**
-   * Images of the app's release that a node has pulled, as in NodeSnapshotsReply.
+   * The release's images that were pulled from a registry, as in `NodeSnapshotsReply.pulled`.
    */
   'pulled': ({[key: string]: string});
 }

@@ -2,40 +2,48 @@
 
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * The metadata of a secret.
+ */
 export interface Secret {
   /**
-   * As the compose file calls it.
+   * Name of the secret in the compose file.
    */
   'name'?: (string);
   /**
-   * When it was last changed, in unix milliseconds; 0: there is none, though a service asks for it.
+   * Time of the last change, in Unix milliseconds. 0 if a service requests the secret but it is not
+   * set.
    */
   'changed'?: (number | string | Long);
   /**
-   * Who changed it.
+   * Name of the user who last changed the secret.
    */
   'by'?: (string);
   /**
-   * The services of the running release that ask for it.
+   * Services of the running release that use the secret.
    */
   'services'?: (string)[];
 }
 
+/**
+ * The metadata of a secret.
+ */
 export interface Secret__Output {
   /**
-   * As the compose file calls it.
+   * Name of the secret in the compose file.
    */
   'name': (string);
   /**
-   * When it was last changed, in unix milliseconds; 0: there is none, though a service asks for it.
+   * Time of the last change, in Unix milliseconds. 0 if a service requests the secret but it is not
+   * set.
    */
   'changed': (number);
   /**
-   * Who changed it.
+   * Name of the user who last changed the secret.
    */
   'by': (string);
   /**
-   * The services of the running release that ask for it.
+   * Services of the running release that use the secret.
    */
   'services': (string)[];
 }

@@ -3,14 +3,14 @@
 
 export interface SecretKeyReply {
   /**
-   * Its 32 bytes; none where `from` was given.
+   * The 32-byte key. Empty if the request set `from`.
    */
   'key'?: (Buffer | Uint8Array | string);
 }
 
 export interface SecretKeyReply__Output {
   /**
-   * Its 32 bytes; none where `from` was given.
+   * The 32-byte key. Empty if the request set `from`.
    */
   'key': (Buffer);
 }

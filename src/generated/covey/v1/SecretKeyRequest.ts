@@ -3,22 +3,24 @@
 
 export interface SecretKeyRequest {
   /**
-   * SHA-256 of the key, in hexadecimal.
+   * SHA-256 fingerprint of the key, in hexadecimal.
    */
   'fingerprint'?: (string);
   /**
-   * A node from which this one is to take it first, if it lacks it; the answer is empty then.
+   * If set, the called node fetches the key from this node, unless it already has the key, and
+   * returns an empty response.
    */
   'from'?: (string);
 }
 
 export interface SecretKeyRequest__Output {
   /**
-   * SHA-256 of the key, in hexadecimal.
+   * SHA-256 fingerprint of the key, in hexadecimal.
    */
   'fingerprint': (string);
   /**
-   * A node from which this one is to take it first, if it lacks it; the answer is empty then.
+   * If set, the called node fetches the key from this node, unless it already has the key, and
+   * returns an empty response.
    */
   'from': (string);
 }

@@ -8,7 +8,7 @@ export interface SecretsReply {
    */
   'app'?: (string);
   /**
-   * By name.
+   * The secrets, sorted by name.
    */
   'secrets'?: (_covey_v1_Secret)[];
 }
@@ -19,7 +19,7 @@ export interface SecretsReply__Output {
    */
   'app': (string);
   /**
-   * By name.
+   * The secrets, sorted by name.
    */
   'secrets': (_covey_v1_Secret__Output)[];
 }

@@ -3,30 +3,30 @@
 
 export interface SecretsRequest {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app'?: (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo'?: (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch'?: (string);
 }
 
 export interface SecretsRequest__Output {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app': (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo': (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch': (string);
 }

@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What the running containers of a service use on a node, together.
+ * The combined resource usage of a service's running containers on one node.
  */
 export interface ServiceUse {
   /**
@@ -11,25 +11,25 @@ export interface ServiceUse {
    */
   'node'?: (string);
   /**
-   * As the compose file calls it.
+   * Name of the service in the compose file.
    */
   'service'?: (string);
   /**
-   * Milliseconds of processors since the containers started.
+   * CPU time used since the containers started, in milliseconds.
    */
   'cpuMs'?: (number | string | Long);
   /**
-   * Bytes of memory, without what the kernel could give to others at once.
+   * Memory usage in bytes, excluding the inactive file cache that the kernel can reclaim.
    */
   'memoryBytes'?: (number | string | Long);
   /**
-   * When it was measured, by the clock of the node: unix milliseconds.
+   * Time of the measurement according to the node's clock, in Unix milliseconds.
    */
   'at'?: (number | string | Long);
 }
 
 /**
- * What the running containers of a service use on a node, together.
+ * The combined resource usage of a service's running containers on one node.
  */
 export interface ServiceUse__Output {
   /**
@@ -37,19 +37,19 @@ export interface ServiceUse__Output {
    */
   'node': (string);
   /**
-   * As the compose file calls it.
+   * Name of the service in the compose file.
    */
   'service': (string);
   /**
-   * Milliseconds of processors since the containers started.
+   * CPU time used since the containers started, in milliseconds.
    */
   'cpuMs': (number);
   /**
-   * Bytes of memory, without what the kernel could give to others at once.
+   * Memory usage in bytes, excluding the inactive file cache that the kernel can reclaim.
    */
   'memoryBytes': (number);
   /**
-   * When it was measured, by the clock of the node: unix milliseconds.
+   * Time of the measurement according to the node's clock, in Unix milliseconds.
    */
   'at': (number);
 }

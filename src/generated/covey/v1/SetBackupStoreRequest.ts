@@ -4,46 +4,49 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface SetBackupStoreRequest {
   /**
-   * A folder, or "sftp:", "rest:" or "s3:" as restic writes them. Empty: place, password and
-   * credentials stay as they are.
+   * A directory, or an "sftp:", "rest:" or "s3:" URL in restic's format. If empty, the URL, the
+   * password and the credentials are unchanged.
    */
   'url'?: (string);
   /**
-   * Of the repository; at least 8 characters.
+   * Password of the restic repository, at least 8 characters.
    */
   'password'?: (string);
   /**
-   * What the store asks for, by restic's variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-   * AWS_SESSION_TOKEN, AWS_DEFAULT_REGION, RESTIC_REST_USERNAME, RESTIC_REST_PASSWORD, and
-   * RESTIC_CACERT (the path of a CA certificate on every node).
+   * Credentials for the store, keyed by restic's environment variables: AWS_ACCESS_KEY_ID,
+   * AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_DEFAULT_REGION, RESTIC_REST_USERNAME,
+   * RESTIC_REST_PASSWORD, and RESTIC_CACERT (the path of a CA certificate on every node).
    */
   'credentials'?: ({[key: string]: string});
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Interval between backups of an app, such as "1d", or "off". If empty, the setting is unchanged.
    */
   'every'?: (string);
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Retention pattern for backups, such as "1d:1w:4w:1y". If empty, the setting is unchanged.
    */
   'keep'?: (string);
   /**
-   * As in BackupStoreReply. Absent: as it is.
+   * Upload limit for each node, in KiB per second. 0 means unlimited. If not set, the setting is
+   * unchanged.
    */
   'limit'?: (number | string | Long);
   /**
-   * Goes on with the backups of another cluster as this one's own.
+   * If true, a store that contains another cluster's backups is accepted, and this cluster treats
+   * them as its own.
    */
   'adopt'?: (boolean);
   /**
-   * When backups begin by the clock, such as "22:00-06:00"; "none": at any time. Empty: as it is.
+   * Hours during which scheduled backups may start, such as "22:00-06:00". "none" removes the
+   * restriction. If empty, the setting is unchanged.
    */
   'between'?: (string);
   /**
-   * Time zone of these hours, by the IANA's list. Empty: UTC.
+   * IANA time zone of `between`, such as "Europe/Berlin". Defaults to UTC.
    */
   'zone'?: (string);
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Interval between test restores, such as "7d", or "off". If empty, the setting is unchanged.
    */
   'prove'?: (string);
   '_limit'?: "limit";
@@ -51,46 +54,49 @@ export interface SetBackupStoreRequest {
 
 export interface SetBackupStoreRequest__Output {
   /**
-   * A folder, or "sftp:", "rest:" or "s3:" as restic writes them. Empty: place, password and
-   * credentials stay as they are.
+   * A directory, or an "sftp:", "rest:" or "s3:" URL in restic's format. If empty, the URL, the
+   * password and the credentials are unchanged.
    */
   'url': (string);
   /**
-   * Of the repository; at least 8 characters.
+   * Password of the restic repository, at least 8 characters.
    */
   'password': (string);
   /**
-   * What the store asks for, by restic's variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY,
-   * AWS_SESSION_TOKEN, AWS_DEFAULT_REGION, RESTIC_REST_USERNAME, RESTIC_REST_PASSWORD, and
-   * RESTIC_CACERT (the path of a CA certificate on every node).
+   * Credentials for the store, keyed by restic's environment variables: AWS_ACCESS_KEY_ID,
+   * AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN, AWS_DEFAULT_REGION, RESTIC_REST_USERNAME,
+   * RESTIC_REST_PASSWORD, and RESTIC_CACERT (the path of a CA certificate on every node).
    */
   'credentials': ({[key: string]: string});
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Interval between backups of an app, such as "1d", or "off". If empty, the setting is unchanged.
    */
   'every': (string);
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Retention pattern for backups, such as "1d:1w:4w:1y". If empty, the setting is unchanged.
    */
   'keep': (string);
   /**
-   * As in BackupStoreReply. Absent: as it is.
+   * Upload limit for each node, in KiB per second. 0 means unlimited. If not set, the setting is
+   * unchanged.
    */
   'limit'?: (number);
   /**
-   * Goes on with the backups of another cluster as this one's own.
+   * If true, a store that contains another cluster's backups is accepted, and this cluster treats
+   * them as its own.
    */
   'adopt': (boolean);
   /**
-   * When backups begin by the clock, such as "22:00-06:00"; "none": at any time. Empty: as it is.
+   * Hours during which scheduled backups may start, such as "22:00-06:00". "none" removes the
+   * restriction. If empty, the setting is unchanged.
    */
   'between': (string);
   /**
-   * Time zone of these hours, by the IANA's list. Empty: UTC.
+   * IANA time zone of `between`, such as "Europe/Berlin". Defaults to UTC.
    */
   'zone': (string);
   /**
-   * As in BackupStoreReply. Empty: as it is.
+   * Interval between test restores, such as "7d", or "off". If empty, the setting is unchanged.
    */
   'prove': (string);
   '_limit'?: "limit";

@@ -7,15 +7,16 @@ export interface SetSecretReply {
    */
   'app'?: (string);
   /**
-   * The services of the running release that ask for it: they get it when they next start.
+   * Services of the running release that use the secret. They receive the new value the next time
+   * that covey starts them.
    */
   'services'?: (string)[];
   /**
-   * Repository of the running release; empty: it was never deployed.
+   * Repository URL of the running release. Empty if the app has never been deployed.
    */
   'repo'?: (string);
   /**
-   * Branch or tag of that release.
+   * Branch or tag of the running release.
    */
   'branch'?: (string);
 }
@@ -26,15 +27,16 @@ export interface SetSecretReply__Output {
    */
   'app': (string);
   /**
-   * The services of the running release that ask for it: they get it when they next start.
+   * Services of the running release that use the secret. They receive the new value the next time
+   * that covey starts them.
    */
   'services': (string)[];
   /**
-   * Repository of the running release; empty: it was never deployed.
+   * Repository URL of the running release. Empty if the app has never been deployed.
    */
   'repo': (string);
   /**
-   * Branch or tag of that release.
+   * Branch or tag of the running release.
    */
   'branch': (string);
 }

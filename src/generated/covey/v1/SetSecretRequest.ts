@@ -3,58 +3,58 @@
 
 export interface SetSecretRequest {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app'?: (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo'?: (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch'?: (string);
   /**
-   * As the compose file calls it: letters, digits, ".", "_" and "-", at most 64.
+   * Name of the secret in the compose file: up to 64 letters, digits, ".", "_" and "-".
    */
   'name'?: (string);
   /**
-   * Any bytes, at most 512000.
+   * Value of the secret: up to 512000 arbitrary bytes.
    */
   'value'?: (Buffer | Uint8Array | string);
   /**
-   * In place of `value`: it is a token for Consul, by which a program of the app can keep keys
-   * below service/NAME/ and nowhere else. Lower-case letters, digits, "_" and "-", at most 64. For
-   * tenants PERMISSION_DENIED.
+   * Alternative to `value`. If set to NAME, the secret is a new Consul token with which the app can
+   * store keys under `service/NAME/` and nowhere else. NAME consists of up to 64 lower-case
+   * letters, digits, "_" and "-". Fails with PERMISSION_DENIED for tenants.
    */
   'place'?: (string);
 }
 
 export interface SetSecretRequest__Output {
   /**
-   * Name of the app; empty: `repo` and `branch` say which.
+   * Name of the app. If empty, `repo` and `branch` identify the app.
    */
   'app': (string);
   /**
-   * URL of its repository, as in a deploy.
+   * URL of the app's git repository, as in DeployRequest.
    */
   'repo': (string);
   /**
-   * Branch or tag of that.
+   * Branch or tag of the app.
    */
   'branch': (string);
   /**
-   * As the compose file calls it: letters, digits, ".", "_" and "-", at most 64.
+   * Name of the secret in the compose file: up to 64 letters, digits, ".", "_" and "-".
    */
   'name': (string);
   /**
-   * Any bytes, at most 512000.
+   * Value of the secret: up to 512000 arbitrary bytes.
    */
   'value': (Buffer);
   /**
-   * In place of `value`: it is a token for Consul, by which a program of the app can keep keys
-   * below service/NAME/ and nowhere else. Lower-case letters, digits, "_" and "-", at most 64. For
-   * tenants PERMISSION_DENIED.
+   * Alternative to `value`. If set to NAME, the secret is a new Consul token with which the app can
+   * store keys under `service/NAME/` and nowhere else. NAME consists of up to 64 lower-case
+   * letters, digits, "_" and "-". Fails with PERMISSION_DENIED for tenants.
    */
   'place': (string);
 }

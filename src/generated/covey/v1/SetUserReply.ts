@@ -4,14 +4,14 @@ import type { User as _covey_v1_User, User__Output as _covey_v1_User__Output } f
 
 export interface SetUserReply {
   /**
-   * As he is now.
+   * The user after the change.
    */
   'user'?: (_covey_v1_User | null);
 }
 
 export interface SetUserReply__Output {
   /**
-   * As he is now.
+   * The user after the change.
    */
   'user': (_covey_v1_User__Output | null);
 }

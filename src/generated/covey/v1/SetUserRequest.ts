@@ -4,16 +4,16 @@ import type { User as _covey_v1_User, User__Output as _covey_v1_User__Output } f
 
 export interface SetUserRequest {
   /**
-   * All of him; `by`, `since`, `apps`, `tokens`, `error` and `use` are not looked at. `generation`
-   * is that of the user who is changed; 0: there is none of that name yet.
+   * The complete user. `by`, `since`, `apps`, `tokens`, `error`, `use` and `login` are ignored.
+   * `generation` must be the user's current generation, or 0 to create a new user.
    */
   'user'?: (_covey_v1_User | null);
 }
 
 export interface SetUserRequest__Output {
   /**
-   * All of him; `by`, `since`, `apps`, `tokens`, `error` and `use` are not looked at. `generation`
-   * is that of the user who is changed; 0: there is none of that name yet.
+   * The complete user. `by`, `since`, `apps`, `tokens`, `error`, `use` and `login` are ignored.
+   * `generation` must be the user's current generation, or 0 to create a new user.
    */
   'user': (_covey_v1_User__Output | null);
 }

@@ -3,24 +3,24 @@
 
 export interface SettleRecordsRequest {
   /**
-   * Names of apps. Empty: all that are to be settled.
+   * Names of the apps whose conflicts to resolve. If empty, all conflicts are resolved.
    */
   'apps'?: (string)[];
   /**
-   * True: what Consul says counts from now on, and an app of which it has no record is none any
-   * more. False: the last known record is written back.
+   * If true, the record in Consul takes effect, and covey stops managing an app that has no record
+   * there. If false, the last known record is written back to Consul.
    */
   'accept'?: (boolean);
 }
 
 export interface SettleRecordsRequest__Output {
   /**
-   * Names of apps. Empty: all that are to be settled.
+   * Names of the apps whose conflicts to resolve. If empty, all conflicts are resolved.
    */
   'apps': (string)[];
   /**
-   * True: what Consul says counts from now on, and an app of which it has no record is none any
-   * more. False: the last known record is written back.
+   * If true, the record in Consul takes effect, and covey stops managing an app that has no record
+   * there. If false, the last known record is written back to Consul.
    */
   'accept': (boolean);
 }

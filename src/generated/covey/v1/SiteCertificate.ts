@@ -2,53 +2,53 @@
 
 
 /**
- * One certificate as Caddy keeps it in `certificates/ISSUER/HOST/`.
+ * A certificate as Caddy stores it in `certificates/ISSUER/HOST/`.
  */
 export interface SiteCertificate {
   /**
-   * Name of the folder of who issued it.
+   * Name of the issuer's directory.
    */
   'issuer'?: (string);
   /**
-   * Name of the folder of the host.
+   * Name of the host's directory.
    */
   'host'?: (string);
   /**
-   * PEM of the chain (`.crt`).
+   * The certificate chain in PEM format (the `.crt` file).
    */
   'certificate'?: (string);
   /**
-   * PEM of the key (`.key`).
+   * The private key in PEM format (the `.key` file).
    */
   'key'?: (string);
   /**
-   * What Caddy wants to know of it (`.json`).
+   * Caddy's metadata for the certificate (the `.json` file).
    */
   'metadata'?: (string);
 }
 
 /**
- * One certificate as Caddy keeps it in `certificates/ISSUER/HOST/`.
+ * A certificate as Caddy stores it in `certificates/ISSUER/HOST/`.
  */
 export interface SiteCertificate__Output {
   /**
-   * Name of the folder of who issued it.
+   * Name of the issuer's directory.
    */
   'issuer': (string);
   /**
-   * Name of the folder of the host.
+   * Name of the host's directory.
    */
   'host': (string);
   /**
-   * PEM of the chain (`.crt`).
+   * The certificate chain in PEM format (the `.crt` file).
    */
   'certificate': (string);
   /**
-   * PEM of the key (`.key`).
+   * The private key in PEM format (the `.key` file).
    */
   'key': (string);
   /**
-   * What Caddy wants to know of it (`.json`).
+   * Caddy's metadata for the certificate (the `.json` file).
    */
   'metadata': (string);
 }

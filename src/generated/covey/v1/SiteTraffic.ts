@@ -2,49 +2,49 @@
 
 
 /**
- * Numbers are one for each ten minutes, of which the last one is of those that go on. -1: nobody
- * has counted.
+ * A site's request statistics. Each series contains one value for each ten-minute interval, and
+ * ends with the current interval. -1 means that there is no data for the interval.
  */
 export interface SiteTraffic {
   /**
-   * Its host, without a port.
+   * Host name of the site, without a port.
    */
   'host'?: (string);
   /**
-   * Requests that were answered. Of a busy node they are reckoned from a part of them.
+   * Number of completed requests. On a busy node, it is estimated from a sample.
    */
   'requests'?: (number)[];
   /**
-   * Of these, how many by a status of 500 or higher.
+   * Number of responses with a status of 500 or higher.
    */
   'errors'?: (number)[];
   /**
-   * Milliseconds within which 95 of 100 were answered to the end, but for WebSockets and streams of
-   * events. Where several nodes served it, of the slowest one.
+   * 95th percentile of the time to complete a response, in milliseconds, excluding WebSockets and
+   * server-sent events. If several nodes served the site, this is the value of the slowest one.
    */
   'slowMs'?: (number)[];
 }
 
 /**
- * Numbers are one for each ten minutes, of which the last one is of those that go on. -1: nobody
- * has counted.
+ * A site's request statistics. Each series contains one value for each ten-minute interval, and
+ * ends with the current interval. -1 means that there is no data for the interval.
  */
 export interface SiteTraffic__Output {
   /**
-   * Its host, without a port.
+   * Host name of the site, without a port.
    */
   'host': (string);
   /**
-   * Requests that were answered. Of a busy node they are reckoned from a part of them.
+   * Number of completed requests. On a busy node, it is estimated from a sample.
    */
   'requests': (number)[];
   /**
-   * Of these, how many by a status of 500 or higher.
+   * Number of responses with a status of 500 or higher.
    */
   'errors': (number)[];
   /**
-   * Milliseconds within which 95 of 100 were answered to the end, but for WebSockets and streams of
-   * events. Where several nodes served it, of the slowest one.
+   * 95th percentile of the time to complete a response, in milliseconds, excluding WebSockets and
+   * server-sent events. If several nodes served the site, this is the value of the slowest one.
    */
   'slowMs': (number)[];
 }

@@ -7,19 +7,19 @@ export interface SnapshotRequest {
    */
   'app'?: (string);
   /**
-   * Replicated volumes of the app, by short or full name. Empty: all.
+   * Replicated volumes to snapshot, by short or full name. If empty, all are snapshotted.
    */
   'volumes'?: (string)[];
   /**
-   * Stop the app for the moment of the snapshots.
+   * If true, the app is stopped while the snapshots are created.
    */
   'stop'?: (boolean);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait'?: (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly'?: (boolean);
 }
@@ -30,19 +30,19 @@ export interface SnapshotRequest__Output {
    */
   'app': (string);
   /**
-   * Replicated volumes of the app, by short or full name. Empty: all.
+   * Replicated volumes to snapshot, by short or full name. If empty, all are snapshotted.
    */
   'volumes': (string)[];
   /**
-   * Stop the app for the moment of the snapshots.
+   * If true, the app is stopped while the snapshots are created.
    */
   'stop': (boolean);
   /**
-   * As in DeployRequest.
+   * If true, the call waits for the app's lock instead of failing with ABORTED.
    */
   'wait': (boolean);
   /**
-   * Only plan.
+   * If true, the stream finishes with the plan and nothing is changed.
    */
   'planOnly': (boolean);
 }

@@ -4,22 +4,22 @@ import type { HeldSnapshot as _covey_v1_HeldSnapshot, HeldSnapshot__Output as _c
 
 export interface SnapshotsReply {
   /**
-   * Oldest first.
+   * The snapshots, oldest first.
    */
   'snapshots'?: (_covey_v1_HeldSnapshot)[];
   /**
-   * The nodes of which nothing is known, one line each, with the reason.
+   * One line for each node that could not be queried, with the reason.
    */
   'problems'?: (string)[];
 }
 
 export interface SnapshotsReply__Output {
   /**
-   * Oldest first.
+   * The snapshots, oldest first.
    */
   'snapshots': (_covey_v1_HeldSnapshot__Output)[];
   /**
-   * The nodes of which nothing is known, one line each, with the reason.
+   * One line for each node that could not be queried, with the reason.
    */
   'problems': (string)[];
 }

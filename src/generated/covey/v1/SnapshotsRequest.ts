@@ -7,7 +7,8 @@ export interface SnapshotsRequest {
    */
   'app'?: (string);
   /**
-   * Only what this node has. Empty: every member that has not left.
+   * Node whose snapshots are listed. If empty, all nodes that have not left the cluster are
+   * queried.
    */
   'node'?: (string);
 }
@@ -18,7 +19,8 @@ export interface SnapshotsRequest__Output {
    */
   'app': (string);
   /**
-   * Only what this node has. Empty: every member that has not left.
+   * Node whose snapshots are listed. If empty, all nodes that have not left the cluster are
+   * queried.
    */
   'node': (string);
 }

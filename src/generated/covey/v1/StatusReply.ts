@@ -8,7 +8,7 @@ import type { Problem as _covey_v1_Problem, Problem__Output as _covey_v1_Problem
 
 export interface StatusReply {
   /**
-   * By name.
+   * The state of each node, sorted by name.
    */
   'nodes'?: (_covey_v1_NodeStatus)[];
   /**
@@ -21,11 +21,11 @@ export interface StatusReply {
    */
   'notices'?: (string)[];
   /**
-   * Of all apps that run on several nodes, by app; of each the master first.
+   * The nodes of all apps that run on several nodes, sorted by app, with each app's master first.
    */
   'balanced'?: (_covey_v1_BalancedNode)[];
   /**
-   * The tenant whose app it is, by the name of the app. Those of operators are left out.
+   * Maps the name of each tenant's app to the tenant. Operators' apps are omitted.
    */
   'owners'?: ({[key: string]: string});
   /**
@@ -37,19 +37,19 @@ export interface StatusReply {
    */
   'kinds'?: (string)[];
   /**
-   * How it went to prove backups, by the name of the app. Empty for tenants.
+   * The results of test restores, sorted by app name. Empty for tenants.
    */
   'proofs'?: (_covey_v1_BackupProof)[];
   /**
-   * All problems and notices. A tenant receives those whose `app` it owns. An older peer sends only
-   * `problems` and `notices`.
+   * All problems and notices. A tenant receives only those of their own apps. An older peer sends
+   * only `problems` and `notices`.
    */
   'details'?: (_covey_v1_Problem)[];
 }
 
 export interface StatusReply__Output {
   /**
-   * By name.
+   * The state of each node, sorted by name.
    */
   'nodes': (_covey_v1_NodeStatus__Output)[];
   /**
@@ -62,11 +62,11 @@ export interface StatusReply__Output {
    */
   'notices': (string)[];
   /**
-   * Of all apps that run on several nodes, by app; of each the master first.
+   * The nodes of all apps that run on several nodes, sorted by app, with each app's master first.
    */
   'balanced': (_covey_v1_BalancedNode__Output)[];
   /**
-   * The tenant whose app it is, by the name of the app. Those of operators are left out.
+   * Maps the name of each tenant's app to the tenant. Operators' apps are omitted.
    */
   'owners': ({[key: string]: string});
   /**
@@ -78,12 +78,12 @@ export interface StatusReply__Output {
    */
   'kinds': (string)[];
   /**
-   * How it went to prove backups, by the name of the app. Empty for tenants.
+   * The results of test restores, sorted by app name. Empty for tenants.
    */
   'proofs': (_covey_v1_BackupProof__Output)[];
   /**
-   * All problems and notices. A tenant receives those whose `app` it owns. An older peer sends only
-   * `problems` and `notices`.
+   * All problems and notices. A tenant receives only those of their own apps. An older peer sends
+   * only `problems` and `notices`.
    */
   'details': (_covey_v1_Problem__Output)[];
 }

@@ -1,40 +1,46 @@
 // Original file: proto/covey/v1/peer.proto
 
 
+/**
+ * A progress update of a step, a backup transfer or a test restore.
+ */
 export interface StepEvent {
   /**
-   * Percent done where known, else -1.
+   * Percentage completed, from 0 to 100. -1 if unknown.
    */
   'percent'?: (number);
   /**
-   * The latest line of what the step does, or empty.
+   * The step's latest line of output. May be empty.
    */
   'detail'?: (string);
   /**
-   * JSON of the step's result, in the last message.
+   * The step's result as JSON. It is set only in the last message.
    */
   'result'?: (string);
   /**
-   * Of TryBackup: what it is at, "load", "start", "ask" or "clear".
+   * For TryBackup, the current phase: "load", "start", "ask" or "clear".
    */
   'part'?: (string);
 }
 
+/**
+ * A progress update of a step, a backup transfer or a test restore.
+ */
 export interface StepEvent__Output {
   /**
-   * Percent done where known, else -1.
+   * Percentage completed, from 0 to 100. -1 if unknown.
    */
   'percent': (number);
   /**
-   * The latest line of what the step does, or empty.
+   * The step's latest line of output. May be empty.
    */
   'detail': (string);
   /**
-   * JSON of the step's result, in the last message.
+   * The step's result as JSON. It is set only in the last message.
    */
   'result': (string);
   /**
-   * Of TryBackup: what it is at, "load", "start", "ask" or "clear".
+   * For TryBackup, the current phase: "load", "start", "ask" or "clear".
    */
   'part': (string);
 }

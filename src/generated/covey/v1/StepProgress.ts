@@ -10,23 +10,23 @@ export const _covey_v1_StepProgress_State = {
    */
   STATE_UNSPECIFIED: 'STATE_UNSPECIFIED',
   /**
-   * It has begun, or has got on.
+   * The step has started or has made progress.
    */
   RUNNING: 'RUNNING',
   /**
-   * It is done.
+   * The step succeeded.
    */
   DONE: 'DONE',
   /**
-   * It failed, or its undo did: `detail` says why.
+   * The step or its undo failed. `detail` contains the reason.
    */
   FAILED: 'FAILED',
   /**
-   * It is being undone, since a step failed.
+   * The step is being undone because the operation failed.
    */
   UNDOING: 'UNDOING',
   /**
-   * All of it is undone.
+   * The step has been completely undone.
    */
   UNDONE: 'UNDONE',
 } as const;
@@ -38,91 +38,97 @@ export type _covey_v1_StepProgress_State =
   | 'STATE_UNSPECIFIED'
   | 0
   /**
-   * It has begun, or has got on.
+   * The step has started or has made progress.
    */
   | 'RUNNING'
   | 1
   /**
-   * It is done.
+   * The step succeeded.
    */
   | 'DONE'
   | 2
   /**
-   * It failed, or its undo did: `detail` says why.
+   * The step or its undo failed. `detail` contains the reason.
    */
   | 'FAILED'
   | 3
   /**
-   * It is being undone, since a step failed.
+   * The step is being undone because the operation failed.
    */
   | 'UNDOING'
   | 4
   /**
-   * All of it is undone.
+   * The step has been completely undone.
    */
   | 'UNDONE'
   | 5
 
 export type _covey_v1_StepProgress_State__Output = typeof _covey_v1_StepProgress_State[keyof typeof _covey_v1_StepProgress_State]
 
+/**
+ * The current state of a step.
+ */
 export interface StepProgress {
   /**
-   * That of the step in the plan.
+   * ID of the step in the plan.
    */
   'id'?: (string);
   /**
-   * Node that does it.
+   * Node that runs the step.
    */
   'node'?: (string);
   /**
-   * One line for people.
+   * One-line description of the step, for display.
    */
   'title'?: (string);
   /**
-   * What it changed to.
+   * The step's new state.
    */
   'state'?: (_covey_v1_StepProgress_State);
   /**
-   * 0 to 100 where known, else -1.
+   * Percentage completed, from 0 to 100. -1 if unknown.
    */
   'percent'?: (number);
   /**
-   * The latest line of what the step does, for example a line of the build.
+   * The step's latest line of output, for example a line of the build log.
    */
   'detail'?: (string);
   /**
-   * Time spent so far, in milliseconds.
+   * Time spent on the step so far, in milliseconds.
    */
   'elapsedMs'?: (number | string | Long);
 }
 
+/**
+ * The current state of a step.
+ */
 export interface StepProgress__Output {
   /**
-   * That of the step in the plan.
+   * ID of the step in the plan.
    */
   'id': (string);
   /**
-   * Node that does it.
+   * Node that runs the step.
    */
   'node': (string);
   /**
-   * One line for people.
+   * One-line description of the step, for display.
    */
   'title': (string);
   /**
-   * What it changed to.
+   * The step's new state.
    */
   'state': (_covey_v1_StepProgress_State__Output);
   /**
-   * 0 to 100 where known, else -1.
+   * Percentage completed, from 0 to 100. -1 if unknown.
    */
   'percent': (number);
   /**
-   * The latest line of what the step does, for example a line of the build.
+   * The step's latest line of output, for example a line of the build log.
    */
   'detail': (string);
   /**
-   * Time spent so far, in milliseconds.
+   * Time spent on the step so far, in milliseconds.
    */
   'elapsedMs': (number);
 }

@@ -8,19 +8,20 @@ export interface StepRequest {
    */
   'app'?: (string);
   /**
-   * Fencing number of the app's lock. A node refuses one lower than it has seen for this app.
+   * Fencing number of the app's lock. A node rejects a number that is lower than one it has already
+   * seen for this app.
    */
   'fence'?: (number | string | Long);
   /**
-   * The operation that this step belongs to.
+   * ID of the operation that this step belongs to.
    */
   'operationId'?: (string);
   /**
-   * JSON of one action (src/plan/actions/table.ts), validated on arrival.
+   * The step's action as JSON (see src/plan/actions/table.ts). The receiving node validates it.
    */
   'action'?: (string);
   /**
-   * JSON of the action's result, for UndoStep where it is known.
+   * For UndoStep, the action's result as JSON, if it is known.
    */
   'result'?: (string);
 }
@@ -31,19 +32,20 @@ export interface StepRequest__Output {
    */
   'app': (string);
   /**
-   * Fencing number of the app's lock. A node refuses one lower than it has seen for this app.
+   * Fencing number of the app's lock. A node rejects a number that is lower than one it has already
+   * seen for this app.
    */
   'fence': (number);
   /**
-   * The operation that this step belongs to.
+   * ID of the operation that this step belongs to.
    */
   'operationId': (string);
   /**
-   * JSON of one action (src/plan/actions/table.ts), validated on arrival.
+   * The step's action as JSON (see src/plan/actions/table.ts). The receiving node validates it.
    */
   'action': (string);
   /**
-   * JSON of the action's result, for UndoStep where it is known.
+   * For UndoStep, the action's result as JSON, if it is known.
    */
   'result': (string);
 }

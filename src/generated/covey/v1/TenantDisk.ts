@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a tenant has on the disk of a node, as it was measured last: once an hour.
+ * A tenant's disk usage on one node. It is measured once an hour.
  */
 export interface TenantDisk {
   /**
@@ -15,18 +15,18 @@ export interface TenantDisk {
    */
   'tenant'?: (string);
   /**
-   * Bytes of his volumes and containers; 0 also where he has no limit, since they are not measured
-   * then.
+   * Size of the tenant's volumes and containers, in bytes. 0 if the tenant has no disk limit,
+   * because the size is then not measured.
    */
   'diskBytes'?: (number | string | Long);
   /**
-   * Bytes of his images.
+   * Size of the tenant's images, in bytes.
    */
   'imageBytes'?: (number | string | Long);
 }
 
 /**
- * What a tenant has on the disk of a node, as it was measured last: once an hour.
+ * A tenant's disk usage on one node. It is measured once an hour.
  */
 export interface TenantDisk__Output {
   /**
@@ -38,12 +38,12 @@ export interface TenantDisk__Output {
    */
   'tenant': (string);
   /**
-   * Bytes of his volumes and containers; 0 also where he has no limit, since they are not measured
-   * then.
+   * Size of the tenant's volumes and containers, in bytes. 0 if the tenant has no disk limit,
+   * because the size is then not measured.
    */
   'diskBytes': (number);
   /**
-   * Bytes of his images.
+   * Size of the tenant's images, in bytes.
    */
   'imageBytes': (number);
 }

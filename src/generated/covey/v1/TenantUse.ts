@@ -4,37 +4,37 @@ import type { TenantDisk as _covey_v1_TenantDisk, TenantDisk__Output as _covey_v
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What the apps of a tenant take together.
+ * The combined resource usage of a tenant's apps.
  */
 export interface TenantUse {
   /**
-   * Processors that their services may take at most.
+   * Total CPU limit of the apps' services, in CPUs.
    */
   'cpus'?: (number | string);
   /**
-   * The same of memory, in bytes.
+   * Total memory limit of the apps' services, in bytes.
    */
   'memoryBytes'?: (number | string | Long);
   /**
-   * What they have on the disks of the nodes that have measured it.
+   * Disk usage on each node that has measured it.
    */
   'disks'?: (_covey_v1_TenantDisk)[];
 }
 
 /**
- * What the apps of a tenant take together.
+ * The combined resource usage of a tenant's apps.
  */
 export interface TenantUse__Output {
   /**
-   * Processors that their services may take at most.
+   * Total CPU limit of the apps' services, in CPUs.
    */
   'cpus': (number);
   /**
-   * The same of memory, in bytes.
+   * Total memory limit of the apps' services, in bytes.
    */
   'memoryBytes': (number);
   /**
-   * What they have on the disks of the nodes that have measured it.
+   * Disk usage on each node that has measured it.
    */
   'disks': (_covey_v1_TenantDisk__Output)[];
 }

@@ -1,24 +1,30 @@
 // Original file: proto/covey/v1/cluster.proto
 
 
+/**
+ * The size of a terminal.
+ */
 export interface TerminalSize {
   /**
-   * Lines.
+   * Height in lines.
    */
   'rows'?: (number);
   /**
-   * Characters of a line.
+   * Width in characters.
    */
   'columns'?: (number);
 }
 
+/**
+ * The size of a terminal.
+ */
 export interface TerminalSize__Output {
   /**
-   * Lines.
+   * Height in lines.
    */
   'rows': (number);
   /**
-   * Characters of a line.
+   * Width in characters.
    */
   'columns': (number);
 }

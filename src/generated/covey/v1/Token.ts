@@ -3,69 +3,71 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Times are unix milliseconds.
+ * The metadata of an access token.
  */
 export interface Token {
   /**
-   * What RemoveToken names it by, and what history and logs say.
+   * ID of the token, which RemoveToken accepts and which appears in the history and in logs.
    */
   'id'?: (string);
   /**
-   * Name of the user that its holder counts as.
+   * Name of the user as whom the token authenticates its holder.
    */
   'user'?: (string);
   /**
-   * What it is for.
+   * Description of the token's purpose.
    */
   'note'?: (string);
   /**
-   * Who made it.
+   * Name of the user who created the token.
    */
   'by'?: (string);
   /**
-   * When that was.
+   * Creation time in Unix milliseconds.
    */
   'since'?: (number | string | Long);
   /**
-   * When it ends; 0: never.
+   * Expiry time in Unix milliseconds. 0 if the token never expires.
    */
   'until'?: (number | string | Long);
   /**
-   * Why what Consul has of it can't be read; it is refused then. Empty: all is well.
+   * Reason why the token's entry in Consul cannot be read, in which case the token is rejected.
+   * Empty if there is no error.
    */
   'error'?: (string);
 }
 
 /**
- * Times are unix milliseconds.
+ * The metadata of an access token.
  */
 export interface Token__Output {
   /**
-   * What RemoveToken names it by, and what history and logs say.
+   * ID of the token, which RemoveToken accepts and which appears in the history and in logs.
    */
   'id': (string);
   /**
-   * Name of the user that its holder counts as.
+   * Name of the user as whom the token authenticates its holder.
    */
   'user': (string);
   /**
-   * What it is for.
+   * Description of the token's purpose.
    */
   'note': (string);
   /**
-   * Who made it.
+   * Name of the user who created the token.
    */
   'by': (string);
   /**
-   * When that was.
+   * Creation time in Unix milliseconds.
    */
   'since': (number);
   /**
-   * When it ends; 0: never.
+   * Expiry time in Unix milliseconds. 0 if the token never expires.
    */
   'until': (number);
   /**
-   * Why what Consul has of it can't be read; it is refused then. Empty: all is well.
+   * Reason why the token's entry in Consul cannot be read, in which case the token is rejected.
+   * Empty if there is no error.
    */
   'error': (string);
 }

@@ -4,14 +4,14 @@ import type { Token as _covey_v1_Token, Token__Output as _covey_v1_Token__Output
 
 export interface TokensReply {
   /**
-   * The oldest first.
+   * The tokens, oldest first.
    */
   'tokens'?: (_covey_v1_Token)[];
 }
 
 export interface TokensReply__Output {
   /**
-   * The oldest first.
+   * The tokens, oldest first.
    */
   'tokens': (_covey_v1_Token__Output)[];
 }

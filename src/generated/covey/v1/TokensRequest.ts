@@ -3,14 +3,14 @@
 
 export interface TokensRequest {
   /**
-   * Only those of this user. Empty: all.
+   * Name of the user whose tokens to list. If empty, the tokens of all users are listed.
    */
   'user'?: (string);
 }
 
 export interface TokensRequest__Output {
   /**
-   * Only those of this user. Empty: all.
+   * Name of the user whose tokens to list. If empty, the tokens of all users are listed.
    */
   'user': (string);
 }

@@ -8,54 +8,54 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface TrafficReply {
   /**
-   * The sites that were asked anything, the busiest first.
+   * The sites that received requests, busiest first.
    */
   'sites'?: (_covey_v1_SiteTraffic)[];
   /**
-   * When the last ten minutes began that numbers are of: unix milliseconds.
+   * Start of the last ten-minute interval in the series, in Unix milliseconds.
    */
   'since'?: (number | string | Long);
   /**
-   * The services that run, by node and name.
+   * Current resource usage of the running services, sorted by node and service.
    */
   'services'?: (_covey_v1_ServiceUse)[];
   /**
-   * Nodes that did not tell, and why.
+   * One line for each node that could not be queried, with the reason.
    */
   'problems'?: (string)[];
   /**
-   * Of the sites that Caddy has a certificate for, by host.
+   * The certificates that Caddy has for the app's sites, sorted by host.
    */
   'certificates'?: (_covey_v1_HeldCertificate)[];
   /**
-   * What it used in the last 24 hours, by node.
+   * The app's resource usage over the last 24 hours, for each node.
    */
   'past'?: (_covey_v1_PastUse)[];
 }
 
 export interface TrafficReply__Output {
   /**
-   * The sites that were asked anything, the busiest first.
+   * The sites that received requests, busiest first.
    */
   'sites': (_covey_v1_SiteTraffic__Output)[];
   /**
-   * When the last ten minutes began that numbers are of: unix milliseconds.
+   * Start of the last ten-minute interval in the series, in Unix milliseconds.
    */
   'since': (number);
   /**
-   * The services that run, by node and name.
+   * Current resource usage of the running services, sorted by node and service.
    */
   'services': (_covey_v1_ServiceUse__Output)[];
   /**
-   * Nodes that did not tell, and why.
+   * One line for each node that could not be queried, with the reason.
    */
   'problems': (string)[];
   /**
-   * Of the sites that Caddy has a certificate for, by host.
+   * The certificates that Caddy has for the app's sites, sorted by host.
    */
   'certificates': (_covey_v1_HeldCertificate__Output)[];
   /**
-   * What it used in the last 24 hours, by node.
+   * The app's resource usage over the last 24 hours, for each node.
    */
   'past': (_covey_v1_PastUse__Output)[];
 }

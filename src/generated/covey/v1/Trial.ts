@@ -3,41 +3,41 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * An app that is a copy of another one, for a branch of the same repository.
+ * A preview: an app that runs another branch of the same repository as a copy of an existing app.
  */
 export interface Trial {
   /**
-   * Name of that app. Required.
+   * Name of the original app. Required.
    */
   'of'?: (string);
   /**
-   * Stands before the hosts of that one: "cart" makes cart.shop.example.com of shop.example.com.
-   * Empty: it is made of the branch.
+   * Prefix for the original app's host names. For example, "cart" turns shop.example.com into
+   * cart.shop.example.com. If empty, it is derived from the branch name.
    */
   'label'?: (string);
   /**
-   * When it is destroyed with its data, in unix milliseconds; it also is once its branch is gone.
-   * 0: it stays.
+   * Time at which the preview and its data are destroyed, in Unix milliseconds. 0 means that it
+   * does not expire. In either case, it is destroyed when its branch is deleted.
    */
   'until'?: (number | string | Long);
 }
 
 /**
- * An app that is a copy of another one, for a branch of the same repository.
+ * A preview: an app that runs another branch of the same repository as a copy of an existing app.
  */
 export interface Trial__Output {
   /**
-   * Name of that app. Required.
+   * Name of the original app. Required.
    */
   'of': (string);
   /**
-   * Stands before the hosts of that one: "cart" makes cart.shop.example.com of shop.example.com.
-   * Empty: it is made of the branch.
+   * Prefix for the original app's host names. For example, "cart" turns shop.example.com into
+   * cart.shop.example.com. If empty, it is derived from the branch name.
    */
   'label': (string);
   /**
-   * When it is destroyed with its data, in unix milliseconds; it also is once its branch is gone.
-   * 0: it stays.
+   * Time at which the preview and its data are destroyed, in Unix milliseconds. 0 means that it
+   * does not expire. In either case, it is destroyed when its branch is deleted.
    */
   'until': (number);
 }

@@ -7,7 +7,7 @@ export interface TryBackupRequest {
    */
   'app'?: (string);
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id'?: (string);
 }
@@ -18,7 +18,7 @@ export interface TryBackupRequest__Output {
    */
   'app': (string);
   /**
-   * Restic's id of the backup.
+   * restic's ID of the backup.
    */
   'id': (string);
 }

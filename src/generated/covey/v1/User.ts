@@ -5,106 +5,114 @@ import type { TenantUse as _covey_v1_TenantUse, TenantUse__Output as _covey_v1_T
 import type { LoginBinding as _covey_v1_LoginBinding, LoginBinding__Output as _covey_v1_LoginBinding__Output } from '../../covey/v1/LoginBinding.ts';
 import type { Long } from '@grpc/proto-loader';
 
+/**
+ * A person or program that has access to the cluster.
+ */
 export interface User {
   /**
-   * Name, as in his certificate if he has one. Required.
+   * Name of the user. If the user has a certificate, this is the name in it. Required.
    */
   'name'?: (string);
   /**
-   * "admin", "operator", "viewer", "monitor" or "tenant". Required.
+   * The user's role: "admin", "operator", "viewer", "monitor" or "tenant". Required.
    */
   'role'?: (string);
   /**
-   * Of a tenant: what he may have.
+   * For a tenant, their limits.
    */
   'limits'?: (_covey_v1_Limits | null);
   /**
-   * Nothing of his counts, his certificate and tokens included.
+   * True if the user is blocked, so their certificate and tokens are rejected.
    */
   'blocked'?: (boolean);
   /**
-   * Who made him, or changed him last.
+   * Name of the user who created or last changed this user.
    */
   'by'?: (string);
   /**
-   * When he was made: unix milliseconds; 0: that is not known.
+   * Creation time in Unix milliseconds. 0 if unknown.
    */
   'since'?: (number | string | Long);
   /**
-   * Consul's ModifyIndex of him.
+   * Version of the user's entry (Consul's ModifyIndex).
    */
   'generation'?: (number | string | Long);
   /**
-   * Names of his apps.
+   * Names of the user's apps.
    */
   'apps'?: (string)[];
   /**
-   * How many tokens he has.
+   * Number of tokens that the user has.
    */
   'tokens'?: (number);
   /**
-   * Why what Consul has of him can't be read; he is refused then. Empty: all is well.
+   * Reason why the user's entry in Consul cannot be read, in which case the user is denied access.
+   * Empty if there is no error.
    */
   'error'?: (string);
   /**
-   * Of a tenant: how much of his limits is used.
+   * For a tenant, their current resource usage.
    */
   'use'?: (_covey_v1_TenantUse | null);
   /**
-   * The account that may sign in as this user. Missing: the first account that signs in under the
-   * name is bound to it. SetUser ignores this field.
+   * The account that may sign in as this user. If not set, the first account that signs in under
+   * the name is bound to it. SetUser ignores this field.
    */
   'login'?: (_covey_v1_LoginBinding | null);
 }
 
+/**
+ * A person or program that has access to the cluster.
+ */
 export interface User__Output {
   /**
-   * Name, as in his certificate if he has one. Required.
+   * Name of the user. If the user has a certificate, this is the name in it. Required.
    */
   'name': (string);
   /**
-   * "admin", "operator", "viewer", "monitor" or "tenant". Required.
+   * The user's role: "admin", "operator", "viewer", "monitor" or "tenant". Required.
    */
   'role': (string);
   /**
-   * Of a tenant: what he may have.
+   * For a tenant, their limits.
    */
   'limits': (_covey_v1_Limits__Output | null);
   /**
-   * Nothing of his counts, his certificate and tokens included.
+   * True if the user is blocked, so their certificate and tokens are rejected.
    */
   'blocked': (boolean);
   /**
-   * Who made him, or changed him last.
+   * Name of the user who created or last changed this user.
    */
   'by': (string);
   /**
-   * When he was made: unix milliseconds; 0: that is not known.
+   * Creation time in Unix milliseconds. 0 if unknown.
    */
   'since': (number);
   /**
-   * Consul's ModifyIndex of him.
+   * Version of the user's entry (Consul's ModifyIndex).
    */
   'generation': (number);
   /**
-   * Names of his apps.
+   * Names of the user's apps.
    */
   'apps': (string)[];
   /**
-   * How many tokens he has.
+   * Number of tokens that the user has.
    */
   'tokens': (number);
   /**
-   * Why what Consul has of him can't be read; he is refused then. Empty: all is well.
+   * Reason why the user's entry in Consul cannot be read, in which case the user is denied access.
+   * Empty if there is no error.
    */
   'error': (string);
   /**
-   * Of a tenant: how much of his limits is used.
+   * For a tenant, their current resource usage.
    */
   'use': (_covey_v1_TenantUse__Output | null);
   /**
-   * The account that may sign in as this user. Missing: the first account that signs in under the
-   * name is bound to it. SetUser ignores this field.
+   * The account that may sign in as this user. If not set, the first account that signs in under
+   * the name is bound to it. SetUser ignores this field.
    */
   'login': (_covey_v1_LoginBinding__Output | null);
 }

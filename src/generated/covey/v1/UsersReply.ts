@@ -4,14 +4,14 @@ import type { User as _covey_v1_User, User__Output as _covey_v1_User__Output } f
 
 export interface UsersReply {
   /**
-   * By name.
+   * The users, sorted by name.
    */
   'users'?: (_covey_v1_User)[];
 }
 
 export interface UsersReply__Output {
   /**
-   * By name.
+   * The users, sorted by name.
    */
   'users': (_covey_v1_User__Output)[];
 }

@@ -4,7 +4,7 @@ import type { DivergedSnapshot as _covey_v1_DivergedSnapshot, DivergedSnapshot__
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * A replicated volume of an app. Times are unix milliseconds, 0 where there is none.
+ * A replicated volume of an app.
  */
 export interface Volume {
   /**
@@ -12,7 +12,7 @@ export interface Volume {
    */
   'app'?: (string);
   /**
-   * Full name, for example "foobarmasterddb14_data".
+   * Full name of the volume, for example "foobarmasterddb14_data".
    */
   'volume'?: (string);
   /**
@@ -20,42 +20,44 @@ export interface Volume {
    */
   'master'?: (string);
   /**
-   * Empty: none.
+   * Node that stores the volume's replicas. Empty if there is none.
    */
   'slave'?: (string);
   /**
-   * The newest snapshot on the master; while the master does not answer, on the slave.
+   * Name of the newest snapshot on the master, or on the slave if the master is unreachable.
    */
   'lastSnapshot'?: (string);
   /**
-   * When that was made.
+   * Creation time of `last_snapshot`, in Unix milliseconds. 0 if there is none.
    */
   'lastSnapshotAt'?: (number | string | Long);
   /**
-   * When the slave was last known to have the volume's state. While the master does not answer: the
-   * time of the newest snapshot that the slave has.
+   * Last time at which the slave was known to be up to date, in Unix milliseconds. If the master is
+   * unreachable, this is the time of the slave's newest snapshot. 0 if there is none.
    */
   'lastReplicatedAt'?: (number | string | Long);
   /**
-   * How old that is, in milliseconds; -1 without a slave, and where it never was replicated.
+   * Replication lag: the age of `last_replicated_at`, in milliseconds. -1 if the app has no slave
+   * or the volume has never been replicated.
    */
   'lagMs'?: (number | string | Long);
   /**
-   * From one replication to the next, in milliseconds; 0: never, by label or without a slave.
+   * Replication interval in milliseconds. 0 if a label turns replication off or the app has no
+   * slave.
    */
   'intervalMs'?: (number | string | Long);
   /**
-   * Why the last replication failed; empty after one that went well.
+   * Reason why the last replication failed. Empty if it succeeded.
    */
   'error'?: (string);
   /**
-   * Data that an old master had and the present one does not, kept on any node.
+   * Snapshots on any node that contain data which a former master had and the current one does not.
    */
   'diverged'?: (_covey_v1_DivergedSnapshot)[];
 }
 
 /**
- * A replicated volume of an app. Times are unix milliseconds, 0 where there is none.
+ * A replicated volume of an app.
  */
 export interface Volume__Output {
   /**
@@ -63,7 +65,7 @@ export interface Volume__Output {
    */
   'app': (string);
   /**
-   * Full name, for example "foobarmasterddb14_data".
+   * Full name of the volume, for example "foobarmasterddb14_data".
    */
   'volume': (string);
   /**
@@ -71,36 +73,38 @@ export interface Volume__Output {
    */
   'master': (string);
   /**
-   * Empty: none.
+   * Node that stores the volume's replicas. Empty if there is none.
    */
   'slave': (string);
   /**
-   * The newest snapshot on the master; while the master does not answer, on the slave.
+   * Name of the newest snapshot on the master, or on the slave if the master is unreachable.
    */
   'lastSnapshot': (string);
   /**
-   * When that was made.
+   * Creation time of `last_snapshot`, in Unix milliseconds. 0 if there is none.
    */
   'lastSnapshotAt': (number);
   /**
-   * When the slave was last known to have the volume's state. While the master does not answer: the
-   * time of the newest snapshot that the slave has.
+   * Last time at which the slave was known to be up to date, in Unix milliseconds. If the master is
+   * unreachable, this is the time of the slave's newest snapshot. 0 if there is none.
    */
   'lastReplicatedAt': (number);
   /**
-   * How old that is, in milliseconds; -1 without a slave, and where it never was replicated.
+   * Replication lag: the age of `last_replicated_at`, in milliseconds. -1 if the app has no slave
+   * or the volume has never been replicated.
    */
   'lagMs': (number);
   /**
-   * From one replication to the next, in milliseconds; 0: never, by label or without a slave.
+   * Replication interval in milliseconds. 0 if a label turns replication off or the app has no
+   * slave.
    */
   'intervalMs': (number);
   /**
-   * Why the last replication failed; empty after one that went well.
+   * Reason why the last replication failed. Empty if it succeeded.
    */
   'error': (string);
   /**
-   * Data that an old master had and the present one does not, kept on any node.
+   * Snapshots on any node that contain data which a former master had and the current one does not.
    */
   'diverged': (_covey_v1_DivergedSnapshot__Output)[];
 }

@@ -3,7 +3,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * What a node has of a replicated volume. Times are unix milliseconds, 0 where there is none.
+ * The state of a replicated volume on one node.
  */
 export interface VolumeStatus {
   /**
@@ -11,11 +11,12 @@ export interface VolumeStatus {
    */
   'volume'?: (string);
   /**
-   * Name of the app; empty where it is of none, and this node has something in `kept`.
+   * Name of the app. Empty if the volume belongs to no app and is listed only because of the
+   * snapshots in `kept`.
    */
   'app'?: (string);
   /**
-   * The volume itself is there, not only snapshots.
+   * True if the volume itself exists on the node, and false if only its snapshots do.
    */
   'live'?: (boolean);
   /**
@@ -23,42 +24,43 @@ export interface VolumeStatus {
    */
   'snapshots'?: (number);
   /**
-   * The newest plain snapshot; empty: none.
+   * Name of the newest regular snapshot. Empty if there is none.
    */
   'newest'?: (string);
   /**
-   * When that was made.
+   * Creation time of the newest regular snapshot, in Unix milliseconds. 0 if there is none.
    */
   'newestAt'?: (number | string | Long);
   /**
-   * Snapshots put aside when this node, an old master, came back with data that its successor does
-   * not have.
+   * Safety snapshots that were created when this node, a former master, returned with data that the
+   * new master does not have.
    */
   'diverged'?: (string)[];
   /**
-   * On the master: the slave; empty otherwise, and so is what follows.
+   * On the master, the name of the slave. On other nodes, this field, `replicated_at`,
+   * `interval_ms` and `replication_error` are empty.
    */
   'replicatedTo'?: (string);
   /**
-   * When the slave was last known to have the volume's state.
+   * Last time at which the slave was known to be up to date, in Unix milliseconds. 0 if never.
    */
   'replicatedAt'?: (number | string | Long);
   /**
-   * From one replication to the next, in milliseconds; 0: never.
+   * Replication interval in milliseconds. 0 if the volume is not replicated.
    */
   'intervalMs'?: (number | string | Long);
   /**
-   * Why the last one failed; empty after one that went well.
+   * Reason why the last replication failed. Empty if it succeeded.
    */
   'replicationError'?: (string);
   /**
-   * Why no snapshot of it is purged there for now: what contradicts the clock of the node. Empty:
-   * nothing does.
+   * Evidence that the node's clock is wrong, which suspends the purging of this volume's snapshots.
+   * Empty if there is none.
    */
   'clockDoubt'?: (string);
   /**
-   * Paths in the volume of BTRFS subvolumes that somebody has made there, the first few. Snapshots
-   * have folders in their place.
+   * Paths of the first few BTRFS subvolumes that are nested in the volume. Snapshots contain
+   * directories in their place.
    */
   'subvolumes'?: (string)[];
   /**
@@ -66,9 +68,9 @@ export interface VolumeStatus {
    */
   'trouble'?: (string);
   /**
-   * Snapshots put aside when Docker was told to remove the volume, or something was undone that had
-   * gone on with it ("removed" and "undone"), and that the volume was not put back to. Oldest
-   * first.
+   * Safety snapshots that were created when Docker removed the volume ("removed"), or when an
+   * operation that had used the volume was undone ("undone"), oldest first. Snapshots that the
+   * volume was later restored from are omitted.
    */
   'kept'?: (string)[];
   /**
@@ -79,7 +81,7 @@ export interface VolumeStatus {
 }
 
 /**
- * What a node has of a replicated volume. Times are unix milliseconds, 0 where there is none.
+ * The state of a replicated volume on one node.
  */
 export interface VolumeStatus__Output {
   /**
@@ -87,11 +89,12 @@ export interface VolumeStatus__Output {
    */
   'volume': (string);
   /**
-   * Name of the app; empty where it is of none, and this node has something in `kept`.
+   * Name of the app. Empty if the volume belongs to no app and is listed only because of the
+   * snapshots in `kept`.
    */
   'app': (string);
   /**
-   * The volume itself is there, not only snapshots.
+   * True if the volume itself exists on the node, and false if only its snapshots do.
    */
   'live': (boolean);
   /**
@@ -99,42 +102,43 @@ export interface VolumeStatus__Output {
    */
   'snapshots': (number);
   /**
-   * The newest plain snapshot; empty: none.
+   * Name of the newest regular snapshot. Empty if there is none.
    */
   'newest': (string);
   /**
-   * When that was made.
+   * Creation time of the newest regular snapshot, in Unix milliseconds. 0 if there is none.
    */
   'newestAt': (number);
   /**
-   * Snapshots put aside when this node, an old master, came back with data that its successor does
-   * not have.
+   * Safety snapshots that were created when this node, a former master, returned with data that the
+   * new master does not have.
    */
   'diverged': (string)[];
   /**
-   * On the master: the slave; empty otherwise, and so is what follows.
+   * On the master, the name of the slave. On other nodes, this field, `replicated_at`,
+   * `interval_ms` and `replication_error` are empty.
    */
   'replicatedTo': (string);
   /**
-   * When the slave was last known to have the volume's state.
+   * Last time at which the slave was known to be up to date, in Unix milliseconds. 0 if never.
    */
   'replicatedAt': (number);
   /**
-   * From one replication to the next, in milliseconds; 0: never.
+   * Replication interval in milliseconds. 0 if the volume is not replicated.
    */
   'intervalMs': (number);
   /**
-   * Why the last one failed; empty after one that went well.
+   * Reason why the last replication failed. Empty if it succeeded.
    */
   'replicationError': (string);
   /**
-   * Why no snapshot of it is purged there for now: what contradicts the clock of the node. Empty:
-   * nothing does.
+   * Evidence that the node's clock is wrong, which suspends the purging of this volume's snapshots.
+   * Empty if there is none.
    */
   'clockDoubt': (string);
   /**
-   * Paths in the volume of BTRFS subvolumes that somebody has made there, the first few. Snapshots
-   * have folders in their place.
+   * Paths of the first few BTRFS subvolumes that are nested in the volume. Snapshots contain
+   * directories in their place.
    */
   'subvolumes': (string)[];
   /**
@@ -142,9 +146,9 @@ export interface VolumeStatus__Output {
    */
   'trouble': (string);
   /**
-   * Snapshots put aside when Docker was told to remove the volume, or something was undone that had
-   * gone on with it ("removed" and "undone"), and that the volume was not put back to. Oldest
-   * first.
+   * Safety snapshots that were created when Docker removed the volume ("removed"), or when an
+   * operation that had used the volume was undone ("undone"), oldest first. Snapshots that the
+   * volume was later restored from are omitted.
    */
   'kept': (string)[];
   /**

@@ -5,22 +5,24 @@ import type { Retention as _covey_v1_Retention, Retention__Output as _covey_v1_R
 
 export interface VolumesReply {
   /**
-   * By app and volume.
+   * The volumes, sorted by app and volume.
    */
   'volumes'?: (_covey_v1_Volume)[];
   /**
-   * Only if asked for: by app, volume and node, of the masters and slaves.
+   * The retention state on each master and slave, sorted by app, volume and node. Empty unless the
+   * request set `retention`.
    */
   'retention'?: (_covey_v1_Retention)[];
 }
 
 export interface VolumesReply__Output {
   /**
-   * By app and volume.
+   * The volumes, sorted by app and volume.
    */
   'volumes': (_covey_v1_Volume__Output)[];
   /**
-   * Only if asked for: by app, volume and node, of the masters and slaves.
+   * The retention state on each master and slave, sorted by app, volume and node. Empty unless the
+   * request set `retention`.
    */
   'retention': (_covey_v1_Retention__Output)[];
 }

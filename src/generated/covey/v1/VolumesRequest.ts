@@ -3,22 +3,22 @@
 
 export interface VolumesRequest {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, the volumes of all apps are listed.
    */
   'app'?: (string);
   /**
-   * Asks the nodes too what a purge would remove now.
+   * If true, the nodes are also queried for the snapshots that a purge would remove now.
    */
   'retention'?: (boolean);
 }
 
 export interface VolumesRequest__Output {
   /**
-   * Name of the app. Empty: all.
+   * Name of the app. If empty, the volumes of all apps are listed.
    */
   'app': (string);
   /**
-   * Asks the nodes too what a purge would remove now.
+   * If true, the nodes are also queried for the snapshots that a purge would remove now.
    */
   'retention': (boolean);
 }

@@ -3,32 +3,34 @@
 
 export interface WatchRequest {
   /**
-   * Only what is about this app. Empty: all.
+   * Selects only the events of this app. If empty, events are not filtered by app.
    */
   'app'?: (string);
   /**
-   * Only what is about this node; of operations the one whose peer runs it. Empty: all.
+   * Selects only the events of this node. The node of an operation is its coordinator. If empty,
+   * events are not filtered by node.
    */
   'node'?: (string);
   /**
-   * Only these kinds, by name, as "container.died", or by its first part, as "container". Empty:
-   * all.
+   * Selects only these kinds of events, by full name, such as "container.died", or by prefix, such
+   * as "container". If empty, all kinds are sent.
    */
   'kinds'?: (string)[];
 }
 
 export interface WatchRequest__Output {
   /**
-   * Only what is about this app. Empty: all.
+   * Selects only the events of this app. If empty, events are not filtered by app.
    */
   'app': (string);
   /**
-   * Only what is about this node; of operations the one whose peer runs it. Empty: all.
+   * Selects only the events of this node. The node of an operation is its coordinator. If empty,
+   * events are not filtered by node.
    */
   'node': (string);
   /**
-   * Only these kinds, by name, as "container.died", or by its first part, as "container". Empty:
-   * all.
+   * Selects only these kinds of events, by full name, such as "container.died", or by prefix, such
+   * as "container". If empty, all kinds are sent.
    */
   'kinds': (string)[];
 }

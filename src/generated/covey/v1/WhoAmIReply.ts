@@ -5,56 +5,56 @@ import type { TenantUse as _covey_v1_TenantUse, TenantUse__Output as _covey_v1_T
 
 export interface WhoAmIReply {
   /**
-   * Name in his certificate, or that of the user whose token it is.
+   * Name in the caller's certificate, or name of the user who owns the caller's token.
    */
   'name'?: (string);
   /**
-   * "admin", "operator", "viewer", "monitor" or "tenant"; "peer" for the certificate of a node,
-   * which may do everything.
+   * The caller's role: "admin", "operator", "viewer", "monitor" or "tenant". A node certificate has
+   * the role "peer", which has all permissions.
    */
   'role'?: (string);
   /**
-   * Id of the token that he has shown; empty: none.
+   * ID of the token that the caller presented. Empty if there is none.
    */
   'token'?: (string);
   /**
-   * Of a tenant: what he may have.
+   * For a tenant, their limits.
    */
   'limits'?: (_covey_v1_Limits | null);
   /**
-   * Of a tenant: names of his apps.
+   * For a tenant, the names of their apps.
    */
   'apps'?: (string)[];
   /**
-   * Of a tenant: how much of his limits is used.
+   * For a tenant, their current resource usage.
    */
   'use'?: (_covey_v1_TenantUse | null);
 }
 
 export interface WhoAmIReply__Output {
   /**
-   * Name in his certificate, or that of the user whose token it is.
+   * Name in the caller's certificate, or name of the user who owns the caller's token.
    */
   'name': (string);
   /**
-   * "admin", "operator", "viewer", "monitor" or "tenant"; "peer" for the certificate of a node,
-   * which may do everything.
+   * The caller's role: "admin", "operator", "viewer", "monitor" or "tenant". A node certificate has
+   * the role "peer", which has all permissions.
    */
   'role': (string);
   /**
-   * Id of the token that he has shown; empty: none.
+   * ID of the token that the caller presented. Empty if there is none.
    */
   'token': (string);
   /**
-   * Of a tenant: what he may have.
+   * For a tenant, their limits.
    */
   'limits': (_covey_v1_Limits__Output | null);
   /**
-   * Of a tenant: names of his apps.
+   * For a tenant, the names of their apps.
    */
   'apps': (string)[];
   /**
-   * Of a tenant: how much of his limits is used.
+   * For a tenant, their current resource usage.
    */
   'use': (_covey_v1_TenantUse__Output | null);
 }
