@@ -17,19 +17,19 @@ const spanOf = (expected: string, pattern: RegExp) =>
     // "off" is no number
     .transform((span) => millisecondsOf(span) || 0)
     .refine((milliseconds) => milliseconds <= 24 * 60 * 60_000, { error: expected });
-const SPAN = 'a time span up to a day, for example 500ms, 2s or 3m';
+const SPAN = 'a duration of up to one day, such as 500ms, 2s or 3m';
 /** A time span, such as `2s`; its value is in milliseconds. */
 export const duration = () => spanOf(SPAN, /^[1-9]\d{0,7}(ms|s|m)$/);
 /** The same, or `off`; its value is then 0. */
 export const durationOrOff = () => spanOf(`${SPAN}, or off`, /^(off|[1-9]\d{0,7}(ms|s|m))$/);
 /** Bytes a second, such as `40m`, or `off`; its value is then 0. */
 export const rate = () =>
-  text('bytes a second, for example 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform((said) => {
+  text('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform((said) => {
     const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
     return (Number.parseInt(said, 10) || 0) * (factors[said.slice(-1)] ?? 0);
   });
-export const port = () => number('a port, 1 to 65535', 65535);
-export const count = (most = 1_000) => number(`a number, 1 to ${most}`, most);
+export const port = () => number('a port from 1 to 65535', 65535);
+export const count = (most = 1_000) => number(`an integer from 1 to ${most}`, most);
 export const flag = () =>
   z.preprocess(
     (value) => flagWords.get(String(value).toLowerCase()) ?? value,
@@ -43,14 +43,18 @@ export const choice = <const T extends readonly string[]>(words: T) =>
   z.enum(words, { error: `one of ${words.join(', ')}` });
 export const address = () =>
   z.string({ error: 'an IP address' }).refine((value) => isIP(value) !== 0, { error: 'an IP address' });
-export const name = () => text('letters, digits, ".", "_" and "-"', /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/);
+export const name = () =>
+  text(
+    'a name of up to 63 letters, digits, ".", "_" and "-" that starts with a letter or a digit',
+    /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
+  );
 export const group = <S extends z.core.$ZodLooseShape>(shape: S) =>
   z.strictObject(shape, {
-    error: (issue) => (issue.code === 'invalid_type' ? 'a group of keys' : undefined),
+    error: (issue) => (issue.code === 'invalid_type' ? 'a mapping of keys to values' : undefined),
   });
 
 const NETWORKS =
-  'IP addresses and networks, as a list or separated by commas, for example 192.0.2.7, 2001:db8::/32; all addresses (/0) are none';
+  'IP addresses and networks other than /0, as a list or separated by commas, such as "192.0.2.7, 2001:db8::/32"';
 
 /** Addresses and networks (CIDR). An environment has them separated by commas. */
 export const networks = () =>
@@ -74,7 +78,7 @@ function isNetwork(text: string): boolean {
   return /^[1-9]\d{0,2}$/.test(bits) && Number(bits) <= (version === 4 ? 32 : 128);
 }
 
-const SITES = 'addresses such as https://covey.example.com, as a list or separated by commas';
+const SITES = 'URLs without a path, such as https://covey.example.com, as a list or separated by commas';
 
 /** Where pages are opened, without a path. An environment has them separated by commas. */
 export const sites = () =>
@@ -88,7 +92,8 @@ export const sites = () =>
     ),
   );
 
-const GROUPS = 'groups, each with admin, operator, viewer or monitor; in the environment as JSON';
+const GROUPS =
+  'a mapping of groups to the roles admin, operator, viewer or monitor (as JSON in an environment variable)';
 
 /** Who may do what by his group. An environment has it as JSON. */
 export const rolesOfGroups = () =>
@@ -99,7 +104,8 @@ export const rolesOfGroups = () =>
     }),
   );
 
-const WEBHOOKS = 'a list, in the environment as JSON, for example [{"url": "https://example.com/hook"}]';
+const WEBHOOKS =
+  'a list of webhooks (as JSON in an environment variable), such as [{"url": "https://example.com/hook"}]';
 
 /** How a receiver wants to be told. */
 const webhookFormats = ['json', 'slack', 'matrix', 'ntfy'] as const;
@@ -109,21 +115,21 @@ export type WebhookFormat = (typeof webhookFormats)[number];
 const webhook = () =>
   group({
     /** Where to it is sent. It may hold a token, so it is never logged whole. */
-    url: text('a URL, http:// or https://', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
-      error: 'a URL, http:// or https://',
+    url: text('an http:// or https:// URL', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
+      error: 'an http:// or https:// URL',
     }),
     /** `json` for programs; `slack`, `matrix` and `ntfy` for people. */
     format: choice(webhookFormats).default('json'),
     /** What is sent: kinds by name, or by their first part. Empty: all. */
-    kinds: z.array(text('a kind, for example node.lost'), { error: 'a list of kinds' }).default([]),
+    kinds: z.array(text('an event kind such as node.lost'), { error: 'a list of event kinds' }).default([]),
     /** What messages are signed with; for `matrix` and `ntfy` the token that lets covey in. */
-    secret: text('a text').optional(),
+    secret: text('a non-empty string').optional(),
     /** A file that has it. */
     secretFile: path().optional(),
     /** PEM file of the authority of its certificate. Default: those that Node knows. */
     ca: path().optional(),
   }).refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
-    error: 'one of secret and secretFile',
+    error: 'either `secret` or `secretFile`, but not both',
   });
 
 /** Receivers of what happens. An environment has it as JSON. */

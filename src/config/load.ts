@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { load } from 'js-yaml';
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../errors.ts';
 import { type Config, schema } from './schema.ts';
 
 const defaultPath = '/etc/covey/covey.yml';
+
+const SETTINGS_HINT = 'Correct the settings and restart the peer. See docs/reference/settings.md.';
 
 /** What `loadConfig` looks at; the defaults are the real ones. */
 export interface ConfigSources {
@@ -35,7 +37,7 @@ export function loadConfig(sources: ConfigSources = {}): Config {
       assign(values, key, value);
       origins.set(key.join('.'), variable);
     } else if (key === undefined && variable.startsWith('COVEY_') && !otherVariables.has(variable)) {
-      problems.push(`${variable} from the environment is not a setting`);
+      problems.push(`${variable} from the environment is not a known setting`);
     }
   }
   if (values.node === undefined) values.node = sources.hostname ?? hostname();
@@ -45,12 +47,12 @@ export function loadConfig(sources: ConfigSources = {}): Config {
     const key = issue.path.join('.');
     if (issue.code === 'unrecognized_keys') {
       for (const unknown of issue.keys) {
-        problems.push(`${[...issue.path, unknown].join('.')} from ${file} is not a setting`);
+        problems.push(`${[...issue.path, unknown].join('.')} from ${file} is not a known setting`);
       }
     } else {
       const origin = origins.get(key) ?? origins.get(String(issue.path[0])) ?? file;
       const given = secrets.test(key) ? '' : `, got ${JSON.stringify(at(values, issue.path))}`;
-      problems.push(`${key || 'the whole'} from ${origin}: expected ${issue.message}${given}`);
+      problems.push(`${key || 'the configuration'} from ${origin}: expected ${issue.message}${given}`);
     }
   }
   let found: string | undefined;
@@ -59,13 +61,13 @@ export function loadConfig(sources: ConfigSources = {}): Config {
     if (found === undefined) {
       const origin = origins.get('interface') ?? file;
       problems.push(
-        `interface from ${origin}: expected an interface with an address, got "${parsed.data.interface}"`,
+        `interface from ${origin}: expected a network interface that has an IP address, got "${parsed.data.interface}"`,
       );
     }
   }
   if (parsed.data === undefined || problems.length > 0) {
     throw new CoveyError('invalid', ['The configuration is invalid:', ...problems].join('\n  '), {
-      hint: 'docs/reference/settings.md lists the settings.',
+      hint: SETTINGS_HINT,
     });
   }
   const { data } = parsed;
@@ -122,17 +124,27 @@ function fromFile(file: string, readFile: (path: string) => string | undefined, 
   const content = readFile(file);
   if (content === undefined) {
     if (!required) return {};
-    throw new CoveyError('invalid', `The configuration file ${file}, named by COVEY_CONFIG, does not exist`);
+    throw new CoveyError('invalid', `The configuration file ${file} does not exist.`, {
+      hint: 'Create the file, or correct the path in `COVEY_CONFIG`.',
+    });
   }
   let parsed: unknown;
   try {
     parsed = content.trim() === '' ? {} : load(content, { filename: file });
   } catch (cause) {
-    throw new CoveyError('invalid', `${file} is not valid YAML: ${String(cause)}`, { cause });
+    throw new CoveyError(
+      'invalid',
+      `The configuration file ${file} is not valid YAML: ${asCoveyError(cause).message}`,
+      { cause, hint: SETTINGS_HINT },
+    );
   }
   if (parsed === null || parsed === undefined) return {};
   if (isGroup(parsed)) return structuredClone(parsed);
-  throw new CoveyError('invalid', `${file}: expected keys and values, got ${JSON.stringify(parsed)}`);
+  throw new CoveyError(
+    'invalid',
+    `The configuration file ${file} must contain a mapping of keys to values, but contains ${JSON.stringify(parsed)}.`,
+    { hint: SETTINGS_HINT },
+  );
 }
 
 function readIfThere(file: string): string | undefined {
@@ -140,7 +152,11 @@ function readIfThere(file: string): string | undefined {
     return readFileSync(file, 'utf8');
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
-    throw new CoveyError('invalid', `Can't read ${file}: ${String(cause)}`, { cause });
+    throw new CoveyError(
+      'invalid',
+      `Cannot read the configuration file ${file}: ${asCoveyError(cause).message}.`,
+      { cause, hint: 'Check that the path is a file and that the peer can read it.' },
+    );
   }
 }
 

@@ -33,176 +33,232 @@ export const defaultDriver = 'anybox/buttervolume:latest';
 
 /** The comments below are for operators: docs/reference/settings.md is generated from them. */
 export const schema = group({
-  /** Name of the node, as in Consul and in its certificate. Default: the host's name. */
+  /**
+   * Name of the node. It must match the name in Consul and in the node's certificate. Default: the
+   * host name.
+   */
   node: name(),
-  /** IP address of the node, which has to be the one that Consul advertises. Default: that. */
+  /**
+   * IP address of the node. It must match the address that Consul advertises. Default: the address
+   * that Consul advertises.
+   */
   address: address().optional(),
-  /** Network interface whose first address is taken where `address` is not set. */
+  /** Network interface whose first address is used if `address` is not set. */
   interface: text('the name of a network interface').optional(),
   listen: group({
-    /** Address that gRPC listens on. Default: all. */
+    /** Address on which the gRPC API listens. Default: all addresses. */
     host: address().optional(),
-    /** Port of gRPC. Set the same on every node. */
+    /** Port of the gRPC API. It must be the same on every node. */
     port: port().default(7700),
   }).prefault({}),
-  /** Serves plaintext on every address, without certificates and roles. Turns `tls.enabled` off. */
+  /**
+   * Serves the API in plaintext on all addresses, without authentication or roles. Turns
+   * `tls.enabled` off.
+   */
   insecure: flag().default(false),
   tls: group({
-    /** `false` serves plaintext on loopback only, so the node has no other peers. */
+    /**
+     * If `false`, the API is served in plaintext on loopback only, so other peers cannot connect.
+     */
     enabled: flag().default(true),
-    /** Certificate of the cluster's authority. */
+    /** Certificate file of the cluster's CA. */
     ca: path().default(`${tlsDir}/ca.pem`),
-    /** The peer's certificate. */
+    /** Certificate file of the peer. */
     cert: path().default(`${tlsDir}/node.pem`),
-    /** Its key. */
+    /** Private key file of the peer. */
     key: path().default(`${tlsDir}/node.key`),
   }).prefault({}),
   consul: group({
-    /** Host of the HTTP API of the node's own Consul agent. */
+    /** Host of the local Consul agent's HTTP API. */
     host: text('a host name or an IP address').default('127.0.0.1'),
-    /** Port of that API. */
+    /** Port of the local Consul agent's HTTP API. */
     port: port().default(8500),
-    /** ACL token. Default: the one in `consul.tokenFile`, if that is there. */
+    /** Consul ACL token. Default: the contents of `consul.tokenFile`, if that file exists. */
     token: text('a token').optional(),
-    /** File with it. `install.sh` writes it where Consul lets in nobody else. */
+    /**
+     * File that contains the Consul ACL token. `install.sh` writes it if Consul requires a token.
+     */
     tokenFile: path().default('/etc/covey/consul/token'),
   }).prefault({}),
   docker: group({
-    /** Docker's socket. */
+    /** Path of the Docker socket. */
     socket: path().default('/var/run/docker.sock'),
-    /** Folder with the login for registries (`config.json`). */
+    /** Directory that contains Docker's `config.json` with the registry credentials. */
     config: path().default('/etc/covey/docker'),
   }).prefault({}),
   driver: group({
-    /** Name of the volume driver in compose files. The variable `BTRFSDRIVER` sets it too. */
-    name: text(
-      'the name of a volume driver, for example anybox/buttervolume:latest',
-      /^[\w][\w./:-]*$/,
-    ).default(defaultDriver),
-    /** Folder in which Docker looks for the driver's socket. */
+    /** Name of the volume driver in compose files. The variable `BTRFSDRIVER` also sets it. */
+    name: text('the name of a volume driver, such as anybox/buttervolume:latest', /^[\w][\w./:-]*$/).default(
+      defaultDriver,
+    ),
+    /** Directory in which Docker searches for the volume driver's socket. */
     pluginDir: path().default('/run/docker/plugins'),
   }).prefault({}),
-  /** BTRFS folder of volumes and snapshots. */
+  /** The volume store: the BTRFS directory that contains volumes and snapshots. */
   store: path().default('/var/lib/buttervolume'),
-  /** Folder of the releases. It has the same path on the host and in the peer's container. */
+  /**
+   * Directory of the releases. It must have the same path on the host and in the peer's container.
+   */
   deploy: path().default('/deploy'),
-  /** Folder of the peer's own files. The containers of the proxies mount the default. */
+  /** Directory of the peer's state files. The proxies' containers mount the default path. */
   state: path().default(stateDir),
-  /** Folder of the proxies' sockets. Their containers mount the default. */
+  /** Directory of the proxies' sockets. The proxies' containers mount the default path. */
   run: path().default('/run/covey'),
   git: group({
-    /** Folder with `known_hosts` and, for private repositories, the key `id`. */
+    /** Directory that contains `known_hosts` and, for private repositories, the SSH key `id`. */
     ssh: path().default('/etc/covey/ssh'),
   }).prefault({}),
-  /** Who issues the certificates of sites: `acme`, or `internal` (Caddy's own authority). */
+  /** Issuer of site certificates: `acme`, or `internal` for Caddy's own CA. */
   certificates: choice(['acme', 'internal']).default('acme'),
   acme: group({
-    /** Address for the ACME account. */
-    email: text('an e-mail address', /^\S+@\S+$/).optional(),
-    /** URL of the ACME directory. Default: Caddy's choice. */
-    ca: text('a URL', /^https?:\/\/\S+$/).optional(),
-    /** PEM file with the root of that server's own certificate, below `/etc/covey/acme`. */
+    /** Email address of the ACME account. */
+    email: text('an email address', /^\S+@\S+$/).optional(),
+    /** URL of the ACME directory. Default: Caddy's default issuers. */
+    ca: text('an http:// or https:// URL', /^https?:\/\/\S+$/).optional(),
+    /**
+     * PEM file with the root CA of the ACME server's TLS certificate. It must be in
+     * `/etc/covey/acme`.
+     */
     caRoot: path().optional(),
   }).prefault({}),
-  /** Name of HAProxy's container. */
+  /** Name of the HAProxy container. */
   haproxyContainer: name().default('covey-haproxy'),
-  /** Name of Caddy's container. */
+  /** Name of the Caddy container. */
   caddyContainer: name().default('covey-caddy'),
-  /** Folder in which Caddy keeps certificates: the same volume as in its container. */
+  /**
+   * Directory in which Caddy stores certificates. It must be the volume that the Caddy container
+   * uses.
+   */
   caddyStorage: path().default('/data/caddy'),
-  /** Name of Consul's container, which `covey leave` removes. It need not be there. */
+  /**
+   * Name of the Consul container, which `covey leave` removes. The container does not have to
+   * exist.
+   */
   consulContainer: name().default('covey-consul'),
   containerLogs: group({
     /**
-     * Size at which the log of a container goes on in a new file (`k`, `m`, `g`), for services
-     * whose compose file sets no `logging`. `off` leaves both bounds to Docker.
+     * Size at which a container's log is rotated (suffix `k`, `m` or `g`), for services without
+     * `logging` in the compose file. `off` leaves the size and the number of files to Docker.
      */
-    maxSize: text('a size, for example 10m, or off', /^(off|[1-9]\d*[kmg])$/).default('10m'),
-    /** How many of these files are kept. */
+    maxSize: text('a size such as 10m, or off', /^(off|[1-9]\d*[kmg])$/).default('10m'),
+    /** Number of log files to retain for each container. */
     maxFile: count().default(3),
   }).prefault({}),
   health: group({
-    /** How long a release may take to come up, where its healthchecks do not allow more. */
+    /** Maximum time for a release to become ready, unless its health checks allow more. */
     timeout: duration().prefault('3m'),
-    /** How long a new service without healthcheck and site has to run without a restart. */
+    /**
+     * Time for which a new service without a health check or a site must run without a restart to
+     * be considered ready.
+     */
     steady: duration().prefault('2s'),
   }).prefault({}),
   cutover: group({
-    /** How long a request waits at most while an operation has its app stopped. `off`: not. */
+    /**
+     * Maximum time that a request is held while an operation has its app stopped. `off` disables
+     * request holding.
+     */
     hold: durationOrOff().prefault('30s'),
-    /** How long requests may go on before their app is stopped. `off`: not at all. */
+    /**
+     * Maximum time for in-flight requests to finish before their app is stopped. `off` stops the
+     * app immediately.
+     */
     drain: durationOrOff().prefault('5s'),
-    /** How many requests wait at most for an app, and connections at each of its own ports. */
+    /**
+     * Maximum number of held requests for each app, and of held connections for each of the app's
+     * own ports.
+     */
     queue: count(100_000).default(1_000),
   }).prefault({}),
   edge: group({
     /**
-     * Addresses and networks (CIDR) of CDNs and balancers that say by `X-Forwarded-For` who the
-     * visitor is. Nobody else is believed.
+     * Addresses and networks (CIDR) of CDNs and load balancers that are trusted to send the
+     * client's address in `X-Forwarded-For`. The header is not trusted from any other source.
      */
     trusted: networks().prefault([]),
-    /** Balancers that say so by the PROXY protocol, to ports 80 and 443. */
+    /**
+     * Addresses and networks (CIDR) of load balancers that send the client's address with the PROXY
+     * protocol, on ports 80 and 443.
+     */
     proxyProtocol: networks().prefault([]),
-    /** How long open connections live on, at most, when HAProxy gets another configuration. */
+    /** Maximum time that existing connections stay open after HAProxy reloads its configuration. */
     linger: duration().prefault('1440m'),
-    /** How many old processes of HAProxy may be there for that. Of more the oldest ends. */
+    /**
+     * Maximum number of old HAProxy processes that keep serving connections after reloads. Above
+     * this number, the oldest one is stopped.
+     */
     processes: count(5_000).default(200),
   }).prefault({}),
   transfer: group({
-    /** Bytes a second of all transfers to other nodes together (`500k`, `40m`, `1g`). */
+    /**
+     * Bandwidth limit in bytes per second for all transfers to other nodes together, such as
+     * `500k`, `40m` or `1g`. `off` means unlimited.
+     */
     rate: rate().prefault('off'),
   }).prefault({}),
   metrics: group({
-    /** Serves `/metrics`, `/healthz` and `/readyz`. */
+    /** Serves the endpoints `/metrics`, `/healthz` and `/readyz`. */
     enabled: flag().default(true),
-    /** Their address: HTTP on loopback, elsewhere HTTPS for the cluster's certificates. */
+    /**
+     * Address of the metrics endpoints. They use HTTP on loopback. On other addresses, they use
+     * HTTPS and require a certificate from the cluster's CA.
+     */
     host: address().default('127.0.0.1'),
-    /** Their port. */
+    /** Port of the metrics endpoints. */
     port: port().default(7702),
   }).prefault({}),
-  /** Acts on Consul events. */
+  /** Handles Consul events that request a deploy, destroy or migration. */
   events: flag().default(true),
   login: group({
-    /** URL of the OpenID Connect provider by which people sign in in the browser. */
-    issuer: text('a URL, https://', /^https:\/\/[^\s/]+\S*$/)
-      .refine(URL.canParse, { error: 'a URL, https://' })
+    /** URL of the OpenID Connect provider for single sign-on to the web UI. */
+    issuer: text('an https:// URL', /^https:\/\/[^\s/]+\S*$/)
+      .refine(URL.canParse, { error: 'an https:// URL' })
       .optional(),
-    /** Id by which it knows covey, its client. */
-    client: text('a client id').optional(),
-    /** The client's secret. */
+    /** covey's client ID at the provider. */
+    client: text('a client ID').optional(),
+    /** covey's client secret at the provider. */
     secret: text('a secret').optional(),
-    /** A file that has the secret. */
+    /** File that contains the client secret, as an alternative to `login.secret`. */
     secretFile: path().optional(),
-    /** Where people open the pages. The provider leads back to `/signed-in` there. */
+    /**
+     * URLs at which users open the web UI. The provider redirects to `/signed-in` on these sites.
+     */
     sites: sites().prefault([]),
-    /** What the provider is asked for. */
-    scopes: text('scopes, with blanks between them').default('openid profile email'),
-    /** Claim with the name of the user. */
-    user: text('a claim').default('preferred_username'),
-    /** Domain behind the @ of these names, which is left out. Others are refused. */
-    domain: text('a domain, for example example.com', /^[^\s@]+$/).optional(),
-    /** With `user: email`, accept addresses that the provider has not verified. Default: false. */
+    /** Scopes to request from the provider, separated by spaces. */
+    scopes: text('scopes separated by spaces').default('openid profile email'),
+    /** Claim that contains the user name. */
+    user: text('the name of a claim').default('preferred_username'),
+    /**
+     * Required domain of user names in the form `NAME@DOMAIN`. It is removed from the name, and
+     * names in other domains are rejected.
+     */
+    domain: text('a domain such as example.com', /^[^\s@]+$/).optional(),
+    /**
+     * With `user: email`, accepts addresses that the provider has not verified. Default: `false`.
+     */
     allowUnverifiedEmail: flag().optional(),
-    /** Claim with the groups. */
-    groups: text('a claim').default('groups'),
-    /** Roles of groups, for who is no user of the cluster; `*` is everybody. */
+    /** Claim that contains the user's groups. */
+    groups: text('the name of a claim').default('groups'),
+    /** Maps groups to roles, for people who have no covey user. The group `*` matches everyone. */
     roles: rolesOfGroups().prefault({}),
-    /** How long somebody stays signed in. */
+    /** Lifetime of a sign-in session. */
     session: duration().prefault('720m'),
-    /** PEM file of the authority of the provider's certificate. Default: those that Node knows. */
+    /**
+     * PEM file with the CA of the provider's TLS certificate. Default: the CAs that Node.js trusts.
+     */
     ca: path().optional(),
   })
     .refine(({ issuer, client, sites }) => !issuer || (client && sites.length > 0), {
-      error: 'client and sites beside issuer',
+      error: '`client` and `sites` if `issuer` is set',
     })
     .refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
-      error: 'one of secret and secretFile',
+      error: 'either `secret` or `secretFile`, but not both',
     })
     .prefault({}),
-  /** Receivers of what happens in the cluster, as a list; in the environment as JSON. */
+  /** List of webhooks that receive cluster events. In the environment variable, use JSON. */
   webhooks: webhooks().prefault([]),
   log: group({
-    /** `silent`, `fatal`, `error`, `warn`, `info`, `debug` or `trace`. */
+    /** Log level: `silent`, `fatal`, `error`, `warn`, `info`, `debug` or `trace`. */
     level: choice(logLevels).default('info'),
   }).prefault({}),
 });

@@ -22,7 +22,7 @@ function load(file: string | undefined, env: ConfigSources['env'] = {}) {
 
 test('names a file that is there and cannot be read', () => {
   const given = { env: { COVEY_CONFIG: '/proc/self' }, hostname: 'node1', interfaces };
-  expect(() => loadConfig(given)).toThrow("Can't read /proc/self: Error: EISDIR");
+  expect(() => loadConfig(given)).toThrow('Cannot read the configuration file /proc/self: EISDIR');
 });
 
 function failure(file: string | undefined, env: ConfigSources['env'] = {}): string {
@@ -113,12 +113,12 @@ describe('loadConfig', () => {
   });
 
   test.each([
-    [
-      'maxSize: 0m',
-      'containerLogs.maxSize from /etc/covey/covey.yml: expected a size, for example 10m, or off',
-    ],
+    ['maxSize: 0m', 'containerLogs.maxSize from /etc/covey/covey.yml: expected a size such as 10m, or off'],
     ['maxSize: 10MB', 'got "10MB"'],
-    ['maxFile: 0', 'containerLogs.maxFile from /etc/covey/covey.yml: expected a number, 1 to 1000, got 0'],
+    [
+      'maxFile: 0',
+      'containerLogs.maxFile from /etc/covey/covey.yml: expected an integer from 1 to 1000, got 0',
+    ],
     ['maxFile: many', 'got "many"'],
   ])('refuses the bounds %j', (bounds, message) => {
     expect(failure(`containerLogs: {${bounds}}`)).toContain(message);
@@ -133,7 +133,7 @@ describe('loadConfig', () => {
 
   test.each(['0s', '2', '2h', '-1s', 'soon', '1441m'])('refuses the time span %s', (span) => {
     expect(failure(`health: {steady: ${span}}`)).toContain(
-      'health.steady from /etc/covey/covey.yml: expected a time span up to a day, for example 500ms, 2s or 3m',
+      'health.steady from /etc/covey/covey.yml: expected a duration of up to one day, such as 500ms, 2s or 3m',
     );
   });
 
@@ -154,13 +154,13 @@ describe('loadConfig', () => {
 
   test.each(['40', '0m', '4.5m', '40M', '-1m'])('refuses the rate %s', (rate) => {
     expect(failure(`transfer: {rate: ${rate}}`)).toContain(
-      'transfer.rate from /etc/covey/covey.yml: expected bytes a second, for example 40m, or off',
+      'transfer.rate from /etc/covey/covey.yml: expected a rate in bytes per second, such as 40m, or off',
     );
   });
 
   test.each([
-    ['hold: never', 'expected a time span up to a day, for example 500ms, 2s or 3m, or off, got "never"'],
-    ['queue: 0', 'expected a number, 1 to 100000, got 0'],
+    ['hold: never', 'expected a duration of up to one day, such as 500ms, 2s or 3m, or off, got "never"'],
+    ['queue: 0', 'expected an integer from 1 to 100000, got 0'],
   ])('refuses the cutover %j', (cutover, message) => {
     expect(failure(`cutover: {${cutover}}`)).toContain(message);
   });
@@ -180,12 +180,15 @@ describe('loadConfig', () => {
   });
 
   test.each([
-    ['issuer: http://id.example.com', 'login.issuer from /etc/covey/covey.yml: expected a URL, https://'],
-    ['issuer: "https://id.example.com", secret: 5e884898', 'expected client and sites beside issuer'],
-    ['secret: 5e884898, secretFile: /s', 'login from /etc/covey/covey.yml: expected one of secret and'],
-    ['sites: ["http://a"]', 'expected addresses such as https://covey.example.com'],
-    ['sites: ["https://a/path"]', 'expected addresses such as https://covey.example.com'],
-    ['roles: {devs: tenant}', 'expected groups, each with admin, operator, viewer or monitor'],
+    ['issuer: http://id.example.com', 'login.issuer from /etc/covey/covey.yml: expected an https:// URL'],
+    [
+      'issuer: "https://id.example.com", secret: 5e884898',
+      'expected `client` and `sites` if `issuer` is set',
+    ],
+    ['secret: 5e884898, secretFile: /s', 'login from /etc/covey/covey.yml: expected either `secret` or'],
+    ['sites: ["http://a"]', 'expected URLs without a path, such as https://covey.example.com'],
+    ['sites: ["https://a/path"]', 'expected URLs without a path, such as https://covey.example.com'],
+    ['roles: {devs: tenant}', 'expected a mapping of groups to the roles admin, operator, viewer or monitor'],
   ])('refuses the login %s, and does not show its secret', (login, message) => {
     expect(failure(`login: {${login}}`)).toContain(message);
     expect(failure(`login: {${login}}`)).not.toContain('5e884898');
@@ -206,28 +209,28 @@ describe('loadConfig', () => {
   test.each([
     [
       '[{url: "ftp://a/b?token=5e884898"}]',
-      'webhooks.0.url from /etc/covey/covey.yml: expected a URL, http:// or https://',
+      'webhooks.0.url from /etc/covey/covey.yml: expected an http:// or https:// URL',
     ],
-    ['[{url: "http://["}]', 'expected a URL'],
-    ['["https://a/5e884898"]', 'webhooks.0 from /etc/covey/covey.yml: expected a group of keys'],
+    ['[{url: "http://["}]', 'expected an http:// or https:// URL'],
+    ['["https://a/5e884898"]', 'webhooks.0 from /etc/covey/covey.yml: expected a mapping of keys to values'],
     [
       '{url: "https://a/5e884898"}',
-      'webhooks from /etc/covey/covey.yml: expected a list, in the environment as JSON',
+      'webhooks from /etc/covey/covey.yml: expected a list of webhooks (as JSON in an environment variable)',
     ],
-    ['[{url: "https://a", evnts: [x]}]', 'webhooks.0.evnts from /etc/covey/covey.yml is not a setting'],
+    ['[{url: "https://a", evnts: [x]}]', 'webhooks.0.evnts from /etc/covey/covey.yml is not a known setting'],
     [
       '[{url: "https://a", secret: 5e884898, secretFile: /s}]',
-      'webhooks.0 from /etc/covey/covey.yml: expected one of secret and secretFile',
+      'webhooks.0 from /etc/covey/covey.yml: expected either `secret` or `secretFile`, but not both',
     ],
     [
       '[{url: "https://a", kinds: node}]',
-      'webhooks.0.kinds from /etc/covey/covey.yml: expected a list of kinds',
+      'webhooks.0.kinds from /etc/covey/covey.yml: expected a list of event kinds',
     ],
   ])('refuses the webhooks %s, and shows no secret of them', (webhooks, message) => {
     expect(failure(`webhooks: ${webhooks}`)).toContain(message);
     expect(failure(`webhooks: ${webhooks}`)).not.toContain('5e884898');
     expect(failure('', { COVEY_WEBHOOKS: '5e884898' })).toMatch(
-      /webhooks from COVEY_WEBHOOKS: expected a list[^,]*, in[^5]*$/,
+      /webhooks from COVEY_WEBHOOKS: expected a list of webhooks[^5]*$/,
     );
   });
 
@@ -285,20 +288,20 @@ describe('loadConfig', () => {
       COVEY_ADDRESS: 'node1',
     });
     expect(message.split('\n  ').slice(1).toSorted()).toEqual([
-      'COVEY_EVENT from the environment is not a setting',
+      'COVEY_EVENT from the environment is not a known setting',
       'address from COVEY_ADDRESS: expected an IP address, got "node1"',
-      'listen.port from COVEY_LISTEN_PORT: expected a port, 1 to 65535, got "70000"',
-      'listen.prot from /etc/covey/covey.yml is not a setting',
+      'listen.port from COVEY_LISTEN_PORT: expected a port from 1 to 65535, got "70000"',
+      'listen.prot from /etc/covey/covey.yml is not a known setting',
       'log.level from /etc/covey/covey.yml: expected one of silent, fatal, error, warn, info, debug, trace, got "loud"',
       'store from /etc/covey/covey.yml: expected an absolute path, got "here"',
-      'tls from /etc/covey/covey.yml: expected a group of keys, got "yes"',
+      'tls from /etc/covey/covey.yml: expected a mapping of keys to values, got "yes"',
     ]);
   });
 
   test.each([
-    ['interface: bare', 'expected an interface with an address, got "bare"'],
-    ['interface: nope', 'expected an interface with an address, got "nope"'],
-    ['- a\n- b', 'expected keys and values'],
+    ['interface: bare', 'expected a network interface that has an IP address, got "bare"'],
+    ['interface: nope', 'expected a network interface that has an IP address, got "nope"'],
+    ['- a\n- b', 'must contain a mapping of keys to values'],
     ['a: [', 'is not valid YAML'],
     ['node: "a b"', 'node from /etc/covey/covey.yml'],
     ['listen: {port: "x"}', 'expected a port'],
