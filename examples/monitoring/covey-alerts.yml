@@ -6,93 +6,94 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The peer of {{ $labels.node }} does not answer. Its apps and routes go on."
-          action: "On that node: docker start covey-peer; docker logs covey-peer"
+          summary: "Prometheus cannot reach the peer on {{ $labels.node }}. If only the peer is down, the node's apps and routes keep working."
+          action: "On {{ $labels.node }}: docker start covey-peer; docker logs covey-peer"
       - alert: CoveyPeerNotReady
         expr: min by (node, check) (covey_check_ok{check!="consul"}) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The peer of {{ $labels.node }} is not ready: {{ $labels.check }}."
-          action: "covey doctor"
+          summary: "The peer on {{ $labels.node }} is not ready: its {{ $labels.check }} check is failing."
+          action: "covey doctor {{ $labels.node }}"
       - alert: CoveyConsulDown
         expr: covey_check_ok{check="consul"} == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Consul does not answer the peer of {{ $labels.node }}. Routes stay as they are, and no app can be changed."
-          action: "On that node: docker start covey-consul; docker exec covey-consul consul members"
+          summary: "The peer on {{ $labels.node }} cannot reach its Consul agent. The node keeps its current routes and cannot change any app."
+          action: "On {{ $labels.node }}: docker start covey-consul; docker exec covey-consul consul members"
       - alert: CoveyConsulNoLeader
         expr: covey_consul_has_leader == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Consul on {{ $labels.node }} has no leader. Deploys, moves and takeovers are not possible there."
+          summary: "Consul on {{ $labels.node }} has no leader. Deploys, moves and failovers are not possible on that node."
           action: "covey status"
       - alert: CoveyRoutesBehind
         expr: covey_routes_behind_seconds > 30
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The proxies of {{ $labels.node }} do not take the newest records."
-          action: "covey doctor"
+          summary: "The proxies on {{ $labels.node }} have not applied the newest app records."
+          action: "covey doctor {{ $labels.node }}"
       # This rule needs the series of all nodes in one Prometheus.
       - alert: CoveyGenerationsDiffer
         expr: max(covey_served_generation) - min(covey_served_generation) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Not all nodes serve the same records."
+          summary: "The nodes serve different generations of the app records."
           action: "covey nodes"
       - alert: CoveyQuarantined
         expr: max by (app, part) (covey_quarantined) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.app }} is served from its last good configuration: its {{ $labels.part }} is refused."
+          summary: "The {{ $labels.part }} part of {{ $labels.app }} was rejected and is in quarantine. The app is served from its last valid configuration."
           action: "covey app {{ $labels.app }}"
       - alert: CoveyContainerUnhealthy
         expr: sum by (app) (covey_containers{state="running", health="unhealthy"} or covey_containers{state="restarting"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Containers of {{ $labels.app }} are unhealthy or restart again and again."
+          summary: "Containers of {{ $labels.app }} are unhealthy or keep restarting."
           action: "covey app {{ $labels.app }}; covey logs {{ $labels.app }}"
       - alert: CoveyMemberMissing
         expr: max by (app, service, member) (covey_member_healthy) == 0
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "The member of {{ $labels.service }} of {{ $labels.app }} on {{ $labels.member }} is unhealthy or unreachable. Without a majority of its members, the service accepts no writes."
+          summary: "The member of service {{ $labels.service }} of {{ $labels.app }} on {{ $labels.member }} is unhealthy or unreachable. Without a majority of its members, the service accepts no writes."
           action: "covey app {{ $labels.app }}"
       - alert: CoveyServiceDown
         expr: min by (node, app, service) (covey_service_running) == 0
-        # A deploy stops it too: healthcheck, update.sh and the way back take minutes. Raise it where yours take longer.
+        # A deploy also stops services, and its health checks, update.sh and a possible undo can take minutes.
+        # Increase this delay if your deploys take longer.
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "The service {{ $labels.service }} of {{ $labels.app }} does not run on {{ $labels.node }}: it has ended, or is not there."
+          summary: "Service {{ $labels.service }} of {{ $labels.app }} is down on {{ $labels.node }}: its container has stopped or is missing."
           action: "covey app {{ $labels.app }}; covey logs {{ $labels.app }}"
       - alert: CoveyReplicationFailed
         expr: covey_replication_failed == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The volume {{ $labels.volume }} of {{ $labels.app }} is not replicated."
+          summary: "The replication of volume {{ $labels.volume }} of {{ $labels.app }} is failing."
           action: "covey volumes {{ $labels.app }}"
       - alert: CoveyReplicationLate
         expr: covey_replication_lag_seconds > 3 * covey_replication_interval_seconds + 60
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The replica of {{ $labels.volume }} is {{ $value | humanizeDuration }} old, more than three intervals."
+          summary: "The replica of volume {{ $labels.volume }} is {{ $value | humanizeDuration }} old, which is more than three replication intervals."
           action: "covey volumes {{ $labels.app }}"
       - alert: CoveySlaveLost
         expr: covey_slave_lost == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.app }} has had no replica since its takeover."
+          summary: "{{ $labels.app }} has had no replica since its failover."
           action: "covey app {{ $labels.app }}"
       - alert: CoveyBackupFailing
         expr: max by (app) (covey_backup_unhealthy) == 1
@@ -133,65 +134,65 @@ groups:
         expr: covey_backup_proof_failed == 1
         labels: { severity: warning }
         annotations:
-          summary: "The newest backup of {{ $labels.app }} could not be restored into a copy that answers."
+          summary: "The test restore of the newest backup of {{ $labels.app }} failed."
           action: "covey backups {{ $labels.app }}; covey verify {{ $labels.app }}"
       - alert: CoveyDataDiverged
         expr: covey_volume_diverged_snapshots > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.node }} keeps data of {{ $labels.app }} that the new master never had."
+          summary: "{{ $labels.node }}, a former master of {{ $labels.app }}, has snapshots with data that the new master never received."
           action: "covey snapshots {{ $labels.app }}; see docs/guides/failover.md"
       - alert: CoveyOperationsFail
         expr: sum by (kind) (increase(covey_operations_total{outcome="failed"}[1h])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "A {{ $labels.kind }} has failed in the last hour."
+          summary: "At least one {{ $labels.kind }} operation failed in the last hour."
           action: "covey history"
       - alert: CoveyPeerNotReached
         expr: count by (peer) (covey_peer_reached == 0) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value }} nodes do not reach the peer of {{ $labels.peer }} by gossip."
+          summary: "The peer on {{ $labels.peer }} cannot be reached by gossip from {{ $value }} of the other nodes."
           action: "covey nodes"
       - alert: CoveyCallsFail
         expr: sum by (node, method) (rate(covey_rpc_calls_total{code=~"INTERNAL|UNKNOWN"}[5m])) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The peer of {{ $labels.node }} fails calls of {{ $labels.method }} by an error of its own."
-          action: "docker logs covey-peer"
+          summary: "{{ $labels.method }} calls to the peer on {{ $labels.node }} are failing with internal errors."
+          action: "On {{ $labels.node }}: docker logs covey-peer"
       - alert: CoveyEventLoopLate
         expr: nodejs_eventloop_lag_p99_seconds{job="covey"} > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The peer of {{ $labels.node }} is too busy to answer in time."
-          action: "covey nodes; docker stats covey-peer"
+          summary: "The peer on {{ $labels.node }} is overloaded: its event loop lags by more than 0.5 s."
+          action: "covey nodes; on {{ $labels.node }}: docker stats covey-peer"
       - alert: CoveyStoreFull
         expr: covey_store_free_bytes / covey_store_bytes < 0.1
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "Less than a tenth of the store of {{ $labels.node }} is free. A full BTRFS takes no snapshots and no data."
+          summary: "The volume store on {{ $labels.node }} has less than 10% free space. When it is full, writes and snapshots fail."
           action: "covey volumes --retention; see docs/guides/retention.md"
       - alert: CoveyHostDiskFull
         expr: covey_finding{check="host disk"} > 0
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "A disk of {{ $labels.node }} is nearly full ({{ $labels.state }}). Below a sparse store that stops all apps with data."
-          action: "covey doctor; see docs/guides/disk-space.md"
+          summary: "A host disk on {{ $labels.node }} is nearly full ({{ $labels.state }}). If it contains a sparse volume store file, running out of space stops all apps that have data."
+          action: "covey doctor {{ $labels.node }}; see docs/guides/disk-space.md"
       - alert: CoveyNodeUnwell
         expr: covey_finding{state="error", check!="host disk"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "Something is wrong with {{ $labels.node }}: {{ $labels.check }}."
-          action: "covey doctor"
+          summary: "The check '{{ $labels.check }}' reports an error on {{ $labels.node }}."
+          action: "covey doctor {{ $labels.node }}"
       - alert: CoveyCertificateExpires
         expr: covey_certificate_end_timestamp_seconds - time() < 60 * 24 * 3600
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
+          summary: "The node certificate of {{ $labels.node }} expires in {{ $value | humanizeDuration }}."
           action: 'covey ca renew; see "Renewal" in docs/guides/node-certificates.md'

@@ -1,19 +1,19 @@
-# What goes into your prometheus.yml. Of the two jobs take the one that fits.
+# Merge this into your prometheus.yml. Use one of the two jobs.
 rule_files:
   - covey-alerts.yml
 
 scrape_configs:
-  # Prometheus runs on each node, beside the peer, and asks it on loopback. Set `node` to that node's name: the
-  # alerts use it. CoveyGenerationsDiffer cannot fire in this setup, and a dead node takes its own Prometheus down.
+  # Option 1: a Prometheus on each node scrapes the local peer on loopback. Set `node` to the node's name, which the
+  # alerts use. CoveyGenerationsDiffer cannot fire in this setup, and if a node dies, its Prometheus is down too.
   - job_name: covey
     static_configs:
       - targets: ["127.0.0.1:7702"]
         labels: { node: node1 }
 
-  # One Prometheus asks all nodes. On each of them `metrics.host` is an address that Prometheus reaches, and
-  # `covey ca issue prometheus --role operator` made the certificate.
-  # Limit it to metrics with `covey user add prometheus --role monitor`: without a user, it has the admin role.
-  # Its address has to be in the node's own certificate (`--san`), or the scrape fails; see the README.
+  # Option 2: one Prometheus scrapes all nodes. On each node, set `metrics.host` to an address that Prometheus can
+  # reach. That address must be in the node's certificate (`--san`), or the scrape fails. See the README.
+  # Create the client certificate with `covey ca issue prometheus --role operator`, and limit it to metrics with
+  # `covey user add prometheus --role monitor`. Without that user, the certificate has the admin role.
   # - job_name: covey
   #   scheme: https
   #   tls_config:

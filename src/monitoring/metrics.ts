@@ -18,7 +18,7 @@ export function createMetrics(version: string, look: () => Picture): Metrics {
   collectDefaultMetrics({ register: registry });
   new Gauge({
     name: 'covey_build_info',
-    help: 'Always 1; the label says which version of covey the peer is of.',
+    help: 'Always 1. The version label contains the version of covey that the peer runs.',
     labelNames: ['version'],
     registers: [registry],
   }).set({ version }, 1);
@@ -35,19 +35,19 @@ function watchCalls(registry: Registry): WatchCall {
   const labelNames = ['service', 'method'] as const;
   const running = new Gauge({
     name: 'covey_rpc_running',
-    help: 'Calls that this peer is answering now; those that follow something go on for hours.',
+    help: 'Number of gRPC calls in progress on this peer. Streaming calls can stay open for hours.',
     labelNames,
     registers,
   });
   const calls = new Counter({
     name: 'covey_rpc_calls_total',
-    help: 'Calls that this peer has answered, by the name of their gRPC status.',
+    help: 'Number of gRPC calls that this peer has completed, by gRPC status name.',
     labelNames: [...labelNames, 'code'],
     registers,
   });
   const duration = new Histogram({
     name: 'covey_rpc_duration_seconds',
-    help: 'How long these calls took.',
+    help: 'Duration of the gRPC calls that this peer has completed.',
     labelNames,
     buckets: [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60],
     registers,
@@ -73,18 +73,18 @@ function countOperations(registry: Registry): Observer {
   const labelNames = ['kind', 'outcome'] as const;
   const running = new Gauge({
     name: 'covey_operations_running',
-    help: 'Operations that this peer coordinates now.',
+    help: 'Number of operations that this peer is currently coordinating.',
     registers,
   });
   const ended = new Counter({
     name: 'covey_operations_total',
-    help: 'Operations that this peer has coordinated, by kind and outcome (done, failed, cancelled).',
+    help: 'Number of operations that this peer has coordinated, by kind and outcome (done, failed, cancelled).',
     labelNames,
     registers,
   });
   const duration = new Histogram({
     name: 'covey_operation_duration_seconds',
-    help: 'How long these operations took, from the lock of the app to the end.',
+    help: "Duration of the operations that this peer has coordinated, measured from when the app's lock was acquired.",
     labelNames,
     buckets: [1, 2.5, 5, 10, 30, 60, 180, 600, 1_800, 7_200],
     registers,
@@ -109,18 +109,18 @@ function countGossip(registry: Registry): {
   const registers = [registry];
   const rounds = new Counter({
     name: 'covey_gossip_rounds_total',
-    help: 'Rounds of gossip in which this node said something: exchanges by the clock, and news.',
+    help: 'Number of gossip rounds in which this node sent a message, either a periodic exchange or a change notification.',
     registers,
   });
   const conversations = new Counter({
     name: 'covey_gossip_conversations_total',
-    help: 'Conversations that this node began, by outcome (answered, failed).',
+    help: 'Number of gossip exchanges that this node has started, by outcome (answered, failed).',
     labelNames: ['outcome'],
     registers,
   });
   const messages = new Counter({
     name: 'covey_gossip_messages_received_total',
-    help: 'Messages of other nodes, by kind (syn, deltas, news).',
+    help: 'Number of gossip messages received from other nodes, by kind (syn, deltas, news).',
     labelNames: ['kind'],
     registers,
   });

@@ -73,90 +73,90 @@ const members = ({ containers }: Told) =>
 
 /** The machine's load: names of metrics, what they are, and the fields that have them. */
 const LOAD = [
-  ['covey_load1', "The machine's load, averaged over a minute.", 'load'],
-  ['covey_cpus', 'Its processors.', 'cpus'],
-  ['covey_memory_bytes', 'Its memory.', 'memoryBytes'],
-  ['covey_memory_available_bytes', 'Memory that programs can still get.', 'memoryAvailableBytes'],
-  ['covey_store_bytes', 'Size of the file system of volumes and snapshots.', 'storeBytes'],
-  ['covey_store_free_bytes', 'What is free of it.', 'storeFreeBytes'],
+  ['covey_load1', 'One-minute load average of the node.', 'load'],
+  ['covey_cpus', 'Number of CPUs of the node.', 'cpus'],
+  ['covey_memory_bytes', 'Total memory of the node.', 'memoryBytes'],
+  ['covey_memory_available_bytes', 'Available memory of the node.', 'memoryAvailableBytes'],
+  ['covey_store_bytes', 'Size of the volume store.', 'storeBytes'],
+  ['covey_store_free_bytes', 'Free space in the volume store.', 'storeFreeBytes'],
 ] as const;
 
 /** All gauges of the node's state. Labels are apps, volumes and nodes: some hundreds. */
 const definitions: readonly Definition[] = [
   {
     name: 'covey_check_ok',
-    help: 'What /readyz looks at, by check (grpc, records, proxies, consul): 1 if it is well. Consul does not count for it.',
+    help: '1 if a check of /readyz (grpc, records, proxies, consul) passes, else 0. The consul check does not affect readiness.',
     labels: ['check'],
     of: ({ checks }) => Object.entries(checks).map(([check, { ok }]): Sample => [Number(ok), { check }]),
   },
   {
     name: 'covey_consul_has_leader',
-    help: "1 if the node's Consul agent has a leader, 0 if not, as when the majority is lost. Absent while the agent is unreachable.",
+    help: "1 if the node's Consul agent has a leader, or 0 if it has none, for example because the majority is lost. Absent while the agent is unreachable.",
     of: ({ consulHasLeader }) => (consulHasLeader === undefined ? [] : [[Number(consulHasLeader)]]),
   },
   {
     name: 'covey_records_generation',
-    help: "Consul's index of the newest record that the peer has read.",
+    help: 'Consul index of the newest app record that the peer has read.',
     of: ({ newestRecord }) => one(newestRecord),
   },
   {
     name: 'covey_served_generation',
-    help: "Consul's index of the newest record that the node's proxies serve.",
+    help: "Consul index of the newest app record that the node's proxies serve.",
     of: ({ told }) => one(told.serving?.generation),
   },
   {
     name: 'covey_routes_behind_seconds',
-    help: 'How long the newest records have been waiting for the proxies to serve them; 0: they do.',
+    help: "Time for which the node's proxies have been behind the newest app records. 0 if they are up to date.",
     of: ({ now, behindSince }) => one(behindSince === undefined ? 0 : Math.max(0, now - behindSince) / 1_000),
   },
   {
     name: 'covey_quarantined',
-    help: "1 for each part of an app that this node's proxies refuse (record, caddy, haproxy, swarm).",
+    help: "1 for each part of an app's configuration (record, caddy, haproxy, swarm) that this node has quarantined.",
     labels: ['app', 'part'],
     of: ({ told }) => told.quarantines.map(({ app, part }): Sample => [1, { app, part }]),
   },
   {
     name: 'covey_containers',
-    help: "Containers of the apps on this node, by Docker's state and health (none: no healthcheck).",
+    help: 'Number of app containers on this node, by Docker state and health. The health is none if the container has no health check.',
     labels: ['app', 'state', 'health'],
     of: ({ told }) =>
       summed(told.containers.map(({ app, state, health }) => [1, { app, state, health: health || 'none' }])),
   },
   {
     name: 'covey_service_running',
-    help: 'Whether a service that belongs on this node runs there, or has done its work: 1; 0: it has ended, or is not there.',
+    help: '1 if a service that should run on this node is running or has completed, or 0 if it has stopped or is missing.',
     labels: ['app', 'service'],
     of: ({ services }) => services.map(({ app, service, runs }): Sample => [Number(runs), { app, service }]),
   },
   {
     name: 'covey_member_leads',
-    help: 'Of services with the label covey.quorum: 1 where the member on this node leads, 0 where it follows; none where it is not well.',
+    help: "1 if this node's member of a quorum service (label covey.quorum) is the leader, or 0 if it is a follower. Absent while the member is not healthy.",
     labels: ['app', 'service'],
     of: ({ told }) => members(told).map(({ role, labels }): Sample => [Number(role === 'leader'), labels]),
   },
   {
     name: 'covey_member_lag_bytes',
-    help: 'What that member lacks of what the leader has, in steps of a megabyte.',
+    help: "Replication lag of this node's member of a quorum service behind the leader, rounded down to a multiple of 1 MiB.",
     labels: ['app', 'service'],
     of: ({ told }) => members(told).map(({ lagBytes, labels }): Sample => [lagBytes, labels]),
   },
   {
     name: 'covey_member_healthy',
-    help: 'For each member that a service with the label covey.quorum should have, by its node: 1 if it is healthy, 0 if it is not or its node is unreachable. Every node reports all members.',
+    help: '1 if an expected member of a quorum service is healthy, or 0 if it is unhealthy or its node is unreachable. The member label contains its node. Every node reports all members.',
     labels: ['app', 'service', 'member'],
     of: ({ quorumMembers }) =>
       quorumMembers.map(({ isHealthy, ...labels }): Sample => [Number(isHealthy), labels]),
   },
   {
     name: 'covey_container_restarts',
-    help: 'How often Docker has restarted the containers of a service since they were made.',
+    help: "Number of times that Docker has restarted a service's containers since they were created.",
     labels: ['app', 'service'],
     of: ({ told }) =>
       summed(told.containers.map(({ app, service, restarts }) => [restarts, { app, service }])),
   },
   {
     name: 'covey_replication_lag_seconds',
-    help: 'How old the state is that the slave has of a volume; only on its master, and not before the first replication.',
+    help: "Age of a volume's replica on the slave. Reported by the app's master, and absent before the first replication.",
     labels: ['app', 'volume'],
     of: (picture) =>
       sent(picture)
@@ -165,85 +165,85 @@ const definitions: readonly Definition[] = [
   },
   {
     name: 'covey_replication_interval_seconds',
-    help: 'How often a volume is to be replicated; only on its master.',
+    help: "Configured replication interval of a volume. Reported by the app's master.",
     labels: ['app', 'volume'],
     of: (picture) => sent(picture).map(({ intervalMs, labels }): Sample => [intervalMs / 1_000, labels]),
   },
   {
     name: 'covey_replication_failed',
-    help: '1: the last replication of a volume failed. Only on its master.',
+    help: "1 if the last replication of a volume failed, else 0. Reported by the app's master.",
     labels: ['app', 'volume'],
     of: (picture) =>
       sent(picture).map(({ replicationError, labels }): Sample => [Number(replicationError !== ''), labels]),
   },
   {
     name: 'covey_slave_lost',
-    help: '1 for each app that a takeover has left without a slave. Only on its master.',
+    help: "1 for each app that has had no slave since a failover. Reported by the app's master.",
     labels: ['app'],
     of: ({ appsWithLostSlave }) => appsWithLostSlave.map((app): Sample => [1, { app }]),
   },
   {
     name: 'covey_volume_snapshots',
-    help: 'Snapshots that this node has of a replicated volume.',
+    help: 'Number of snapshots of a replicated volume on this node.',
     labels: ['app', 'volume'],
     of: ({ told }) => told.volumes.map(({ app, volume, snapshots }): Sample => [snapshots, { app, volume }]),
   },
   {
     name: 'covey_volume_diverged_snapshots',
-    help: 'Those of them that hold data which the new master never had.',
+    help: "Number of a volume's snapshots on this node that contain data which the new master never received.",
     labels: ['app', 'volume'],
     of: ({ told }) =>
       told.volumes.map(({ app, volume, diverged }): Sample => [diverged.length, { app, volume }]),
   },
   {
     name: 'covey_backup_success_timestamp_seconds',
-    help: "When the data of an app's last good backup was taken, in unix time. Only on its master. Every node reports Consul's data as the app covey.",
+    help: "Unix time of the data in an app's last successful backup. Reported by the app's master. Every node reports the backup of Consul data as the app covey.",
     labels: ['app'],
     of: ({ backups }) =>
       backups.flatMap(({ app, lastGoodAt }): Sample[] => (lastGoodAt ? [[lastGoodAt / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_unhealthy',
-    help: "1 if covey status reports an app's backups as failing, late or not scheduled, else 0. On the same nodes.",
+    help: "1 if covey status reports an app's backups as failing, late or not scheduled, else 0. Reported by the app's master. Every node reports the backup of Consul data as the app covey.",
     labels: ['app'],
     of: ({ backups }) => backups.map(({ app, isUnhealthy }): Sample => [Number(isUnhealthy), { app }]),
   },
   {
     name: 'covey_backup_repository_task_failed',
-    help: '1 if the last run of a task on the backup repository (check, prune) failed, else 0. On every node.',
+    help: '1 if the last run of a task on the backup repository (check, prune) failed, else 0. Reported by every node.',
     labels: ['task'],
     of: ({ repositoryTasks }) =>
       repositoryTasks.map(({ task, hasFailed }): Sample => [Number(hasFailed), { task }]),
   },
   {
     name: 'covey_backup_proven_timestamp_seconds',
-    help: "When the data was made of an app's newest backup that came back and answered, in unix time; only on its master.",
+    help: "Unix time of the data in an app's newest backup that passed a test restore. Reported by the app's master.",
     labels: ['app'],
     of: ({ proofs }) =>
       proofs.flatMap(({ app, good }): Sample[] => (good ? [[good.at / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_seconds',
-    help: 'How long that took, from the first byte to the answer.',
+    help: "Duration of an app's last successful test restore, from the start of the download until the copy responded. Reported by the app's master.",
     labels: ['app'],
     of: ({ proofs }) =>
       proofs.flatMap(({ app, good }): Sample[] => (good ? [[good.took / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_failed',
-    help: "1: the newest backup of an app could not be proven when that was tried last. Only on the app's master.",
+    help: "1 if the last test restore of an app's backup failed, else 0. Reported by the app's master.",
     labels: ['app'],
     of: ({ proofs }) => proofs.map(({ app, isFailing }): Sample => [Number(isFailing), { app }]),
   },
   {
     name: 'covey_update_failed',
-    help: "1 if an app's last scheduled update failed, for example because the registry rejected the check, else 0. Only on its master.",
+    help: "1 if an app's last scheduled update failed, for example because the registry rejected the check, else 0. Reported by the app's master.",
     labels: ['app'],
     of: ({ updates }) => updates.map(({ app, hasFailed }): Sample => [Number(hasFailed), { app }]),
   },
   {
     name: 'covey_site_certificate_expiry_timestamp_seconds',
-    help: "When the certificate that Caddy serves for a site expires, in unix time. Only on the app's master, and absent without a certificate.",
+    help: "Unix time at which the certificate that Caddy serves for a site expires. Reported by the app's master, and absent without a certificate.",
     labels: ['app', 'host'],
     of: ({ siteCertificates }) =>
       siteCertificates.flatMap(({ app, host, expiresAt }): Sample[] =>
@@ -252,28 +252,28 @@ const definitions: readonly Definition[] = [
   },
   {
     name: 'covey_site_certificate_unhealthy',
-    help: "1 if a site's certificate is missing or its renewal is overdue, else 0. Only on the app's master.",
+    help: "1 if a site's certificate is missing or its renewal is overdue, else 0. Reported by the app's master.",
     labels: ['app', 'host'],
     of: ({ siteCertificates }) =>
       siteCertificates.map(({ app, host, isFaulty }): Sample => [Number(isFaulty), { app, host }]),
   },
   {
     name: 'covey_peer_reached',
-    help: 'Whether this node reaches the peer of another one by gossip: 1, or 0 from the second failure in a row.',
+    help: "1 if this node can reach another node's peer by gossip, or 0 after two consecutive failures.",
     labels: ['peer'],
     of: ({ told }) => told.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
   },
   ...LOAD.map(([name, help, key]): Definition => ({ name, help, of: ({ told }) => one(told.load?.[key]) })),
   {
     name: 'covey_finding',
-    help: "1 for each thing that is not well with the node itself, by the doctor's check (store, store space, host disk, certificate dates) and its state (warning, error).",
+    help: "1 for each problem that the node's periodic checks have found, by the name of the covey doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",
     labels: ['check', 'state'],
     // A check may have a finding for each app. They set the same series.
     of: ({ told }) => told.findings.map(({ check, state }): Sample => [1, { check, state }]),
   },
   {
     name: 'covey_certificate_end_timestamp_seconds',
-    help: "When the node's certificate expires, in unix time.",
+    help: "Unix time at which the node's certificate expires.",
     of: ({ certificateEnds }) => one(certificateEnds === undefined ? undefined : certificateEnds / 1_000),
   },
 ];

@@ -38,7 +38,7 @@ export async function serveMonitoring(options: {
   const isOpen = options.tls !== undefined || config.insecure;
   const host = isOpen ? config.metrics.host : '127.0.0.1';
   if (host !== config.metrics.host)
-    logger.warn(`Metrics are served on loopback only, not on ${config.metrics.host}: there is no TLS`);
+    logger.warn(`Serving metrics on loopback instead of ${config.metrics.host} because TLS is off`);
   const tls = isLoopback(host) ? undefined : options.tls;
   const admit = (socket: Socket) => {
     if (tls && recognise) assertMayLook(socket as TLSSocket, recognise);
@@ -53,11 +53,11 @@ export async function serveMonitoring(options: {
     server.listen(port, host);
     await once(server, 'listening');
   } catch (thrown) {
-    const hint = 'Free it or set metrics.port to another one, then: docker restart covey-peer';
-    logger.error({ hint }, `No metrics on ${host} port ${port}: ${asCoveyError(thrown).message}`);
+    const hint = 'Free the port or change `metrics.port`, then run `docker restart covey-peer`.';
+    logger.error({ hint }, `Cannot serve metrics on ${host} port ${port}: ${asCoveyError(thrown).message}`);
     return { port: undefined, close: async () => undefined };
   }
-  server.on('error', (error) => logger.warn(`The server of the metrics: ${error.message}`));
+  server.on('error', (error) => logger.warn(`The metrics server reported an error: ${error.message}`));
   const close = async () => {
     const closed = once(server, 'close');
     server.close();
@@ -70,7 +70,8 @@ export async function serveMonitoring(options: {
 /** @throws CoveyError `denied` */
 function assertMayLook(socket: TLSSocket, recognise: Recognise): void {
   const certificate = identity(socket.getPeerCertificate());
-  if (certificate === undefined) throw new CoveyError('denied', 'The certificate says no name and role');
+  if (certificate === undefined)
+    throw new CoveyError('denied', 'The client certificate contains no name (CN) and role (OU).');
   assertRole(METRICS, recognise({ certificate }));
 }
 
@@ -96,18 +97,19 @@ async function respond(
   const path = url.split('?')[0];
   try {
     admit(socket);
-    if (method !== 'GET' && method !== 'HEAD') json(405, { error: 'Only GET and HEAD are answered' });
+    if (method !== 'GET' && method !== 'HEAD')
+      json(405, { error: 'Only the methods GET and HEAD are allowed.' });
     else if (path === '/metrics') send(200, registry.contentType, await registry.metrics());
     else if (path === '/healthz') json(200, { healthy: true });
     else if (path === '/readyz') {
       const all = checks();
       const ready = isReady(all);
       json(ready ? 200 : 503, { ready, checks: all });
-    } else json(404, { error: 'There are /metrics, /healthz and /readyz' });
+    } else json(404, { error: 'Unknown path. Use /metrics, /healthz or /readyz.' });
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code === 'denied') return json(403, { error: message });
-    logger.error(`${path} could not be answered: ${message}`);
+    logger.error(`The metrics server cannot serve ${path}: ${message}`);
     json(500, { error: message });
   }
 }
@@ -140,20 +142,28 @@ export function checksOf(condition: Condition): Checks {
   const behind = behindSince === undefined ? 0 : now - behindSince;
   const check = (ok: boolean, yes: string, no: string): Check => ({ ok, says: ok ? yes : no });
   return {
-    grpc: check(isServing, 'takes calls', 'takes no calls: the peer starts or stops'),
+    grpc: check(
+      isServing,
+      'The peer accepts calls.',
+      'The peer does not accept calls because it is starting or stopping.',
+    ),
     records: check(
       hasRecords,
-      'are read',
-      'were not read yet: see `docker exec covey-consul consul members`',
+      'The app records are loaded.',
+      'The app records are not loaded yet. Run `docker exec covey-consul consul members` to check Consul.',
     ),
     proxies: check(
       hasApplied && behind < BEHIND,
-      'serve the records',
+      'The proxies serve the current app records.',
       hasApplied
-        ? `have not served the newest records for ${Math.round(behind / 1_000)} s: see \`covey doctor\``
-        : 'have not served the records yet: see `covey doctor`',
+        ? `The proxies have been behind the app records for ${Math.round(behind / 1_000)} s. Run \`covey doctor\`.`
+        : 'The proxies have not applied the app records yet. Run `covey doctor`.',
     ),
-    consul: check(consulAnswers, 'answers', 'does not answer; it does not count for readiness'),
+    consul: check(
+      consulAnswers,
+      'Consul is reachable.',
+      'Consul is unreachable. This does not affect readiness.',
+    ),
   };
 }
 

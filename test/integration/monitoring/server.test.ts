@@ -59,7 +59,7 @@ describe('on loopback', () => {
   });
 
   test('it is not ready while a check fails, and names it', async () => {
-    const records = { ok: false, says: 'were not read yet' };
+    const records = { ok: false, says: 'The app records are not loaded yet.' };
     const { url } = await start({ picture: { ...well, checks: { ...well.checks, records } } });
     const response = await fetch(`${url}/readyz`);
     expect([response.status, await response.json()]).toMatchObject([
@@ -149,9 +149,7 @@ describe('elsewhere', () => {
     const { port, url } = await start({ metrics: { host: outside ?? '' }, logger });
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
     await expect(fetch(`http://${outside}:${port}/healthz`)).rejects.toThrow('fetch failed');
-    expect(said).toEqual([
-      ['warn', `Metrics are served on loopback only, not on ${outside}: there is no TLS`],
-    ]);
+    expect(said).toEqual([['warn', `Serving metrics on loopback instead of ${outside} because TLS is off`]]);
   });
 });
 
@@ -163,8 +161,8 @@ test('a port that is taken is an error in the log, and no more', async () => {
   expect(said).toEqual([
     [
       'error',
-      expect.stringMatching(`^No metrics on 127.0.0.1 port ${port}: .*EADDRINUSE`),
-      'Free it or set metrics.port to another one, then: docker restart covey-peer',
+      expect.stringMatching(`^Cannot serve metrics on 127.0.0.1 port ${port}: .*EADDRINUSE`),
+      'Free the port or change `metrics.port`, then run `docker restart covey-peer`.',
     ],
   ]);
 });

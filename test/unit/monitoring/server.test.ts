@@ -30,6 +30,6 @@ it('says how long the proxies have been behind', () => {
   const { proxies } = checksOf({ ...good, behindSince: NOW - 61_000 });
   expect(proxies).toEqual({
     ok: false,
-    says: 'have not served the newest records for 61 s: see `covey doctor`',
+    says: 'The proxies have been behind the app records for 61 s. Run `covey doctor`.',
   });
 });
