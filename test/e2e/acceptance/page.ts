@@ -1,23 +1,24 @@
 import { markdownTable } from '../../../docs/generate/markdown.ts';
 import { CONDITIONS, type Condition, OUTCOMES, PROJECTS, type Project, TABLE, TRANSITIONS } from './table.ts';
 
-const intro = `# Acceptance
+const intro = `# Acceptance matrix
 
-What becomes of an app in each transition, when all is well and when it is not: the list by which operators judge covey, as
-tested on a cluster of three nodes. \`npm run test:full\` runs every cell,
-\`vitest run --project full test/e2e/acceptance\` those with a star.
+This page lists the expected outcome of each app transition, with and without failures. Each cell is an end-to-end test
+on a three-node cluster. \`npm run test:full\` runs all cells, and \`vitest run --project full test/e2e/acceptance\` runs
+the cells that are marked with an asterisk.
 
-After each cell, on each of the three nodes:
+After each cell, the test checks the following on all three nodes:
 
-- purge schedules: \`covey volumes --retention\` names master and slave and no other node, and both have the time of the
-  next purge on disk; replication is scheduled from the master to its slave, and to nobody without one
-- the Consul service with its checks, which only the master has
-- the record in Consul, and that no operation has left anything to be undone or finished
-- the deploy folder at the record's commit, which only master and slave have
-- containers and live volumes, which only the master has; the data, byte by byte; an old master keeps a snapshot
-- the release and the data, by a visitor through this node
+- **Schedules.** \`covey volumes --retention\` lists the master and the slave and no other node, and both have stored the
+  time of the next purge on disk. Replication is scheduled from the master to the slave, or not at all without a slave.
+- **Consul service.** Only the master registers the service and its checks.
+- **Record.** The record in Consul is correct, and no operation has steps left to undo or finish.
+- **Release directory.** Only the master and the slave have it, and it contains the record's commit.
+- **Containers and data.** Only the master has containers and live volumes, and the data is identical byte for byte. A
+  former master retains a snapshot.
+- **Routing.** A client that connects through the node gets the expected release and data.
 
-Where nothing was to be stopped, the container is still the same one.
+If the transition does not require a restart, the test also checks that the container was not replaced.
 `;
 
 const conditions = Object.keys(CONDITIONS) as Condition[];

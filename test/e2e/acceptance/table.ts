@@ -11,33 +11,32 @@ export type Project = keyof typeof PROJECTS;
 
 /** What is asked, with what each of the three nodes is before and after. */
 export const TRANSITIONS = {
-  new: { title: 'new app, with a replica', roles: ['nothing → master', 'nothing → slave', 'nothing'] },
-  swap: { title: 'swap master and replica', roles: ['master → slave', 'slave → master', 'nothing'] },
-  again: { title: 'the same command again', roles: ['master', 'slave', 'nothing'] },
+  new: { title: 'new app with a slave', roles: ['nothing → master', 'nothing → slave', 'nothing'] },
+  swap: { title: 'swap master and slave', roles: ['master → slave', 'slave → master', 'nothing'] },
+  again: { title: 'repeat the same deploy', roles: ['master', 'slave', 'nothing'] },
   third: {
-    title: 'to the third node, without a replica',
+    title: 'move to the third node without a slave',
     roles: ['master → nothing', 'slave → nothing', 'nothing → master'],
   },
 } as const;
 export type Transition = keyof typeof TRANSITIONS;
 
 export const CONDITIONS = {
-  well: 'all is well',
-  currentWithoutGit: 'the current master does not reach git',
-  futureWithoutGit: 'the future master does not reach git',
-  nobodyWithGit: 'no node reaches git',
-  sendFails: 'the send of a volume fails',
-  restoreFails: 'the restore of a volume fails',
+  well: 'no failure',
+  currentWithoutGit: 'the current master cannot reach git',
+  futureWithoutGit: 'the new master cannot reach git',
+  nobodyWithGit: 'no node can reach git',
+  sendFails: 'a volume transfer fails',
+  restoreFails: 'a volume restore fails',
 } as const;
 export type Condition = keyof typeof CONDITIONS;
 
 /** What the nodes hold afterwards, and what the caller is told. */
 export const OUTCOMES = {
-  deployed: 'The app is where it was asked to be, with its data, at the new release.',
-  'from a peer': 'As _deployed_; the release came from a node that reaches git.',
-  undone:
-    'The app runs where it ran, with data, record and routes as they were; the caller is told what failed.',
-  refused: 'Nothing was stopped, nothing has changed; the caller is told why of every node.',
+  deployed: 'The app runs the new release on the requested nodes, with its data.',
+  'from a peer': 'Like _deployed_, but the release was fetched from a node that can reach git.',
+  undone: 'The app keeps its master, data, record and routes. The error states what failed.',
+  refused: 'Nothing was stopped or changed. The error lists the reason for each node.',
 } as const;
 type Outcome = keyof typeof OUTCOMES;
 
@@ -55,9 +54,9 @@ const quick = (outcome: Outcome): Cell => ({ outcome, quick: true });
 const never = (reason: string): Never => ({ never: reason });
 
 const noMaster = never('there is no current master');
-const sameMaster = never('it is the current master');
+const sameMaster = never('the master does not change');
 const noVolumes = never('there are no volumes');
-const notSent = never('nothing is sent');
+const notSent = never('nothing is transferred');
 const notRestored = never('nothing is restored');
 
 type Row = Record<Condition, Cell | Never>;
