@@ -198,7 +198,7 @@ const forbidden = [
     from: { path: '^docs/' },
     to: {
       path: '^(src|lab|bench|test)/',
-      pathNot: '^src/(errors|rpc/status|cli/(exit|program)|config/(caller|load)|monitoring/metrics)[.]ts$',
+      pathNot: '^src/(cli/(exit|program)|config/(caller|load)|monitoring/metrics)[.]ts$',
     },
   },
   {

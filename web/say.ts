@@ -51,5 +51,9 @@ function filled<Value>(text: string, values: readonly Value[]): (Value | string)
   });
 }
 
-/** A word of covey's own, such as a state or an operation; all that is not known stays as it is. */
-export const word = (said: string): string => textFor(said);
+/** API values whose English term differs from the value. */
+const ENGLISH_TERMS = new Map([['prove', 'test restore']]);
+
+/** Returns the term for an API value, such as a state or an operation, or else the value itself. */
+export const word = (value: string): string =>
+  (language === 'en' && ENGLISH_TERMS.get(value)) || textFor(value);

@@ -1,4 +1,5 @@
 import { GONE, type Refusal } from './api.ts';
+import { InlineCode } from './inline-code.tsx';
 
 /**
  * What went wrong, and what to do.
@@ -14,8 +15,14 @@ export function Trouble({
   if (!error || (isBelow && error.code === GONE)) return null;
   return (
     <div class="trouble" role="alert">
-      <p>{error.message}</p>
-      {error.hint && <p class="soft">{error.hint}</p>}
+      <p>
+        <InlineCode text={error.message} />
+      </p>
+      {error.hint && (
+        <p class="soft">
+          <InlineCode text={error.hint} />
+        </p>
+      )}
     </div>
   );
 }

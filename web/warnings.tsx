@@ -1,4 +1,5 @@
 import type { Problem } from '../src/problem.ts';
+import { InlineCode } from './inline-code.tsx';
 
 type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;
 
@@ -21,10 +22,14 @@ export function Warnings({ warnings }: { warnings: readonly Warning[] }) {
         <div key={key}>
           {[...messages].map((message) => (
             <p key={message} class="warning">
-              {message}
+              <InlineCode text={message} />
             </p>
           ))}
-          {fix && <p class="soft">{fix}</p>}
+          {fix && (
+            <p class="soft">
+              <InlineCode text={fix} />
+            </p>
+          )}
         </div>
       ))}
     </>

@@ -353,7 +353,7 @@ async function dataOf(
 
 /** @throws CoveyError `refused` where it lacks data that the other node would clear */
 function assertData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
-  const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume }) => volume);
+  const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume = '' }) => volume);
   if (missing.length === 0) return;
   const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
   throw new CoveyError(
