@@ -66,7 +66,9 @@ it('an app comes back as it was backed up, with its very image, and users with i
   const set = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
   expect((await on('node2', set, { input: PASSWORD })).exitCode).toBe(0);
   await must('node2', 'covey', 'user', 'add', 'contents-anna', '--role', 'viewer');
-  expect(await must('node2', 'covey', 'backup', '--consul')).toContain("Consul's data of ");
+  expect(await must('node2', 'covey', 'backup', '--consul')).toContain(
+    'Saved the cluster data in Consul as of ',
+  );
   await must('node2', 'covey', 'backup', app.name);
   expect(await must('node2', 'covey', 'exec', app.name, '--', 'ls', '/data')).toBe('notes\ntmp\n');
 
@@ -76,12 +78,12 @@ it('an app comes back as it was backed up, with its very image, and users with i
   for (const node of NODES) await must(node, 'docker', 'builder', 'prune', '--all', '--force');
 
   const plan = await must('node2', 'covey', 'restore', '--consul', '--from-backup', '--plan');
-  expect(plan).toMatch(/user +contents-anna +comes back +viewer/);
+  expect(plan).toMatch(/user +contents-anna +will be restored +viewer/);
   await must('node2', 'covey', 'restore', '--consul', '--from-backup', '--yes');
   expect((await covey('node2', 'user', 'list')).stdout).toMatch(/contents-anna +viewer/);
 
   const back = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
-  expect(back).toContain('1 of 1 apps are back.');
+  expect(back).toContain('Restored 1 of 1 apps.');
   expect((await release()).body).toBe(built);
   expect(await must('node2', 'covey', 'exec', app.name, '--', 'ls', '/data', '/cache')).toBe(
     '/cache:\n\n/data:\ndump\nnotes\n',

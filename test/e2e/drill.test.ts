@@ -24,6 +24,6 @@ describe('no request fails by any node, by HTTP and by HTTPS,', () => {
 it('the plan of a move says what it will take, as the last one did', async () => {
   const { stdout } = await covey('node3', 'move', app.name, '--to', 'node2', '--plan');
   expect(stdout).toMatch(
-    /^Expected: about \d+\.\d MB are to be sent; requests wait about \d+ s, as the last time$/m,
+    /^Expected: about \d+\.\d MB to transfer; requests held for about \d+ s, as measured last time$/m,
   );
 });

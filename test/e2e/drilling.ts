@@ -45,7 +45,7 @@ export async function allAreBack(): Promise<void> {
   for (const node of NODES)
     await eventually(
       () => covey(node, 'nodes'),
-      ({ stdout }) => stdout.split(' alive ').length === NODES.length + 1 && !stdout.includes('no answer'),
+      ({ stdout }) => stdout.split(' alive ').length === NODES.length + 1 && !stdout.includes('unreachable'),
       180_000,
     );
 }

@@ -153,7 +153,7 @@ const past = z.object({
 type Past = z.infer<typeof past>['operations'];
 
 /** That an undo has put aside what an app had written, once its requests had waited long enough. */
-const UNDONE = 'had got by then';
+const UNDONE = 'before the undo';
 
 /** What was done to apps, or undone so, since a time in unix milliseconds. */
 export async function doneSince(time: number): Promise<Past> {

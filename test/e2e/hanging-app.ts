@@ -47,7 +47,7 @@ export async function failsUnnoticed(
   const { exitCode, stderr } = await covey('node3', 'deploy', http, 'master', ...place);
   const { failed, served } = await visitors.end();
   expect(exitCode).not.toBe(0);
-  expect(stderr).toContain('Everything is as it was.');
+  expect(stderr).toContain('The operation was undone.');
   expect(failed).toEqual([]);
   for (const node of NODES) expect(served[node]).toBeGreaterThan(0);
   const { body } = await through('node3', { host: HOST, path: '/release' });
@@ -57,4 +57,4 @@ export async function failsUnnoticed(
 
 /** Its server listens, where nobody asks it. */
 export const elsewhere = (compose: string) => compose.replace('$CONTAINER:8000', '$CONTAINER:8001');
-export const IDLE = /did not answer on port 8001 within \d+ s, and does nothing/;
+export const IDLE = /did not respond on port 8001 within \d+ s, and is idle/;

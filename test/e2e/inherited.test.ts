@@ -168,7 +168,7 @@ describe('an app of the original, where peers are started', () => {
     await publish('inherited', { compose, files: { 'server.pl': 'die "no luck\\n";' } });
     const args = ['--master', 'node1', '--slave', 'node2', '--wait'];
     const { stderr } = await covey('node3', 'deploy', app.http, 'master', ...args);
-    expect(stderr).toMatch(/no luck.*Everything is as it was\./s);
+    expect(stderr).toMatch(/no luck.*The operation was undone\./s);
     await serves('text=first\ntext=second\ntext=third\n');
     expect(await record(app.name)).toEqual(original);
     await publish('inherited', { compose, release: 'two' });

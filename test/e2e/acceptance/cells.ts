@@ -23,11 +23,12 @@ type Place = Pick<Wanted, 'master' | 'slave'>;
 
 /** What the caller is told: the cause, the step that failed, and what became of the app. */
 const TOLD: Partial<Record<Condition, RegExp>> = {
-  sendFails: /operation not permitted.*send a first copy to node\d.*Everything is as it was\./is,
+  sendFails:
+    /operation not permitted.*send the volumes to node\d while the app runs.*The operation was undone\./is,
   // It is seen before the app is stopped. One that fails afterwards, at `adopt`, is in the matrix
   // of faults.
-  restoreFails: /operation not permitted.*create the containers.*Everything is as it was\./is,
-  nobodyWithGit: /No live node reaches the repository/,
+  restoreFails: /operation not permitted.*create the containers.*The operation was undone\./is,
+  nobodyWithGit: /No live node can reach the repository/,
 };
 
 /**

@@ -246,7 +246,7 @@ export function outlastsDeploy({ app, whole, writing, expectNothingLost }: Clust
     const writer = await writing('node3');
     await writer.more();
     const { stdout } = await deploy('node2', app().http, '--master', MASTER);
-    const started = [...stdout.matchAll(/ (node\d) +start db +done| (node\d) +start +done/g)];
+    const started = [...stdout.matchAll(/ (node\d) +start db +done| (node\d) +start the containers +done/g)];
     expect(started.map(([, one, other]) => one ?? other).at(-1)).toBe(leader);
     await whole();
     await writer.more();

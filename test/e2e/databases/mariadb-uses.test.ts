@@ -104,12 +104,12 @@ it('members that have more than one that was told to begin keep it, until somebo
   await docker('start', 'node1');
   await says('node1', 'waits for a member that may have more: node2, node3');
   await exec(['begin']);
-  await says('node1', 'db leads');
+  await says('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
   for (const node of ['node2', 'node3'] as const) {
     await says(node, 'changes without which the others have gone on');
     await inMember(node, 'reinit');
-    await says(node, 'db follows');
+    await says(node, 'db is a follower');
   }
   expect((await ask('node3', 'SELECT what FROM shop.kept')).stdout).toBe('of before\non all disks\n');
 });
@@ -129,7 +129,7 @@ it('members keep their data where one without any has begun, as Consul had forgo
     '-delete',
   );
   await docker('start', 'node1');
-  await says('node1', 'db leads');
+  await says('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
   for (const node of ['node2', 'node3'] as const) await says(node, 'its data is of another cluster');
   await docker('restart', 'node1');

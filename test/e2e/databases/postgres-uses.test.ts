@@ -61,7 +61,7 @@ it('each node keeps snapshots of its member, to look into and not to go back to'
   await must('node2', 'covey', 'snapshot', name, '--wait');
   expect(await covey('node2', 'restore', name, '--yes')).toMatchObject({
     exitCode: 72,
-    stderr: expect.stringContaining('an earlier state of one of them alone is of no use'),
+    stderr: expect.stringContaining('on a single node: the members of db replicate its data themselves'),
   });
   await must('node2', 'covey', 'restore', name, '--volume', 'data', '--to', 'rescue', '--yes');
   expect(await must(MASTER, 'ls', '/var/lib/buttervolume/volumes/rescue/data')).toContain('PG_VERSION');
@@ -92,11 +92,11 @@ it('while a member is away nothing is done that would end the majority', { timeo
     );
     expect(said.stdout).toContain(`has 2 of 3 healthy members (unhealthy: ${away})`);
     const refused = [
-      [['snapshot', app().name, '--stop'], `This stops the member of db on ${MASTER}`],
+      [['snapshot', app().name, '--stop'], `The operation would stop the member of db on ${MASTER}`],
       [['drain', leader, '--yes'], 'runs one of the last 2 healthy members of service db'],
       [
         ['deploy', app().http, 'master', '--master', MASTER],
-        `${away} does not answer, and has a member of db`,
+        `Cannot reach the quorum member of db on ${away}.`,
       ],
     ] as const;
     for (const [argv, why] of refused)
