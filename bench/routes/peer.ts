@@ -77,7 +77,7 @@ export async function startPeerProcess(
   const listens = async () => {
     const ended = await failure();
     if (ended !== undefined) throw new Error(ended);
-    return (await readFile(at('peer.log'), 'utf8')).includes('"listens"') || undefined;
+    return (await readFile(at('peer.log'), 'utf8')).includes('"The peer is listening"') || undefined;
   };
   await until(listens, { timeout: 30_000, describe: () => 'the peer does not listen after 30 s' });
   return { pid: child.pid ?? 0, failure };

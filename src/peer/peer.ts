@@ -332,7 +332,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const server = await serve({
     ...{ config, tls, handlers: table, logger, protocols, onBrowser, watchCall, takesWebhooks, ...access },
   });
-  logger.info({ port: server.port, version }, 'listens');
+  logger.info({ port: server.port, version }, 'The peer is listening');
 
   const hearing = Promise.all([pastLoads.run(signal), traffic.run(signal), appsPast.run(signal)]);
   const background = startTasks(
