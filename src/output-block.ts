@@ -8,7 +8,7 @@ const INDENT = '    ';
 const BLOCK = /(?:\n {4}[^\n]*)+/g;
 
 /** The number of characters of each block that `singleLine` keeps. */
-const SINGLE_LINE_OUTPUT = 500;
+export const SINGLE_LINE_OUTPUT = 500;
 
 /** A block that is shorter than this is not worth keeping. */
 const MIN_BLOCK_CHARACTERS = 20;

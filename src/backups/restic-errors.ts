@@ -1,5 +1,5 @@
 import { CoveyError } from '../errors.ts';
-import { withOutput } from '../output-block.ts';
+import { SINGLE_LINE_OUTPUT, withOutput } from '../output-block.ts';
 
 /** Why a restic command failed. */
 export type FailureKind =
@@ -78,9 +78,14 @@ export function classifyFailure(run: {
   return { kind, detail: redact(shown.join('\n')), isAboutLock };
 }
 
-/** The first lines name the cause, and the last one is restic's conclusion. */
-const shorten = (lines: readonly string[]): readonly string[] =>
-  lines.length <= MAX_DETAIL_LINES ? lines : [...lines.slice(0, MAX_DETAIL_LINES - 1), ...lines.slice(-1)];
+/**
+ * The first lines name the cause, and the last one is restic's conclusion. Drops the lines between
+ * them until the rest fits into `singleLine`, which would otherwise cut off the cause.
+ */
+function shorten(lines: readonly string[]): readonly string[] {
+  const fits = lines.length <= MAX_DETAIL_LINES && lines.join(' | ').length <= SINGLE_LINE_OUTPUT;
+  return fits || lines.length <= 2 ? lines : shorten(lines.toSpliced(-2, 1));
+}
 
 const failures = new WeakMap<Error, ResticFailure>();
 
