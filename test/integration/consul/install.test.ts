@@ -64,16 +64,16 @@ it('Consul starts anew by settings that a call before wrote and broke off', asyn
     touch /full
     install --consul ready --encrypt ${KEY} --start || echo "it broke off"
     rm /full
-    install | grep 'then docker restart covey-consul'
+    install | grep 'Also run .docker restart covey-consul.'
     install --start
     echo "and once more"
     install --start
   `);
-  expect(all?.split('it broke off')[0]).not.toContain('restarts Consul');
+  expect(all?.split('it broke off')[0]).not.toContain('Restarting Consul');
   const [then, last] = all?.split('it broke off')[1]?.split('and once more') ?? [];
-  expect(then).toContain('install: restarts Consul and the peer, whose settings have changed');
-  expect(last).toContain('install: started');
-  expect(last).not.toContain('restarts Consul');
+  expect(then).toContain('install: Restarting Consul and the peer because their settings changed');
+  expect(last).toContain('install: Started the node.');
+  expect(last).not.toContain('Restarting Consul');
   expect(exitCode).toBe(0);
 });
 
@@ -99,7 +99,7 @@ it('who joins is closed where the others are, also by a bundle from before that'
     install $join --encrypt ${KEY}
     grep CONSUL /etc/covey/node.env
   `);
-  expect(all).toContain('the nodes to join let in nobody without their key: give it by --encrypt KEY');
+  expect(all).toContain('The nodes to join require their Consul key. Specify `--encrypt KEY`');
   expect(all).toContain('nothing was settled: \n');
   expect(all?.match(/^CONSUL=.*/gm)).toEqual([
     ...['CONSUL=closed', 'CONSUL=closed', 'CONSUL=open', 'CONSUL=closed'],

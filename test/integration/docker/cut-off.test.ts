@@ -42,7 +42,7 @@ it.each(['a socket', 'a folder'])(
     }
     expect(await seen).toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining(`${path} was made anew`),
+      message: expect.stringContaining(`${path} was recreated on the host`),
     });
   },
 );

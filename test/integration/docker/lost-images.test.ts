@@ -21,7 +21,7 @@ it('a release whose image somebody has removed starts once a node has given it, 
     const none = { compose, engine, regainImage: async () => false };
     await expect(bringUp(none, release, { signal })).rejects.toMatchObject({
       code: 'not-found',
-      message: `The image ${name} of the service web is gone from this node, and no other node gives it.`,
+      message: `Image ${name} of service web is missing on this node, and no other node can send it.`,
     });
     const regainImage = async (wanted: string) => {
       await engine.tagImage(TINY_IMAGE, wanted);

@@ -106,7 +106,7 @@ describe('what a release has written stays', () => {
     const options = { signal, report: () => undefined, mandate: { app: 'app', fence: 1, operation: 'o' } };
     const undo = () => fetch.undo?.({ deployRoot: root } as ActionDeps, given, undefined, options);
     expect(remarksOf(await undo())).toEqual([
-      `keeps what the release had written into its folder in ${place}`,
+      `saved the files that the release wrote to its directory in ${place}`,
     ]);
     expect([await content(place), await readdir(root)]).toEqual([{ 'inbox/mail': 'm' }, ['.written']]);
     expect(remarksOf(await undo())).toEqual([]);

@@ -154,7 +154,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
   };
 }
 
-const fetches = (commit: string) => `fetch ${commit.slice(0, 10)} from n2`;
+const fetches = (commit: string) => `fetch commit ${commit.slice(0, 10)} from n2`;
 
 it('a move takes the newest commit of the branch, or the one that runs', async () => {
   const one = cluster();

@@ -90,6 +90,6 @@ it('only the exit status decides whether a cron or backup command failed, howeve
   };
   expect(await runJob(`${FLOOD}; echo done`)).toMatch(/^0{1996}done$/);
   await expect(runJob(`exec >&2; ${FLOOD}; echo broken; exit 5`)).rejects.toThrow(
-    /status 5\.\n {4}0+broken$/,
+    /job exited with 5\.\n {4}0+broken$/,
   );
 });

@@ -129,7 +129,7 @@ it('what the app is answering when its cutover begins comes to its end, while ot
   await held.hold(where, 'held');
   const late = (['http', 'https'] as const).map((scheme) => visitAt(held.nodes.n3.address, scheme, HOST));
   const { drained, isDrained, told } = draining(held);
-  await expect.poll(told, { timeout: 10_000 }).toContain('4 under way');
+  await expect.poll(told, { timeout: 10_000 }).toContain('4 in flight');
   // The app is asked for the rest, and gives it; those who came later are not answered by it.
   const rests = slow.map((wire) => wire.ask('', 'second half'));
   expect(isDrained()).toBe(false);

@@ -81,7 +81,7 @@ it('a request is, whatever streams there are besides', async () => {
   );
   await held.hold(where, 'held');
   const { drained, isDrained, told } = draining(held);
-  await expect.poll(told, { timeout: 10_000 }).toEqual(['12 under way']);
+  await expect.poll(told, { timeout: 10_000 }).toEqual(['12 in flight']);
   const rests = slow.map((wire) => wire.ask('', 'second half'));
   expect(isDrained()).toBe(false);
   held.apps.n1.finish();

@@ -102,7 +102,7 @@ it("a container's name with a dot behind it is that container's to Docker, and t
   };
   // Each by the host as it was dialled, though the proxy is one that all apps have in common.
   expect(await dialled()).toEqual({ requests: 1, streams: 1 });
-  const over = '1 under way, and the time for them is over';
+  const over = 'timed out with 1 still in flight';
   expect((await drained('requests', BOUND)).said.at(-1)).toBe(over);
   // The configuration that has dialled them is gone, and Caddy still tells of both.
   await serve('respond wait');
@@ -124,6 +124,6 @@ it('a Caddy that does not tell has all of it waited for', async () => {
     throw new Error('no answer');
   };
   const { said, took } = await drained('connections', 1_000, silent);
-  expect(said.at(-1)).toBe('1 under way, and the time for them is over');
+  expect(said.at(-1)).toBe('timed out with 1 still in flight');
   expect(took).toBeGreaterThanOrEqual(900);
 });

@@ -176,7 +176,9 @@ it('keeps a broken key apart: its last good part stays, and all else goes on', a
   await body(2222, 'any', 'http for any');
   written.set('swarm/shop', '{"haproxy":').set('swarm/other', tcp(3333));
   written.set('app/foo', app('foo', { caddyfile: 'http://foo.example.com {\n\trespond "changed"\n}' }));
-  expect(await apply()).toEqual([expect.stringMatching(/^swarm\/shop swarm: swarm\/shop is not valid JSON/)]);
+  expect(await apply()).toEqual([
+    expect.stringMatching(/^swarm\/shop swarm: The Consul key swarm\/shop is not valid JSON/),
+  ]);
   await body(3333, 'any', 'http for any');
   await body(2222, 'any', 'http for any');
   expect((await node.visit('foo.example.com')).body).toBe('changed');

@@ -35,7 +35,7 @@ describe('a build has the repository alone', () => {
     [
       'more contexts',
       built('context: .', 'additional_contexts: {etc: /etc} # <-'),
-      /additional_contexts.etc \/etc/,
+      /additional_contexts.etc: \/etc/,
     ],
     [
       'what another service builds',

@@ -42,7 +42,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         '    }',
         '  }',
       ),
-      /bankmasterddb14-web-1:80 is no container of this app.*\$CONTAINER/,
+      /bankmasterddb14-web-1:80 is not a container of this app.*\$CONTAINER/,
       mine,
     ],
     [
@@ -56,7 +56,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         '    respond ok',
         '  }',
       ),
-      /own.example:8500 is no container/,
+      /own.example:8500 is not a container/,
       mine,
     ],
     [
@@ -65,7 +65,7 @@ describe('ports, domains and checks are those of the tenant', () => {
         'compose.yaml':
           'services:\n  web:\n    image: nginx:1\n    environment:\n      CADDYFILE: "http://shop.example.com { reverse_proxy web:80 }" # <-\n',
       },
-      /web:80 is no container of this app on cluster_default/,
+      /web:80 is not a container of this app on the network cluster_default/,
       mine,
     ],
     [
@@ -112,14 +112,14 @@ describe('ports, domains and checks are those of the tenant', () => {
             .map((text) => `    ${text}${text.includes('other-db') ? ' # <-' : ''}`),
           '  }',
         ),
-        /other-db-1:\d+ is no container of this app/,
+        /other-db-1:\d+ is not a container of this app/,
         mine,
       ],
     ),
     [
       "a folder of the node's Caddy",
       joined('CADDYFILE: "http://shop.example.com { root * /srv/other }" # <-'),
-      /\/srv\/other is a path of the node's.*container/,
+      /\/srv\/other is a path on the node.*container/,
       mine,
     ],
     ...['server x other-db-1:5432', 'log other-db-1:514 local0', 'http-request set-dst str(10.0.0.1)'].map(

@@ -101,7 +101,7 @@ describe('compose reads nothing outside of the repository', () => {
     [
       'COMPOSE_FILE',
       { 'compose.yaml': web(), '.env': 'A=b\nCOMPOSE_FILE=../secret.yaml # <-\n' },
-      /"include"/,
+      /`include`/,
     ],
     [
       'a library for docker compose',

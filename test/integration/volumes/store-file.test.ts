@@ -104,7 +104,7 @@ it('room that others take while the store is made ends it, and comes back', asyn
     fallocate -l 500M /room && echo "there is room"
   `);
   expect(all).toMatch(
-    /install: no store of .*No space left.*--store-size.*\nstatus 1\nno file\nthere is room$/s,
+    /install: Cannot create a volume store of .*No space left.*--store-size.*\nstatus 1\nno file\nthere is room$/s,
   );
   expect(exitCode).toBe(0);
 });
@@ -123,7 +123,7 @@ END
     chmod +x /usr/local/bin/apt-get
     PATH=/usr/local/bin:$PATH /mnt/covey/node/install.sh || echo "status $?"
   `);
-  expect(all).toMatch(/install: made a BTRFS .*which address do the other nodes use/s);
+  expect(all).toMatch(/install: Created a BTRFS volume store .*The address of this node is not set/s);
 });
 
 /** fstrim is given the test machine's own fstab, which lists only the store. */

@@ -106,7 +106,7 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     });
     await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({
       code: 'unavailable',
-      message: 'node2: The peer is stopping',
+      message: 'node2: The peer is stopping.',
     });
     await stopping;
     const again = await startNode('node2', two.store.root);

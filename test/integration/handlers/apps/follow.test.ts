@@ -32,8 +32,8 @@ it('a newer commit is deployed where the app is, and no other', async () => {
   expect(await app.look()).toBe('done');
   expect(await app.record()).toMatchObject({ commit: newest, master: 'n1', slave: 'n2' });
   expect(app.told).toEqual([
-    [newest, 'pending', 'It is being deployed.'],
-    [newest, 'success', 'It is deployed.'],
+    [newest, 'pending', 'Deploying.'],
+    [newest, 'success', 'Deployed.'],
   ]);
   expect(await app.look()).toBe('done');
   expect(await app.history()).toEqual(['deploy by alice: done', 'deploy by alice (follow): done']);

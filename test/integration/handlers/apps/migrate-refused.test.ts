@@ -54,7 +54,7 @@ describe('a migrate is refused', () => {
     await on.of('n1').remove(data.prod);
     await expect(made().migrate()).rejects.toMatchObject({
       code: 'refused',
-      message: `n1 is the master and has lost ${data.prod}.`,
+      message: `The master n1 has lost volume ${data.prod}.`,
     });
     const given = { source: name(QUALIF), target: name(PROD) };
     await kv.put(`app/other_x.1`, JSON.stringify({ repo_url: 'https://h/other', branch: 'x', master: 'n4' }));

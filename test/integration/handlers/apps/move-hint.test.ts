@@ -24,5 +24,5 @@ it.each([
   const progress = deploy(followed.app.deps)({ ...place, ...flags, sameCommit }, call);
   const error = await Array.fromAsync(progress).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'failed', message: expect.stringContaining('web exited with 3') });
-  expect(`${error.hint}`.includes('add --same-commit')).toBe(isNamed);
+  expect(`${error.hint}`.includes('add `--same-commit`')).toBe(isNamed);
 });

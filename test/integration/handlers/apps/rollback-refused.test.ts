@@ -27,7 +27,7 @@ describe('is refused, with all as it was:', () => {
       'releases that cannot be read',
       () => kv.put(`${RELEASES_PREFIX}${name}`, '{'),
       {},
-      { code: 'invalid', message: expect.stringContaining('cannot be read.') },
+      { code: 'invalid', message: expect.stringContaining('Cannot parse the list of releases') },
     ],
   ];
   it.each(refusals)('%s', async (_, given, request, error) => {

@@ -120,7 +120,7 @@ describe('an app that says how it is backed up', () => {
     const { backup, kv, record } = cluster;
     const failing = { ...wishes, before: within('touch dump; exit 1') };
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), backup: failing }));
-    await expect(backup()).rejects.toThrow('The command before the backup ended with exit status 1');
+    await expect(backup()).rejects.toThrow('The pre-backup command exited with 1.');
     // The slave would have been sent, and then the master by itself.
     expect(ran).toEqual(['touch dump; exit 1', 'rm dump', 'touch dump; exit 1', 'rm dump']);
   });

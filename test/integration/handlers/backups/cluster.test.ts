@@ -203,7 +203,9 @@ describe("Consul's data", () => {
     const key = `covey/secrets/${KEY.app}/-/${KEY.name}`;
     old.kv.write(key, 'broken');
     expect((await old.backup()).warnings).toEqual([
-      expect.stringContaining(`The secret key of ${KEY.app} is not in the backup: The key ${key} in Consul`),
+      expect.stringContaining(
+        `The secret key of ${KEY.app} is not in the backup: The Consul key ${key} has an invalid value.`,
+      ),
     ]);
   });
 });

@@ -75,7 +75,7 @@ describe('a backup that is to prove itself', () => {
     const done = told.flatMap(({ step }) => (step?.state === 'DONE' ? [step.id] : []));
     expect(done).toEqual(['load@n2', 'start@n2', 'ask@n2', 'clear@n2']);
     expect(told.at(-1)?.outcome).toMatchObject({ app: APP });
-    const found = `web:${node.port} answers 200 “first”, the live site 200 “second”; 1 file of 5`;
+    const found = `web:${node.port} responds with 200 “first”, the live site responds with 200 “second”; 1 file (5B)`;
     expect(known()).toMatchObject({ good: { node: 'n2', found: expect.stringContaining(found) } });
     expect([asked, node.docker.secret]).toEqual([['n2'], 'secret value']);
     expect([cluster.did.at(-1), await cluster.read()]).toEqual(['send@n1', 'second']);
@@ -88,7 +88,7 @@ describe('a backup that is to prove itself', () => {
     node.docker.fault = 'no database';
     await expect(prove()).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining('exited with 1.\n    no database'),
+      message: expect.stringContaining('exited with status 1.\n    no database'),
     });
     expect(known()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 1 } });
     await expectNothingLeft();
@@ -117,7 +117,7 @@ describe('a backup that is to prove itself', () => {
     await cluster.backup();
     const { size } = cluster.restic;
     cluster.restic.size = async () => 1e15;
-    await expect(prove()).rejects.toThrow('n2 has no room for a copy of 909.5T: ');
+    await expect(prove()).rejects.toThrow('n2 does not have enough space for a test restore of 909.5T: ');
     expect(asked).toEqual(['n2', 'n1']);
     cluster.restic.size = size;
     for (const name of ['n1', 'n2']) cluster.of(name).isOff = true;
@@ -127,11 +127,13 @@ describe('a backup that is to prove itself', () => {
   it('needs its release and its secrets', async () => {
     await cluster.vault.remove({ app: APP, name: 'key' }, signal);
     await cluster.backup();
-    await expect(prove()).rejects.toThrow(`The backup of ${APP} lacks the secret key.`);
+    await expect(prove()).rejects.toThrow(`The backup of ${APP} does not contain the secret key.`);
     const record = cluster.record();
     if (record) await rm(deployFolder(cluster.of('n2').root, APP, record), { recursive: true });
     await cluster.backup();
-    await expect(prove()).rejects.toThrow(`The backup of ${APP} has no release that could be started.`);
+    await expect(prove()).rejects.toThrow(
+      `The backup of ${APP} does not contain a release that can be started.`,
+    );
   });
 });
 

@@ -143,7 +143,7 @@ describe('an operation', () => {
     world.fails = () => {
       throw new CoveyError('failed', 'web exited with 3');
     };
-    await expect(deploy()).rejects.toThrow('Not all of it is undone yet');
+    await expect(deploy()).rejects.toThrow('The undo is incomplete and will be retried.');
     expect(await history()).toMatchObject([{ ...common, outcome: 'failed', pending: true }]);
     world.away = false;
     await recover();
@@ -163,7 +163,7 @@ describe('an operation', () => {
     expect(await history()).toEqual([]);
     life.dead = false;
     await recover();
-    const message = 'Its coordinator n3 was lost before it had ended.';
+    const message = 'The coordinator n3 was lost before the operation finished.';
     expect(await history()).toMatchObject([
       { ...common, ...moved, outcome: 'failed', endedBy: 'n4', error: { code: 'unavailable', message } },
     ]);

@@ -80,7 +80,7 @@ describe('what a peer tells of it', () => {
     expect(all.operations?.map(({ id }) => id)).toEqual(['b', 'c']);
     expect(all.details).toMatchObject([{ reason: 'history-unknown', app: 'bad' }]);
     expect(all.problems).toEqual([
-      expect.stringContaining('The history in covey/history/bad cannot be read.'),
+      expect.stringContaining('Cannot parse the history in the Consul key covey/history/bad.'),
     ]);
     await expect(ask('bad')).rejects.toMatchObject({ code: 'invalid' });
   });

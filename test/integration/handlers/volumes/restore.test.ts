@@ -68,7 +68,7 @@ describe('a restore', () => {
     expect(await read()).toBe('good+started');
     await expect(cluster().restore({ at: '2020-01-01' })).rejects.toMatchObject({
       code: 'not-found',
-      message: `n1 has no snapshot of ${DB} of 2020-01-01T23:59:59.999Z or before.`,
+      message: `n1 has no snapshot of volume ${DB} from 2020-01-01T23:59:59.999Z or earlier.`,
     });
     await expect(cluster().restore({ at: 'soon' })).rejects.toMatchObject({ code: 'invalid' });
   });
@@ -85,9 +85,11 @@ describe('a restore', () => {
     const failure = await restore().catch((thrown: Error) => thrown);
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
     expect(await inSnapshot(undone)).toBe('good+started');
-    const told = `Everything is as it was. n1 keeps what ${DB} had got by then: covey restore ${APP} --snapshot ${undone} brings it back.`;
+    const told = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${undone}\`.`;
     expect(failure).toMatchObject({
-      message: expect.stringMatching(/^web exited with 3\. The step .* failed on n1\. Everything/),
+      message: expect.stringMatching(
+        /^web exited with 3\. The step .* failed on n1\. The operation was undone/,
+      ),
     });
     expect(failure).toMatchObject({ message: expect.stringContaining(told) });
     expect((await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value).toContain(told);
@@ -153,7 +155,7 @@ describe('a restore', () => {
     others.push('psql');
     await expect(restore()).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringMatching(/is mounted by psql, .*Everything is as it was\.$/),
+      message: expect.stringMatching(/is still in use by psql, .*The operation was undone\.$/),
     });
     const kept = (await store.snapshots(DB)).map(({ kind }) => kind);
     expect([await read(), kept]).toEqual(['bad', ['plain', 'aside']]);
@@ -161,7 +163,7 @@ describe('a restore', () => {
 
   it('brings a volume back that is lost, and takes it away again where that fails', async () => {
     await store.remove(DB);
-    await expect(cluster({ fails: 'health@n1' }).restore()).rejects.toThrow('Everything is as it was.');
+    await expect(cluster({ fails: 'health@n1' }).restore()).rejects.toThrow('The operation was undone.');
     expect(await store.exists(DB)).toBe(false);
     await cluster({ slave: 'failed' }).restore();
     expect(await read()).toBe('good+started');
@@ -189,7 +191,9 @@ describe('a restore', () => {
     others.push('psql');
     await expect(restore({ to: 'rescue' })).rejects.toMatchObject({
       code: 'refused',
-      message: expect.stringContaining('rescue is mounted by psql, which the app is not stopped with.'),
+      message: expect.stringContaining(
+        'Volume rescue is still in use by psql, which covey does not stop with the app.',
+      ),
     });
   });
 

@@ -37,7 +37,7 @@ a block, with whom it lets in:
 a file of passwords:
   caddyfile: |
     basicauth / ann htpasswd=/srv/site/passwords
-  refused: "a file of passwords"
+  refused: "an htpasswd file"
 everything but what is for all:
   caddyfile: |
     root /srv/site

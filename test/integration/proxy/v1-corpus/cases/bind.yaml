@@ -2,4 +2,4 @@ an address of the machine:
   caddyfile: |
     root /srv/site
     bind 127.0.0.1
-  refused: '"bind" is set by the cluster'
+  refused: '"bind" is not allowed because covey sets it'

@@ -2,4 +2,4 @@ lists of files:
   caddyfile: |
     root /srv/site
     browse /docs
-  refused: 'the v1 directive "browse" is not supported'
+  refused: 'the Caddy 1 directive "browse" is not supported'

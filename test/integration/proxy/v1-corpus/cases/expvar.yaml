@@ -2,4 +2,4 @@ variables:
   caddyfile: |
     root /srv/site
     expvar /vars
-  refused: 'the v1 directive "expvar" is not supported'
+  refused: 'the Caddy 1 directive "expvar" is not supported'

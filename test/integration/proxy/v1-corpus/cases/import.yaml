@@ -24,4 +24,4 @@ snippets, in sites and in blocks:
 files of the machine:
   caddyfile: |
     import common.conf
-  refused: "names no snippet"
+  refused: "refers to an undefined snippet"

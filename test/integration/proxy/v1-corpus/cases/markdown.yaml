@@ -2,4 +2,4 @@ pages made of text:
   caddyfile: |
     root /srv/site
     markdown /
-  refused: 'the v1 directive "markdown" is not supported'
+  refused: 'the Caddy 1 directive "markdown" is not supported'

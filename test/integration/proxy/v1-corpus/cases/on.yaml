@@ -2,4 +2,4 @@ a command at the start:
   caddyfile: |
     root /srv/site
     on startup true
-  refused: 'the v1 directive "on" is not supported'
+  refused: 'the Caddy 1 directive "on" is not supported'

@@ -26,12 +26,12 @@ of nothing that there is:
   caddyfile: |
     header / X-Odd "{nothing}"
     proxy / ONE
-  refused: "{nothing} has no counterpart"
+  refused: "{nothing} has no equivalent"
 of a part of the host:
   caddyfile: |
     header / X-Tenant {label1}
     proxy / ONE
-  refused: "{label1} has no counterpart"
+  refused: "{label1} has no equivalent"
 of a header that is not there:
   caddyfile: |
     header / X-Odd "<{>None}>"
@@ -48,7 +48,7 @@ of a name that is a browser's guess:
   caddyfile: |
     header / X-Mitm "{mitm}"
     proxy / ONE
-  refused: "{mitm} has no counterpart"
+  refused: "{mitm} has no equivalent"
 of the moment and the connection:
   caddyfile: |
     redir {

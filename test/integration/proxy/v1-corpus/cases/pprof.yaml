@@ -2,4 +2,4 @@ profiles:
   caddyfile: |
     root /srv/site
     pprof
-  refused: 'the v1 directive "pprof" is not supported'
+  refused: 'the Caddy 1 directive "pprof" is not supported'

@@ -138,7 +138,7 @@ a certificate of its own:
 a name of a service:
   caddyfile: |
     proxy / srv://app.example.com
-  refused: "neither http:// nor https://"
+  refused: "must be an http:// or https:// URL"
 with the visitor's own words about the connection:
   caddyfile: |
     proxy / ONE {

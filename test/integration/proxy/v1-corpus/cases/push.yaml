@@ -2,4 +2,4 @@ files sent unasked:
   caddyfile: |
     root /srv/site
     push / /style.css
-  refused: 'the v1 directive "push" is not supported'
+  refused: 'the Caddy 1 directive "push" is not supported'

@@ -2,4 +2,4 @@ pages with actions in them:
   caddyfile: |
     root /srv/site
     templates /
-  refused: 'the v1 directive "templates" is not supported'
+  refused: 'the Caddy 1 directive "templates" is not supported'

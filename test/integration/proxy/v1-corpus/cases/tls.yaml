@@ -10,4 +10,4 @@ with protocols and ciphers:
     tls {
       protocols tls1.2 tls1.3
     }
-  refused: 'a v1 "tls" with a block'
+  refused: 'a Caddy 1 "tls" is supported only with one or two arguments and no block'
