@@ -12,7 +12,7 @@ import {
 } from './shorten.ts';
 
 /** How long the first message waits for the app list. A peer serves the list from memory. */
-const APP_LIST_WAIT_MS = 500;
+const APP_LIST_WAIT_MS = 2_000;
 
 export interface NameDisplay {
   /** The messages in its replies and in the progress of operations have short names. */
