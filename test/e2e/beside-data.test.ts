@@ -115,8 +115,8 @@ it('a service without data is replaced while the others go on, and nobody waits 
   const visitors = visiting(HOST, '/count');
   const { stdout } = await deploy('node3', app.http, ...PLACE);
   expect((await visitors.end()).failed).toEqual([]);
-  expect(stdout).toContain('start web beside the release before');
-  expect(stdout).not.toContain('let its requests wait');
+  expect(stdout).toContain('start the new containers of web alongside the old ones');
+  expect(stdout).not.toContain('hold new requests');
   await expectRelease('two');
   expect(await only('db')).toBe(db);
   expect(await only('web')).not.toBe(web);
@@ -132,7 +132,7 @@ it('one that does not come up costs nothing: what was there goes on, and keeps w
   const after = await count();
   expect((await visitors.end()).failed).toEqual([]);
   expect(exitCode).not.toBe(0);
-  expect(stderr).toContain('Everything is as it was.');
+  expect(stderr).toContain('The operation was undone.');
   expect([await only('web'), await only('db')]).toEqual([web, db]);
   expect(after).toBeGreaterThan(before);
 });
@@ -142,7 +142,7 @@ it('goes back so too, where the data stays', async () => {
   const visitors = visiting(HOST, '/count');
   const back = await covey('node2', 'rollback', app.name, '--code-only', '--yes');
   expect(`${back.exitCode} ${back.stderr}`).toMatch(/^0 /);
-  expect(back.stdout).toContain('start web beside the release before');
+  expect(back.stdout).toContain('start the new containers of web alongside the old ones');
   expect((await visitors.end()).failed).toEqual([]);
   await expectRelease('one');
   expect(await only('db')).toBe(db);
@@ -153,7 +153,7 @@ it('its data goes back to what was kept before the release came', async () => {
   // Of the release "two": what its volumes held when it ended.
   const { exitCode, stderr, stdout } = await covey('node2', 'rollback', app.name, '--yes');
   expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
-  expect(stdout).toContain('let its requests wait');
+  expect(stdout).toContain('hold new requests');
   await expectRelease('two');
   expect(await count()).toBeLessThanOrEqual(before);
 });
@@ -165,7 +165,7 @@ it('all are stopped where one that keeps data is another one', async () => {
   const visitors = visiting(HOST, '/count');
   const { stdout } = await deploy('node3', app.http, ...PLACE);
   expect((await visitors.end()).failed).toEqual([]);
-  expect(stdout).toContain('let its requests wait');
+  expect(stdout).toContain('hold new requests');
   expect(stdout).toContain('db may change too');
   await expectRelease('three');
   expect(await only('db')).not.toBe(db);

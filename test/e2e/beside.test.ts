@@ -79,8 +79,8 @@ describe('a release without data', () => {
     const visitors = visiting(HOST, '/release');
     const { stdout } = await deploy('node3', app.http, ...PLACE);
     expect((await visitors.end()).failed).toEqual([]);
-    expect(stdout).toContain('start it beside the release before');
-    expect(stdout).not.toContain('let its requests wait');
+    expect(stdout).toContain('start the new containers alongside the old ones');
+    expect(stdout).not.toContain('hold new requests');
     expect(await expectAlone('two')).not.toBe(before);
   });
 
@@ -89,7 +89,7 @@ describe('a release without data', () => {
     for (const name of ['one', 'two']) {
       const { stdout, stderr, exitCode } = await covey('node2', 'rollback', app.name, '--yes');
       expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
-      expect(stdout).toContain('start it beside the release before');
+      expect(stdout).toContain('start the new containers alongside the old ones');
       await expectAlone(name);
     }
     expect((await visitors.end()).failed).toEqual([]);
@@ -106,7 +106,7 @@ describe('a release without data', () => {
     const visitors = visiting(HOST, '/release');
     const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACE);
     expect(exitCode).not.toBe(0);
-    expect(stderr).toContain('Everything is as it was.');
+    expect(stderr).toContain('The operation was undone.');
     expect((await visitors.end()).failed).toEqual([]);
     expect(await expectAlone('two')).toBe(before);
   });
@@ -116,7 +116,7 @@ describe('a release without data', () => {
     const visitors = visiting(HOST, '/release');
     const { stdout } = await deploy('node3', app.http, ...PLACE);
     expect((await visitors.end()).failed).toEqual([]);
-    expect(stdout).toContain('let its requests wait');
+    expect(stdout).toContain('hold new requests');
     await expectAlone('three');
   });
 });

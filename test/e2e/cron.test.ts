@@ -42,10 +42,10 @@ it('runs each minute once, on whichever node the app is, and is told', async () 
   expect(new Set(all).size).toBe(all.length);
   const history = await must('node1', 'covey', 'history', app.name);
   expect(history).toMatch(/cron minute .* done\n {2}noted/);
-  expect(history).toMatch(/cron broken .* failed\n {2}broken ended with exit status 3\.\n {6}no route/);
+  expect(history).toMatch(/cron broken .* failed\n {2}broken exited with 3\.\n {6}no route/);
   await eventually(
     () => covey('node3', 'status'),
-    ({ stdout }) => stdout.includes('broken ended with exit status 3'),
+    ({ stdout }) => stdout.includes('broken exited with 3'),
     120_000,
     2_000,
   );

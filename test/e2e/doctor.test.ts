@@ -57,12 +57,13 @@ describe('covey doctor', () => {
           node: 'node2',
           check: 'certificate key',
           state: 'error',
-          found: '/etc/covey/tls/node.key has mode 644: others than root may read it',
-          hint: 'chmod 600 /etc/covey/tls/node.key',
+          found: '/etc/covey/tls/node.key has mode 644, so users other than root can access it',
+          hint: 'Run `chmod 600 /etc/covey/tls/node.key`.',
         },
       ],
     });
-    await must('node2', ...(notOk(findings)[0]?.hint.split(' ') ?? []));
+    const [, command = ''] = /`(.+)`/.exec(notOk(findings)[0]?.hint ?? '') ?? [];
+    await must('node2', ...command.split(' '));
     await allWell();
   });
 
@@ -76,7 +77,7 @@ describe('covey doctor', () => {
       'node2 caddy version',
     ]);
     expect(wrong[0]).toMatchObject({ found: 'covey-caddy is exited' });
-    const command = /^docker start covey-caddy/.exec(wrong[0]?.hint ?? '')?.[0] ?? '';
+    const command = /^Run `(docker start covey-caddy)`/.exec(wrong[0]?.hint ?? '')?.[1] ?? '';
     await must('node2', ...command.split(' '));
     await allWell();
   });
@@ -91,7 +92,8 @@ describe('covey doctor', () => {
       'node2 peer',
       'node3 peers',
     ]);
-    for (const { hint } of wrong) expect(hint).toContain('on node2: docker start covey-peer');
+    for (const { hint } of wrong)
+      expect(hint).toMatch(/On node2, run `docker start covey-peer`|Run `docker start covey-peer` on node2/);
     await must('node2', 'docker', 'start', 'covey-peer');
     await allWell();
   });

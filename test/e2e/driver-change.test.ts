@@ -11,6 +11,7 @@ import {
   type PublishedApp,
   publish,
   record,
+  shortName,
   through,
 } from './support.ts';
 
@@ -39,11 +40,15 @@ it('reports a local volume that is recorded as replicated, and a deploy copies i
   // Version 0.2.0 left this record behind after a change of the driver.
   const wrong = { ...(await record(app.name)), volumes: [volume] };
   await must('node3', 'consul', 'kv', 'put', `app/${app.name}`, JSON.stringify(wrong));
-  for (const command of ['status', 'volumes'])
-    await eventually(
-      () => covey('node3', command),
-      ({ stdout }) => stdout.includes(`${volume} is not replicated`),
-    );
+  const problem = `${shortName(app)} on node1: Volume data is not replicated`;
+  await eventually(
+    () => covey('node3', 'status'),
+    ({ stdout }) => stdout.includes(problem),
+  );
+  await eventually(
+    () => covey('node3', 'volumes'),
+    ({ stdout }) => stdout.includes(`${volume} is not replicated`),
+  );
   await publish('seeds', { compose: composeFile(HOST) });
   expect((await covey('node3', 'move', app.name, '--to', 'node2')).stderr).toContain('not on BTRFS yet');
 
@@ -51,7 +56,7 @@ it('reports a local volume that is recorded as replicated, and a deploy copies i
   expect([await driver(), await notes()]).toEqual([DRIVER, 'text=barley\n']);
   await eventually(
     () => covey('node3', 'status'),
-    ({ stdout }) => !stdout.includes(`${volume} is not replicated`),
+    ({ stdout }) => !stdout.includes(problem),
   );
   await must('node3', 'covey', 'move', app.name, '--to', 'node2');
   expect(await notes()).toBe('text=barley\n');
@@ -62,7 +67,7 @@ it('runs the previous release on its data if the deploy fails after the copy', a
   await publish('seeds', { compose: composeFile(HOST, broken) });
   const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master');
   expect(exitCode).not.toBe(0);
-  expect(stderr).toContain(`has ${volume} on BTRFS now`);
+  expect(stderr).toContain('node1 now has volume data on BTRFS');
   await eventually(notes, (text) => text === 'text=barley\n');
 
   await publish('seeds', { compose: composeFile(HOST) });

@@ -109,13 +109,13 @@ it('a node that is cut off answers from what it knew, and the others say that it
   await lab.partition('node3');
   await eventually(
     () => must('node1', 'covey', 'nodes'),
-    (stdout) => /^node3 .* no answer/m.test(stdout),
+    (stdout) => /^node3 .* unreachable/m.test(stdout),
   );
   const { stdout: apps } = await covey('node3', 'apps');
   expect(apps).toContain(app.name);
   await eventually(
     () => covey('node3', 'status'),
-    ({ stdout }) => /(is not alive|is unreachable)/.test(stdout) && /^node1 +no answer/m.test(stdout),
+    ({ stdout }) => /(is not alive|is unreachable)/.test(stdout) && /^node1 +unreachable/m.test(stdout),
   );
   await lab.heal('node3');
   await allAreBack();

@@ -16,6 +16,6 @@ describe('a release with data that does not come up is undone while visitors wai
   it('since it has done all that it does, and at once', async () => {
     const ends = (compose: string) =>
       compose.replace('restart: unless-stopped', 'restart: "no"\n    command: "true"');
-    expect(await failsUnnoticed(app, ends, STAYS)).toContain('exited with 0');
+    expect(await failsUnnoticed(app, ends, STAYS)).toContain('exited with status 0');
   });
 });

@@ -96,7 +96,7 @@ it('once deployed, moves, boots, rolls back and takes over with git and every re
 
   const moved = await covey('node3', 'move', one.name, '--to', 'node3', '--same-commit');
   expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
-  expect(moved.stdout).toContain('take the images from node1');
+  expect(moved.stdout).toContain('copy the images from node1');
   await expectOwn('newer', 'two');
   expect(await imageIds('node3', one)).toBe(image);
 

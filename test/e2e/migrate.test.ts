@@ -131,8 +131,8 @@ async function migrateBusily(target: NodeName): Promise<{ taken: string; kept: s
   );
   expect(`${all.join('\n')}`.startsWith(taken.replace('text=cleaned\n', ''))).toBe(true);
   expect(taken.endsWith('text=cleaned\n')).toBe(true);
-  const kept = stdout.split('\n').filter((line) => line.startsWith('kept '));
-  return { taken, kept: kept.map((line) => line.slice('kept '.length)) };
+  const kept = stdout.split('\n').filter((line) => line.startsWith('saved snapshot '));
+  return { taken, kept: kept.map((line) => line.slice('saved snapshot '.length)) };
 }
 
 beforeAll(async () => {
@@ -154,10 +154,8 @@ afterAll(async () => {
 
 it('on one node brings the common volumes over, with both scripts, while the source is written to', async () => {
   const plan = await covey('node3', 'migrate', `${prod.http}#prod`, `${prod.http}#qualif`, '--plan');
-  expect(plan.stdout).toContain(
-    `${qualif.project}_data is replaced with a copy of volume ${prod.project}_data.`,
-  );
-  expect(plan.stdout).toContain(`${qualif.project}_config stays as it is`);
+  expect(plan.stdout).toContain(`Volume data is replaced with a copy of volume ${prod.project}_data.`);
+  expect(plan.stdout).toContain('Volume config keeps its data: it is labeled as not migrable.');
   const { kept } = await migrateBusily('node1');
   expect(kept).toEqual([expect.stringMatching(new RegExp(`^${qualif.project}_data@.*@\\+before-migrate$`))]);
   expect(await inSnapshot('node1', kept[0] ?? '')).toBe('text=of-qualif\n');
@@ -191,7 +189,7 @@ it('is undone as a whole where post_migrate.sh fails', async () => {
   await sign('node3', HOST.prod, 'newer');
   const { exitCode, stderr } = await migrating();
   await must('node1', 'rm', poison);
-  expect([exitCode, stderr]).toEqual([2, expect.stringMatching(/post_migrate.*Everything is as it was\./s)]);
+  expect([exitCode, stderr]).toEqual([2, expect.stringMatching(/post_migrate.*The operation was undone\./s)]);
   expect(await inMaintenance()).toBe(false);
   await eventually(
     () => notes('qualif'),

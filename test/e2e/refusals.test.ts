@@ -34,8 +34,18 @@ const decided = () => must('node1', 'consul', 'kv', 'get', '-recurse', 'app/');
 
 describe('a request that cannot be done is refused and changes nothing', () => {
   const refusals: [string, () => string[], number, RegExp][] = [
-    ['unknown node', () => [app.http, 'master', '--master', 'node9'], 65, /No node is named node9/],
-    ['master = slave', () => [app.http, 'master', '--master', 'node1', '--slave', 'node1'], 65, /both node1/],
+    [
+      'unknown node',
+      () => [app.http, 'master', '--master', 'node9'],
+      65,
+      /Cannot use node9 as the master: there is no such node/,
+    ],
+    [
+      'master = slave',
+      () => [app.http, 'master', '--master', 'node1', '--slave', 'node1'],
+      65,
+      /node1 cannot be both the master and the slave/,
+    ],
     ['no branch', () => [app.http, '', '--master', 'node1'], 65, /[Bb]ranch/],
     ['unknown branch', () => [app.http, 'nowhere', '--master', 'node1'], 66, /nowhere/],
     [
@@ -77,7 +87,7 @@ describe('a request that cannot be done is refused and changes nothing', () => {
         (said) => /"node3"[^}]*"failed"/.test(said),
       );
       const { exitCode, stderr } = await covey('node1', 'deploy', app.http, 'master', '--master', 'node3');
-      expect(stderr).toMatch(/node3.*not alive/);
+      expect(stderr).toMatch(/Cannot use node3 as the master: Consul reports the node as "failed"/);
       expect(exitCode).not.toBe(0);
       // The others go on serving, and a deploy among them works.
       expect((await through('node2', { host: 'refusals.lab', path: '/release' })).status).toBe(200);

@@ -92,19 +92,19 @@ describe('a rollback', () => {
     expect(rows.map(({ deployId }) => deployId)).toEqual([first, (await record(app.name))?.deploy_id]);
     expect(rows.every(({ missing, hasImages }) => missing.length === 0 && hasImages)).toBe(true);
     const plan = await run('rollback', app.name, '--plan');
-    expect(plan).toMatch(new RegExp(`${shortName(app)} goes from [0-9a-f]{10} .*back to [0-9a-f]{10} `));
+    expect(plan).toMatch(new RegExp(`${shortName(app)} is rolled back from [0-9a-f]{10} .*to [0-9a-f]{10} `));
     expect(plan).toMatch(
       new RegExp(`Volume data is restored from snapshot ${app.project}_data@.* loses the writes`),
     );
-    expect(plan).not.toContain('built anew');
-    expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Nobody is there to confirm/);
+    expect(plan).not.toContain('built again');
+    expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Cannot ask for confirmation/);
     await serves('two', 'first', 'second');
   });
 
   it('that fails leaves the release with its data', async () => {
     await arm('node3', 'end:health@node1', 'fail');
     const { exitCode, stderr } = await covey('node3', 'rollback', app.name, '--yes');
-    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('Everything is as it was.')]);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('The operation was undone.')]);
     await serves('two', 'first', 'second');
     expect(await image()).toBe(images[1]);
   });

@@ -66,7 +66,7 @@ it('refuses to move one of two apps that share a host, and the hint moves both',
   const { exitCode, stderr } = await covey('node1', 'move', api.name, '--to', 'node2');
   expect(exitCode).not.toBe(0);
   expect(await record(api.name)).toMatchObject({ master: 'node1' });
-  const commands = /Move them together: (.*)/.exec(stderr)?.[1]?.split(' && ') ?? [];
+  const commands = /To move the apps together, run `(.*)`/.exec(stderr)?.[1]?.split(' && ') ?? [];
   expect(commands).toHaveLength(4);
   const run = async (some: string[]) => {
     for (const command of some) await must('node1', ...command.split(' '));

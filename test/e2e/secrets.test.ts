@@ -11,7 +11,6 @@ import {
   NODES,
   type PublishedApp,
   publish,
-  shortName,
   through,
 } from './support.ts';
 
@@ -53,9 +52,9 @@ afterAll(async () => {
 it('a deploy without its secret is refused, and says how to set it', async () => {
   const { exitCode, stderr } = await covey('node1', 'deploy', app.http, 'master', '--master', 'node1');
   expect(exitCode).toBe(72);
-  const [, pasted = ''] = /^Set it: (covey secret set .+)$/m.exec(stderr) ?? [];
+  const [, pasted = ''] = /^Run `(covey secret set .+)`\.$/m.exec(stderr) ?? [];
   const { stdout } = await lab.exec('node3', ['sh', '-c', pasted], { input: VALUES[0] });
-  expect(stdout).toContain(`db-password of ${shortName(app)} is kept.`);
+  expect(stdout).toContain(`Saved secret db-password for ${app.name}.`);
 });
 
 it('an app has its secret from the first deploy on, and a new one with the next start', async () => {

@@ -99,14 +99,16 @@ describe('a service that asks for all nodes', () => {
     expect((await covey('node3', 'logs', app.name)).stdout).not.toMatch(/line of node[23]/);
     const refused = await covey('node1', 'logs', app.name, '--node', 'node9');
     expect(refused.exitCode).toBe(72);
-    expect(refused.stderr).toContain(`${shortName(app)} runs nothing on node9.`);
-    expect(refused.stderr).toContain('It runs on: node1, node2, node3.');
+    expect(refused.stderr).toContain(`${shortName(app)} runs no services on node9.`);
+    expect(refused.stderr).toContain("Choose one of the app's nodes: node1, node2, node3.");
   });
 
   it('stays on a node that is drained of apps, and the plan says so', async () => {
     const { stdout, exitCode } = await covey('node1', 'drain', 'node3', '--plan');
     expect(exitCode).toBe(0);
-    expect(stdout).toMatch(new RegExp(`^node3 runs services, by covey.nodes, of: .*${app.name}`, 'm'));
+    expect(stdout).toMatch(
+      new RegExp(`^node3 runs services with the \`covey.nodes\` label for: .*${app.name}`, 'm'),
+    );
   });
 
   it('changes its release node by node without a request that fails', async () => {

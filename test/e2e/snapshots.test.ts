@@ -32,7 +32,9 @@ async function run(...args: string[]): Promise<string> {
 }
 /** The names that an operation says it kept. */
 const keptBy = (stdout: string) =>
-  stdout.split('\n').flatMap((line) => (line.startsWith('kept ') ? [line.slice('kept '.length)] : []));
+  stdout
+    .split('\n')
+    .flatMap((line) => (line.startsWith('saved snapshot ') ? [line.slice('saved snapshot '.length)] : []));
 const notesIn = (node: NodeName, snapshot: string) =>
   must(node, 'cat', `${STORE}/snapshots/${snapshot}/notes`);
 const serves = (...notes: string[]) => expectAt(app, HOST, { master: 'node1', slave: 'node2', notes });
@@ -82,9 +84,9 @@ describe('a restore', () => {
     await sign('node3', HOST, 'two');
     const before = await record(app.name);
     const plan = await run('restore', app.name, '--snapshot', first, '--plan');
-    expect(plan).toMatch(new RegExp(`${volume} is restored from snapshot ${volume}@.* old\\.`));
+    expect(plan).toMatch(new RegExp(`Volume data is restored from snapshot ${volume}@.* old\\.`));
     const asked = await covey('node3', 'restore', app.name);
-    expect(asked.stderr).toMatch(/Nobody is there to confirm/);
+    expect(asked.stderr).toMatch(/Cannot ask for confirmation/);
     await serves('one', 'two');
 
     const [kept = ''] = keptBy(await run('restore', app.name, '--snapshot', first, '--yes'));
@@ -115,7 +117,7 @@ describe('a restore', () => {
     await must('node1', 'rm', `${STORE}/volumes/${volume}/broken`);
     await sign('node3', HOST, 'four');
     const { exitCode, stderr } = await covey('node3', 'restore', app.name, '--snapshot', broken, '--yes');
-    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('Everything is as it was.')]);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('The operation was undone.')]);
     await serves('one', 'three', 'four');
   });
 
@@ -144,7 +146,7 @@ describe('a restore', () => {
     const taken = await covey('node3', 'restore', app.name, '--to', volume, '--yes');
     expect([taken.exitCode, taken.stderr]).toEqual([
       72,
-      expect.stringContaining(`is a volume of ${shortName(app)}`),
+      expect.stringContaining(`Volume data belongs to ${shortName(app)}.`),
     ]);
   });
 });

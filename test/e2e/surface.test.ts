@@ -31,7 +31,7 @@ it('an event is fired by a peer, followed to its end, and told of by another one
 it('one whose operation is refused ends with its error, and one that is not right is not fired', async () => {
   const refused = await covey('node2', 'event', 'deploy', payload({ master: 'nobody' }), '--wait');
   expect(refused.exitCode).toBe(65);
-  expect(refused.stderr).toContain('No node is named nobody (master).');
+  expect(refused.stderr).toContain('Cannot use nobody as the master: there is no such node.');
   const wrong = await covey('node2', 'event', 'deploy', payload({}));
   expect([wrong.exitCode, wrong.stdout]).toEqual([65, '']);
   expect(wrong.stderr).toContain('master: ');

@@ -82,14 +82,14 @@ describe('a takeover from the replica', () => {
     await lab.kill('node2');
     await aliveAs('node3', 'node2', 'failed');
     const plain = await covey('node3', 'deploy', app.http, 'master', '--master', 'node1');
-    expect(plain.stderr).toMatch(/node2.* is dead or cut off[\s\S]*--from-replica/);
+    expect(plain.stderr).toMatch(/node2.* is down or unreachable[\s\S]*--from-replica/);
     const asked = await takeOver('node3', 'node1');
-    expect(asked.stderr).toMatch(/Nobody is there to confirm/);
+    expect(asked.stderr).toMatch(/Cannot ask for confirmation/);
     const { stdout } = await takeOver('node3', 'node1', '--plan');
     expect(stdout).toMatch(/The newest replica of volume \S+ on node1 is .* old \(.*_data@/);
     expect(await record(app.name)).toEqual(before);
     const other = await takeOver('node1', 'node3', '--yes');
-    expect(other.stderr).toMatch(/node3 holds no replica[\s\S]*The slave is node1/);
+    expect(other.stderr).toMatch(/node3 has no replica[\s\S]*slave instead, with `--master node1`/);
   });
 
   it('runs the app on what was replicated last, though git went with the machine', async () => {

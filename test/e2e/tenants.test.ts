@@ -133,10 +133,10 @@ describe('what goes beyond its rights is refused, and its app serves on', () => 
     const elsewhere = await asTenant('node1', 'deploy', url, 'master', '--master', 'node1');
     expect(elsewhere.stderr).toContain(`${WHO} may not deploy from ${url}`);
     const foreign = await asTenant('node1', 'deploy', other.http, 'master', '--master', 'node1');
-    expect(foreign.stderr).toContain(`${other.http} (master) is taken.`);
+    expect(foreign.stderr).toContain(`${other.http} (master) is already deployed by another user.`);
     const more = await published(composeFile('more.agency.lab'), 'agency-more');
     const second = await asTenant('node1', 'deploy', more.http, 'master', '--master', 'node1');
-    expect(second.stderr).toContain(`${WHO} may not have another app: it has 1 of 1.`);
+    expect(second.stderr).toContain(`${WHO} has reached the app limit: 1 of 1 in use.`);
   });
 });
 

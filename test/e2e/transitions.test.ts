@@ -64,7 +64,7 @@ describe('an app', () => {
   it('moves without a volume that it no longer declares, of which a snapshot stays', async () => {
     await publish('transitions', { compose: withVolumes('data') });
     const { stdout } = await deploy('node3', app.http, '--master', 'node3', '--slave', 'node2');
-    expect(stdout).toContain(`${app.project}_more is no longer declared`);
+    expect(stdout).toContain('Volume more is no longer declared');
     expect(await volumes('node3')).toEqual([`${app.project}_data`]);
     expect(await volumes('node2')).toEqual([]);
     const snapshots = await must('node2', 'ls', '/var/lib/buttervolume/snapshots');

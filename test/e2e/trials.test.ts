@@ -103,7 +103,7 @@ it('an open merge request is tried out by itself, until it is merged', async () 
   // A node that has not heard of the webhook yet refuses it.
   await eventually(
     () => tellOf(hook, { state: 'open' }),
-    (said) => said.includes('new/cart is tried out.'),
+    (said) => said.includes('deploying the preview of branch new/cart.'),
   );
   await eventually(
     () => notes(OWN),
@@ -114,7 +114,7 @@ it('an open merge request is tried out by itself, until it is merged', async () 
   expect((await through('node3', { host: OWN, path: '/release' })).body).toBe('four\n');
   expect(await must('node1', 'covey', 'history', branch.name)).toContain('(try)');
 
-  expect(await tellOf(hook, { state: 'closed' })).toContain('the try-out of new/cart ends.');
+  expect(await tellOf(hook, { state: 'closed' })).toContain('removing the preview of branch new/cart.');
   await eventually(
     () => record(branch.name),
     (found) => found === undefined,

@@ -55,7 +55,7 @@ describe('a node that does not reach git', () => {
     const before = await record(app.name);
     await cutOffGit(app, 'node1');
     const { stdout } = await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2', '--plan');
-    expect(stdout).toMatch(/node2 +fetch [0-9a-f]{10} from node1/);
+    expect(stdout).toMatch(/node2 +fetch commit [0-9a-f]{10} from node1/);
     await expectUnchanged(before);
   });
 });
@@ -77,7 +77,7 @@ describe('a repository that no node reaches', () => {
         ...['--master', `${master}`, '--slave', `${slave}`, '--wait'],
       );
       expect(exitCode).toBe(69);
-      expect(stderr).toContain('No live node reaches the repository');
+      expect(stderr).toContain('No live node can reach the repository');
       for (const node of NODES) expect(stderr).toContain(node);
     }
     expect(await must('node3', 'docker', 'ps', '--no-trunc', '--format', '{{.ID}}')).toBe(containers);

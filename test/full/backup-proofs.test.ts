@@ -69,7 +69,7 @@ it('a backup proves itself where nobody comes, and from where it reaches nobody'
   expect([exitCode, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`${app.name}: done`);
   expect((await covey('node2', 'backups')).stdout).toMatch(
-    new RegExp(`${app.name} +restored and answering, \\d+ s ago, took .*: web:8000 answers 404`),
+    new RegExp(`${app.name} +verified \\d+ s ago in .*: web:8000 responds with 404`),
   );
   await expectNoCopy('node2');
 });
@@ -81,9 +81,10 @@ it('one that does not come up is a problem, and the app goes on', async () => {
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining('covey-proof-web-1 ')]);
   const { stdout } = await eventually(
     () => covey('node3', 'status'),
-    (status) => status.stdout.includes(`the backup of ${shortName(app)} failed. The newest verified backup is `),
+    (status) =>
+      status.stdout.includes(`the backup of ${shortName(app)} failed. The newest verified backup is `),
   );
-  expect(stdout).toContain('restored and answering, ');
+  expect(stdout).toMatch(/verified .* ago in /);
   expect(await through('node3', { host: HOST, path: '/notes' })).toMatchObject({ body: 'text=one\n' });
   await expectNoCopy('node2');
 });

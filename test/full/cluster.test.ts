@@ -69,7 +69,7 @@ describe('two fresh machines', () => {
   it('are looked at first, and nothing changes', async () => {
     const said = await must(['cluster', 'init', 'root@server1', '--dry-run']);
     expect(said).toContain(`server1 (${addresses.server1}): Debian GNU/Linux 12 (bookworm)`);
-    expect(said).toContain('node: would install what is missing, Docker too');
+    expect(said).toContain('node: would install Docker and other missing packages');
     await expect(machines.on('server1', 'ls', '/opt/covey')).rejects.toThrow('No such file');
   });
 
@@ -80,7 +80,7 @@ describe('two fresh machines', () => {
     // The laptop is closed in the midst of it.
     const lost = covey(['cluster', 'add', 'root@server2', ...STORE]);
     for await (const line of lost.iterable({ from: 'all' }))
-      if (line.includes("builds the peer's image")) lost.kill('SIGKILL');
+      if (line.includes('Building the peer image')) lost.kill('SIGKILL');
     const again = performance.now();
     await must(['cluster', 'add', 'root@server2', ...STORE]);
     expect(first + performance.now() - again).toBeLessThan(AIM);
@@ -139,17 +139,17 @@ describe('two fresh machines', () => {
   it('stay as they are when the commands are given again', async () => {
     const before = await machines.on('server2', 'docker', 'ps', '--no-trunc', '--quiet');
     const said = await must(['cluster', 'add', 'root@server2']);
-    expect(said).toContain('node: is there');
-    expect(await must(['cluster', 'init', 'root@server1'])).toContain('node: is there');
+    expect(said).toContain('node: already done');
+    expect(await must(['cluster', 'init', 'root@server1'])).toContain('node: already done');
     expect(await machines.on('server2', 'docker', 'ps', '--no-trunc', '--quiet')).toBe(before);
   });
 
   it.each([
-    [['init', 'root@server2'], 'home', "root@server2 can't become a node yet"],
-    [['init', 'root@server2'], 'home', 'join it by covey cluster add'],
-    [['add', 'root@server2', '--name', 'server1'], 'home', 'a node keeps both'],
-    [['init', 'root@server1'], 'elsewhere', 'it belongs to another cluster, as server1'],
-    [['add', 'root@server1'], 'elsewhere', 'was not begun on this machine'],
+    [['init', 'root@server2'], 'home', 'Cannot set up root@server2 as a node'],
+    [['init', 'root@server2'], 'home', 'Add the machine with `covey cluster add`'],
+    [['add', 'root@server2', '--name', 'server1'], 'home', "a node's name and address cannot change"],
+    [['init', 'root@server1'], 'elsewhere', 'belongs to another cluster as server1'],
+    [['add', 'root@server1'], 'elsewhere', 'was not created from this machine'],
   ])('are not taken by covey cluster %j from %s', async (args, home, reason) => {
     const { exitCode, all } = await covey(['cluster', ...args], home);
     expect({ exitCode, all }).toEqual({ exitCode: expect.any(Number), all: expect.stringContaining(reason) });

@@ -7,6 +7,7 @@ import { stateFolder } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
 import { limited } from '../../lab/run.ts';
 import { readIfThere } from '../../src/files.ts';
+import type { Problem } from '../../src/problem.ts';
 import { disarm } from '../e2e/faulty.ts';
 import {
   again,
@@ -137,8 +138,12 @@ async function well(): Promise<void> {
   await undisturbed(lone);
   await expectAllRoles(apps, GENEROUS);
   await eventually(
-    () => covey('node3', 'status'),
-    ({ exitCode, stdout }) => exitCode === 0 && !/fail ?over/.test(stdout),
+    () => covey('node3', 'status', '--json'),
+    ({ exitCode, stdout }) => {
+      if (exitCode !== 0) return false;
+      const { details } = JSON.parse(stdout) as { details: Problem[] };
+      return details.every(({ kind }) => kind !== 'failover');
+    },
     GENEROUS,
     2_000,
   );

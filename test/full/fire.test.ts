@@ -174,7 +174,7 @@ it.each(Object.entries(PLACES))(
     const back = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
     const at = Number(backups.at(-1).at);
     expect(back).toContain(new Date(at).toISOString().slice(0, 19));
-    expect(back).toContain('1 of 1 apps are back.');
+    expect(back).toContain('Restored 1 of 1 apps.');
     const { body } = await through('node1', { host: HOST, path: '/notes' });
     log(
       `all back from ${name} ${Math.round(performance.now() - began)} ms after the new machines were there`,

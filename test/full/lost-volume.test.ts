@@ -35,7 +35,7 @@ it('an app whose volume is lost is not started on nothing, but as soon as the vo
   await must('node1', 'btrfs', 'subvolume', 'delete', `${STORE}/volumes/${volume}`);
   await must('node1', 'docker', 'start', 'covey-peer');
 
-  const says = `node1 is the master and has lost ${volume}`;
+  const says = `The master node1 has lost volume ${volume}`;
   await eventually(
     () => on('node1', ['docker', 'logs', '--since', '5m', 'covey-peer']),
     ({ stdout }) => stdout.includes(says),

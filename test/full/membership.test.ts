@@ -125,10 +125,13 @@ describe('a fourth machine', () => {
     const leaving = await covey('node2', 'leave', NEW);
     expect([leaving.exitCode, leaving.stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW} is master of ${shortName(app)}.`),
+      expect.stringContaining(`${NEW} is still the master of ${shortName(app)}.`),
     ]);
     const removing = await covey('node2', 'remove', NEW);
-    expect([removing.exitCode, removing.stderr]).toEqual([72, expect.stringContaining(`${NEW} is alive.`)]);
+    expect([removing.exitCode, removing.stderr]).toEqual([
+      72,
+      expect.stringContaining(`Cannot remove ${NEW}, because it is alive.`),
+    ]);
     await everyoneSays('alive answers');
   });
 
@@ -187,15 +190,13 @@ describe('another fourth machine', () => {
     const { exitCode, stderr } = await covey('node2', 'remove', NEW);
     expect([exitCode, stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW} is slave of ${shortName(app)}.`),
+      expect.stringContaining(`${NEW} is still the slave of ${shortName(app)}.`),
     ]);
   });
 
   it('is removed, and nobody waits for it', async () => {
     await deploy('node3', app.http, '--master', 'node1');
-    expect(await must('node2', 'covey', 'remove', NEW)).toContain(
-      `${NEW} is no node of the cluster any more.`,
-    );
+    expect(await must('node2', 'covey', 'remove', NEW)).toContain(`Removed ${NEW} from the cluster.`);
     await everyoneSays('left');
     expect(await servers()).toBe(3);
     await eventually(

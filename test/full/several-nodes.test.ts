@@ -25,7 +25,7 @@ describe('a service on all nodes', () => {
     const visitors = visiting(HOST, '/release');
     const { exitCode, stderr } = await covey('node2', 'deploy', app.http, 'master', '--master', 'node1');
     expect(exitCode).not.toBe(0);
-    expect(stderr).toContain('Everything is as it was.');
+    expect(stderr).toContain('The operation was undone.');
     expect((await visitors.end()).failed).toEqual([]);
     await expectOn(app, NODES);
     expect(await releases()).toEqual(['200 one']);
@@ -69,7 +69,7 @@ describe('a service on all nodes', () => {
     const asked = ['deploy', app.http, 'master', '--master', 'node1', '--wait'];
     const { exitCode, stderr } = await covey('node1', ...asked);
     expect(exitCode).not.toBe(0);
-    expect(stderr).toContain('covey.nodes of the release names node9: there is no such node.');
+    expect(stderr).toContain('The label `covey.nodes` lists nodes that are not in the cluster: node9.');
     await expectOn(app, ['node1', 'node2']);
   });
 

@@ -87,7 +87,7 @@ it('an image that is newer in its registry is shown, taken, and undone where it 
   expect(await served()).toBe('one');
   await release(BASE, 'STAMP=two');
   expect(await outdated()).toEqual({ [`web ${BASE}`]: true, [`tool ${TOOL}`]: false });
-  expect((await covey('node2', 'app', app.name)).stdout).toContain(`newer       ${BASE} (web)`);
+  expect((await covey('node2', 'app', app.name)).stdout).toContain(`outdated    ${BASE} (web)`);
 
   expect(await update()).toMatchObject({ exitCode: 0 });
   expect([await served(), await lastOperation()]).toEqual(['two', 'update done']);
