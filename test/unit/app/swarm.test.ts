@@ -36,12 +36,12 @@ describe('a swarm key', () => {
     [
       'of a domain that is none',
       '{"domains": ["http://a.example.com"]}',
-      'swarm/k: "http://a.example.com" in domains',
+      'The domain "http://a.example.com" of swarm/k is not a valid hostname.',
     ],
     [
       'without ct',
       JSON.stringify({ haproxy: tcp({ port: 22 }) }),
-      'swarm/k: HAPROXY ssh.backends.0.ct: it is missing',
+      'swarm/k: HAPROXY ssh.backends.0.ct: is required',
     ],
     [
       'of a rule that always holds',

@@ -22,7 +22,7 @@ describe('parseTarget', () => {
   });
 
   test.each(['', 'fd00::1', 'a:b', 'a:0', 'a:65536', 'http://a', 'a b', '[x]:1'])('refuses "%s"', (text) => {
-    expect(() => parseTarget(text)).toThrow(/is not the address of a peer/);
+    expect(() => parseTarget(text)).toThrow(/is not a valid peer address/);
   });
 });
 

@@ -57,7 +57,7 @@ describe('run', () => {
   it('tells a missing program from a failing one', async () => {
     await expect(run('no-such-program', [])).rejects.toMatchObject({
       code: 'unavailable',
-      message: 'no-such-program is not installed on this node',
+      message: 'no-such-program is not installed on this node.',
     });
     await expect(run('no-such-program', [], { onLine: () => undefined })).rejects.toMatchObject({
       code: 'unavailable',
@@ -85,15 +85,15 @@ describe('run', () => {
   it('has a deadline, and does not start under a signal that is aborted', async () => {
     await expect(run('sleep', ['60'], { timeoutMs: 50 })).rejects.toMatchObject({
       code: 'timeout',
-      message: 'sleep 60 did not end within 0.05 s',
+      message: 'sleep 60 timed out after 0.05 s.',
     });
     await expect(run('sleep', ['60'], { signal: AbortSignal.timeout(20) })).rejects.toMatchObject({
       code: 'timeout',
-      message: 'sleep 60 ran out of time',
+      message: 'sleep 60 timed out.',
     });
     await expect(run('true', [], { signal: AbortSignal.abort() })).rejects.toMatchObject({
       code: 'cancelled',
-      message: 'true was cancelled',
+      message: 'true was cancelled.',
     });
   });
 });

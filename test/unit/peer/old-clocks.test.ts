@@ -41,7 +41,7 @@ function startWith(told: () => number) {
 it('purges go on beside peers of an older version alone, which tell no time', async () => {
   let time = 0;
   const doubt = startWith(() => time);
-  expect(doubt()).toBe('no other node has told the time yet');
+  expect(doubt()).toBe('no other node has reported its time yet');
   await expect.poll(doubt).toBeNull();
   time = Date.now() - 3_600_000;
   await expect.poll(doubt).toBe('its clock is 1 h ahead of node2');

@@ -61,7 +61,7 @@ it('who has more than his limit is refused until he has made room, and others ar
   });
   await disks.assertRoom('bob', signal);
   // Whom nobody has measured yet is measured now.
-  await expect(createTenantDisks(about).assertRoom('alice', signal)).rejects.toThrow('take 3.0 of 2.0 GiB');
+  await expect(createTenantDisks(about).assertRoom('alice', signal)).rejects.toThrow('use 3.0 of 2.0 GiB');
   size = GIB;
   await disks.assertRoom('alice', signal);
   expect((await check?.look(signal))?.state).toBe('ok');

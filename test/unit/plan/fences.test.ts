@@ -131,7 +131,7 @@ it.each(['', '{', '[]', '{"foo": "7"}'])(
     await writeFile(join(folder, 'fences.json'), text);
     await openFences(folder, deps);
     expect(told).toEqual([
-      expect.stringContaining(`${join(folder, 'fences.json')} is not what covey writes there`),
+      expect.stringContaining(`${join(folder, 'fences.json')} is corrupt or has an unexpected format`),
     ]);
     const fences = await openFences(folder, deps);
     consul.index = 8;

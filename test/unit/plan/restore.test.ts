@@ -230,7 +230,7 @@ describe('the choice', () => {
     [
       'one that is no name',
       ['../x'],
-      { code: 'invalid', message: expect.stringContaining("is not a snapshot's name") },
+      { code: 'invalid', message: expect.stringContaining('is not a snapshot name') },
     ],
     ['one with a path', ['shop_db@2026/../../x'], { code: 'invalid' }],
     [

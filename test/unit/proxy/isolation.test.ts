@@ -148,13 +148,17 @@ it('changes no byte of what other apps have live, whatever becomes of one', asyn
 
       // a key loses only what the app really has
       for (const { error } of lost) {
-        const claims = [...error.matchAll(/(domain|bind|frontend|backend) (\S+), which (\S+?) has/g)];
+        const claims = [
+          ...error.matchAll(
+            /(domain|port|frontend|backend) (\S+), which is already used by (\S+?)(?:;|\.$)/g,
+          ),
+        ];
         expect(claims).not.toEqual([]);
         for (const [, kind = '', value = '', owner] of claims) {
           expect(owner).toBe(app);
           if (kind === 'domain') expect(live.map.get(value)).toMatch(/^node-/);
           else if (maintenance) continue;
-          else if (kind !== 'bind') expect([...is.keys()]).toContain(`${kind} ${value}`);
+          else if (kind !== 'port') expect([...is.keys()]).toContain(`${kind} ${value}`);
           else {
             const theirs = [...is].filter(([head]) => !was.has(head) || head.endsWith(`-${name}`));
             const open = theirs.flatMap(([, text]) => binds(text));

@@ -151,16 +151,17 @@ describe('routes', () => {
   it('log what is refused once, and again when it changes', async () => {
     const { routes, state, log, reached } = setUp();
     const errors = () => log.filter(({ level }) => level === 'error').map(({ msg }) => msg);
+    const prefix = 'The configuration of foo is in quarantine:';
     state.quarantines = [{ app: 'foo', part: 'caddy', error: 'line 3' }];
     routes.update(sources(7));
-    expect(await reached(7)).toBe('line 3');
+    expect(await reached(7)).toBe('line 3.');
     routes.update(sources(8));
     await reached(8);
-    expect(errors()).toEqual(['line 3']);
+    expect(errors()).toEqual([`${prefix} line 3`]);
     state.quarantines = [{ app: 'foo', part: 'caddy', error: 'line 4' }];
     routes.update(sources(9));
     await reached(9);
-    expect(errors()).toEqual(['line 3', 'line 4']);
+    expect(errors()).toEqual([`${prefix} line 3`, `${prefix} line 4`]);
   });
 
   it('stop with the signal, without a word', async () => {

@@ -115,7 +115,9 @@ describe('swarm keys beside apps', () => {
     const good = new Map<string, HaproxyPart>([['swarm/k', wanted.value]]);
     const broken = view({ k: '{' });
     expect(place(broken, [], good).good.has('swarm/k')).toBe(true);
-    expect(place(broken, [], good).faults.get('swarm/k')).toMatch(/^swarm\/k is not valid JSON/);
+    expect(place(broken, [], good).faults.get('swarm/k')).toMatch(
+      /^The Consul key swarm\/k is not valid JSON/,
+    );
     const taken = place(broken, [app('foo', { haproxy: tcp('y', 2222) })], good);
     expect(taken.good.has('swarm/k')).toBe(false);
     // and it takes part: who comes later may not have it either

@@ -36,13 +36,13 @@ it('says nothing where the compose file does not', () => {
 });
 
 it.each<[string, object, string]>([
-  ['an interval that is none', { every: 'often' }, 'every: "often" is no interval'],
+  ['an interval that is none', { every: 'often' }, 'every: "often" is not a valid interval'],
   [
     'one that is too short',
     { every: '5m' },
     'every: The interval 5m is too short: use at least 10 min, or "off"',
   ],
-  ['a pattern that is none', { keep: '1d' }, 'keep: "1d" is no retention pattern'],
+  ['a pattern that is none', { keep: '1d' }, 'keep: "1d" is not a valid retention pattern'],
   ['no command', { before: { service: 'db' } }, 'before.command: must be a shell command or a list'],
   ['what nobody knows', { evry: '1d' }, 'Unrecognized key: "evry"'],
 ])('refuses %s', (_, backup, problem) => {

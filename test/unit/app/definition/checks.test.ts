@@ -23,7 +23,7 @@ describe('CONSUL_CHECK_URLS', () => {
   });
 
   it.each([
-    ['[', 'neither YAML nor JSON'],
+    ['[', 'not valid YAML or JSON'],
     ['{"a": 1}', 'CONSUL_CHECK_URLS {"a":1}: it is not a valid URL'],
     ['[1]', 'CONSUL_CHECK_URLS 1: it is not a valid URL'],
     ['[a.example.com/ping]', 'it is not a valid URL'],
@@ -31,9 +31,9 @@ describe('CONSUL_CHECK_URLS', () => {
     ['["http://a.example.com/ b"]', 'it contains whitespace'],
     ['["http://$CONTAINER:80/"]', 'cannot resolve container names'],
     ['[[http://a.example.com]]', 'it is not a valid URL'],
-    ['["http://127.0.0.1:8500/v1/agent/self"]', "port 8500 is the node's own (Consul)"],
-    ['["http://a.example.com:7702/metrics"]', "port 7702 is the node's own"],
-    ['["http://a.example.com\\\\@127.0.0.1:8500/"]', 'it is no http'],
+    ['["http://127.0.0.1:8500/v1/agent/self"]', 'port 8500 is reserved on the node for Consul'],
+    ['["http://a.example.com:7702/metrics"]', 'port 7702 is reserved on the node'],
+    ['["http://a.example.com\\\\@127.0.0.1:8500/"]', 'the address must be http'],
   ])('that is %s is refused: %s', (text, why) => {
     expect(() => parseCheckUrls(text)).toThrow(why);
   });

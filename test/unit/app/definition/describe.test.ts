@@ -218,7 +218,7 @@ describe('HAPROXY', () => {
       web({ scale: 0, environment: { HAPROXY: port(2223) } }),
       /HAPROXY requires a container/,
     ],
-    ['that is no YAML', web({ environment: { HAPROXY: '{' } }), /neither YAML nor JSON/],
+    ['that is no YAML', web({ environment: { HAPROXY: '{' } }), /not valid YAML or JSON/],
   ])('is refused %s', (_, service, message) => {
     expect(refusal(() => read({ web: service })).message).toMatch(message);
   });
@@ -236,7 +236,7 @@ it('of a release that ran already goes on, and says what a new commit could not 
   const services = { web: web({ environment: { CADDYFILE, HAPROXY, CONSUL_CHECK_URLS } }) };
   const nodes = ['192.0.2.7'];
   expect(refusal(() => read(services, {}, { nodes })).message).toMatch(
-    /"\{query\.dir\}".*"192\.0\.2\.7:8500".*the node itself.*port 8500 is the node's own/,
+    /"\{query\.dir\}".*"192\.0\.2\.7:8500".*the node itself.*port 8500 is reserved on the node/,
   );
   const old = read(services, {}, { isOld: true, nodes });
   expect(old.checkUrls).toEqual([CONSUL_CHECK_URLS]);
@@ -263,9 +263,9 @@ it('tells every problem at once, service by service', () => {
     ),
   );
   expect(message).toMatch(/service one: CADDYFILE requires/);
-  expect(message).toMatch(/service one: HAPROXY is neither/);
-  expect(message).toMatch(/service two: .*\*\.example\.com.* is a pattern/);
-  expect(message).toMatch(/volume data: label `covey\.replicate`: "often" is no interval/);
+  expect(message).toMatch(/service one: HAPROXY is not valid YAML/);
+  expect(message).toMatch(/service two: .*\*\.example\.com.* contains a wildcard/);
+  expect(message).toMatch(/volume data: label `covey\.replicate`: "often" is not a valid interval/);
   expect(message).not.toMatch(/service good/);
 });
 

@@ -66,7 +66,7 @@ it('names service and place of everything that is wrong, also where several thin
     /^service web: HAPROXY git\.frontend\.mode: /,
     /^service web: HAPROXY git\.backends\.0\.port: /,
     /^service other: CADDYFILE line 1, column 10: this "{" is never closed/,
-    /^service other: HAPROXY is neither YAML nor JSON: .*\(\d+:\d+\)\.$/,
+    /^service other: HAPROXY is not valid YAML or JSON: .*\(\d+:\d+\)\.$/,
     /^volume data: label `covey\.replicate`: /,
   ];
   for (const pattern of wanted) expect(problems).toContainEqual(expect.stringMatching(pattern));

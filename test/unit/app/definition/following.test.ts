@@ -23,7 +23,7 @@ it.each<[object, string]>([
   [{ follow: 'main' }, 'follow: must be `true` or a mapping with the keys `not-between`'],
   [{ follow: { 'not-between': 'nights' } }, 'follow: "nights" is not a valid time range'],
   [{ follow: { zone: 'Mars/Base' } }, 'follow: "Mars/Base" is not a valid time zone'],
-  [{ follow: { try: 'a week' } }, 'follow.try: "a week" is no interval'],
+  [{ follow: { try: 'a week' } }, 'follow.try: "a week" is not a valid interval'],
   [{ follow: { try: 'off' } }, 'follow.try: Previews of merge requests must have a limited lifetime'],
   [{ update: 'daily' }, 'update: Invalid input'],
   [{ update: {} }, 'update.schedule: must be a cron expression, such as "*/15 * * * *"'],

@@ -44,17 +44,17 @@ describe('schedules', () => {
     [
       'that cannot be read',
       volume({ 'covey.replicate': 'hourly' }),
-      /^volume data: label `covey\.replicate`: "hourly" is no interval: .*"off"/,
+      /^volume data: label `covey\.replicate`: "hourly" is not a valid interval\. .*"off"/,
     ],
     [
       'of snapshots that cannot be read',
       volume({ 'covey.snapshot': '5x' }),
-      /^volume data: label `covey\.snapshot`: "5x" is no interval/,
+      /^volume data: label `covey\.snapshot`: "5x" is not a valid interval/,
     ],
     [
       'of retention that cannot be read',
       volume({ 'covey.replicate': '5m', 'covey.retention': '1h' }),
-      /^volume data: label `covey\.retention`: "1h" is no retention pattern: at least two ages/,
+      /^volume data: label `covey\.retention`: "1h" is not a valid retention pattern\. Use at least two ages/,
     ],
   ])('have a problem with a label %s', (_, given, problem) => {
     expect(scheduleProblems(given)).toEqual(problem === null ? [] : [expect.stringMatching(problem)]);
@@ -138,10 +138,10 @@ describe('a record', () => {
 
   it('says which schedule cannot be read', () => {
     expect(() => record([{ volume: 'v' }, { volume: 'w', replicate: 'x' }])).toThrow(
-      /schedules\.1\.replicate: "x" is no interval/,
+      /schedules\.1\.replicate: "x" is not a valid interval/,
     );
     expect(() => record([{ volume: 'v', snapshot: '1h', retention: '1s:1m' }])).toThrow(
-      /schedules\.0\.retention: "1s:1m" is no retention pattern/,
+      /schedules\.0\.retention: "1s:1m" is not a valid retention pattern/,
     );
   });
 });

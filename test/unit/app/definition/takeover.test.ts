@@ -36,7 +36,7 @@ describe('x-covey', () => {
     [
       'an age in words',
       { takeover: { 'max-age': 'new' } },
-      'x-covey: takeover.max-age: "new" is no interval',
+      'x-covey: takeover.max-age: "new" is not a valid interval',
     ],
     [
       'what covey does not know',

@@ -33,27 +33,30 @@ describe('the Caddy of all apps asks for a tenant none but his own containers', 
   });
 
   it.each([
-    [`reverse_proxy ${project}-x.example.net:8500`, 'is no container of this app'],
-    [`reverse_proxy ${project}-other-1:80`, 'is no container of this app'],
-    ['reverse_proxy $CONTAINER.example.net:80', 'is no container of this app'],
+    [`reverse_proxy ${project}-x.example.net:8500`, 'is not a container of this app'],
+    [`reverse_proxy ${project}-other-1:80`, 'is not a container of this app'],
+    ['reverse_proxy $CONTAINER.example.net:80', 'is not a container of this app'],
     // Caddy would ask Docker for these names, which gives those of other apps too.
-    ['reverse_proxy tcp/api:80', 'is no container of this app'],
-    ['map {host} {to} {\n default api\n}\nreverse_proxy {to}:80', 'is no container of this app'],
-    ['reverse_proxy {\n dynamic a api 80\n}', 'is no container of this app'],
-    ['reverse_proxy api:80 {\n health_upstream api:81\n}', 'is no container of this app'],
-    ['log {\n output net api:514\n}', 'is no container of this app'],
-    ['tls {\n get_certificate http http://api/\n}', 'is no container of this app'],
+    ['reverse_proxy tcp/api:80', 'is not a container of this app'],
+    ['map {host} {to} {\n default api\n}\nreverse_proxy {to}:80', 'is not a container of this app'],
+    ['reverse_proxy {\n dynamic a api 80\n}', 'is not a container of this app'],
+    ['reverse_proxy api:80 {\n health_upstream api:81\n}', 'is not a container of this app'],
+    ['log {\n output net api:514\n}', 'is not a container of this app'],
+    ['tls {\n get_certificate http http://api/\n}', 'is not a container of this app'],
     [
       'reverse_proxy api:80 {\n transport http {\n  resolvers 192.0.2.1\n }\n}',
-      'others say where containers',
+      'another DNS server resolve container names',
     ],
-    [`reverse_proxy {\n dynamic a {\n  name ${project}-api-1\n  resolvers 192.0.2.1\n }\n}`, 'others say'],
-    ['file_server browse', 'files of the node'],
-    ['handle_errors {\n file_server\n}', 'files of the node'],
-    ['try_files {path} /index.php', 'files of the node'],
-    ['@there file /other/x\nrespond @there yes', 'files of the node'],
-    ["@there `file({'try_files': ['/other/x']})`\nrespond @there yes", 'files of the node'],
-    ['metrics /metrics', 'tells of all apps'],
+    [
+      `reverse_proxy {\n dynamic a {\n  name ${project}-api-1\n  resolvers 192.0.2.1\n }\n}`,
+      'another DNS server',
+    ],
+    ['file_server browse', 'reads files on the node'],
+    ['handle_errors {\n file_server\n}', 'reads files on the node'],
+    ['try_files {path} /index.php', 'reads files on the node'],
+    ['@there file /other/x\nrespond @there yes', 'reads files on the node'],
+    ["@there `file({'try_files': ['/other/x']})`\nrespond @there yes", 'reads files on the node'],
+    ['metrics /metrics', 'exposes data about all apps'],
   ])('may not have %j', (lines, why) => {
     expect(told(lines)).toEqual([expect.stringContaining(why)]);
   });
@@ -62,7 +65,7 @@ describe('the Caddy of all apps asks for a tenant none but his own containers', 
     'nor a service that does not run, whose name others may have: %j',
     (api) => {
       expect(told('reverse_proxy api:80', api)).toEqual([
-        expect.stringContaining('is no container of this app'),
+        expect.stringContaining('is not a container of this app'),
       ]);
     },
   );

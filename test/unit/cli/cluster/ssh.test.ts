@@ -60,5 +60,5 @@ it('is not for a node, which is not to have the key that makes others', () => {
   const { status, stderr } = spawnSync('sh', ['node/covey', 'cluster', 'add', 'root@a'], {
     encoding: 'utf8',
   });
-  expect([status, stderr]).toEqual([72, expect.stringContaining('is for a machine that is no node')]);
+  expect([status, stderr]).toEqual([72, expect.stringContaining('Cannot run `covey cluster` on a node')]);
 });

@@ -36,9 +36,12 @@ describe('an app', () => {
 
   test.each<[string, Parameters<typeof plan>[1]]>([
     ['There is no node n9.', { to: 'n9' }],
-    ['n2 is not alive: Consul says "failed".', { to: 'n2', nodes: [node('n1'), node('n2', 0, 'failed')] }],
-    ['shop is on n1 already.', { to: 'n1' }],
-    ['No other node is alive that shop could be moved to.', { nodes: [node('n1')] }],
+    [
+      'n2 is not alive: its state in Consul is "failed".',
+      { to: 'n2', nodes: [node('n1'), node('n2', 0, 'failed')] },
+    ],
+    ['shop already runs on n1.', { to: 'n1' }],
+    ['Cannot move shop: no other node is available.', { nodes: [node('n1')] }],
   ])('%s', (message, more) => {
     expect(() => plan('', more)).toThrow(message);
   });

@@ -252,7 +252,7 @@ test.each([
   for (const name of ['Deploy', 'Secrets']) {
     const peer = guarded({}, { keys: { [key]: value } });
     await expect(callBy('agency', peer, name, { ...deploy(), ...request })).rejects.toMatchObject({
-      ...{ code: 'conflict', message: 'The name new_master.2812e is taken.' },
+      ...{ code: 'conflict', message: 'The app name new_master.2812e is already taken.' },
     });
     expect(peer.called).toEqual([]);
   }

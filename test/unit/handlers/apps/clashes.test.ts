@@ -58,7 +58,7 @@ describe('refuseClashes', () => {
         app('two', { urls: 'http://b' }),
       ]),
     );
-    expect(message).toMatch(/^mine claims/);
+    expect(message).toMatch(/^mine conflicts with another app: /);
     expect(message).toMatch(/http:\/\/a belongs to one; address http:\/\/b belongs to two/);
   });
 

@@ -281,8 +281,8 @@ describe('where two apps have one volume by now, as versions before allowed', ()
     const { error } = await deployed({ bakery, butcher }, { master: 'n2' }, [], source);
     expect(error).toMatchObject({
       code: 'refused',
-      message: expect.stringMatching(/ cannot run on n2: street-data is a volume of butcher_master/),
-      hint: expect.stringContaining('another name'),
+      message: expect.stringMatching(/ cannot run on n2: volume street-data also belongs to butcher_master/),
+      hint: expect.stringContaining('Rename the volume'),
     });
   });
 
@@ -306,7 +306,10 @@ describe('where two apps have one volume by now, as versions before allowed', ()
   it('a takeover is refused where replicas of both may be', async () => {
     const butcher = { ...owner, slave: 'n2' };
     const { error } = await deployed({ bakery: lost, butcher }, takeover);
-    expect(error).toMatchObject({ code: 'refused', message: expect.stringContaining('replicas of both') });
+    expect(error).toMatchObject({
+      code: 'refused',
+      message: expect.stringContaining('replicas from both apps'),
+    });
   });
 
   it('who writes to the volume of another one follows that one', async () => {
@@ -314,7 +317,7 @@ describe('where two apps have one volume by now, as versions before allowed', ()
     const found = async (master: string) =>
       deployed({ bakery, butcher: { ...owner, master } }, takeover, [], { config: external });
     expect((await found('n9')).error).toMatchObject({
-      hint: expect.stringMatching(/Let butcher_master\S* run on n2 first/),
+      hint: expect.stringMatching(/Move or fail over butcher_master\S* to n2 first/),
     });
     expect((await found('n2')).error).toBeUndefined();
   });

@@ -82,7 +82,7 @@ it('warns that the command overrides x-covey.follow, if the compose file has tha
 it('refuses what makes no sense, and changes nothing', async () => {
   const { ask, kv } = cluster();
   await expect(ask({ app: 'shopp' })).rejects.toThrow('There is no app shopp.');
-  await expect(ask({ notBetween: 'nights' })).rejects.toThrow('"nights" names no hours of the day.');
+  await expect(ask({ notBetween: 'nights' })).rejects.toThrow('"nights" is not a valid time range.');
   await expect(ask({ off: true, notBetween: '08:00-18:00' })).rejects.toThrow(
     '`--off` cannot be combined with options that configure automatic deploys.',
   );
@@ -96,7 +96,7 @@ it('tells the API of its own git server alone how deploys go, and only with a to
     ...['https://example.com/api/v4', 'https://git.example.com.evil.example/api/v4', 'http://10.0.0.1/'],
     ...['file:///etc/passwd', 'https://user@git.example.com/api/v4', 'git.example.com', 'x'],
   ])
-    await expect(ask({ report: other })).rejects.toThrow('is no API of git.example.com.');
+    await expect(ask({ report: other })).rejects.toThrow('is not a valid API URL for git.example.com.');
   await expect(ask({ report })).rejects.toThrow(
     "shop has no secret git-server-token, which covey needs to call the git server's API.",
   );
@@ -121,9 +121,9 @@ it('has merge requests tried out for as long as is said, but not those of a try-
   expect(await ask({ trials: '7d' })).toMatchObject({ trials: '7d' });
   expect(await ask()).toMatchObject({ trials: '7d' });
   await expect(ask({ trials: 'off' })).rejects.toThrow(
-    'A try-out that is made by itself has to end by itself.',
+    'Previews of merge requests must have a limited lifetime.',
   );
-  await expect(ask({ trials: 'a week' })).rejects.toThrow('"a week" is no interval');
+  await expect(ask({ trials: 'a week' })).rejects.toThrow('"a week" is not a valid interval');
   expect(kept().trials).toBe('7d');
   expect(await ask({ trials: 'none' })).toMatchObject({ trials: '' });
   expect(kept().trials).toBeUndefined();

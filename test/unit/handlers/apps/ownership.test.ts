@@ -208,13 +208,13 @@ describe('what a tenant may not have is refused before anything is written', () 
       'more than is left by other apps of the tenant',
       { tenant: anna, records: { shop: { owner: 'anna', takes: { cpus: 3.5, memory: 0 } } } },
       'denied',
-      /4.5 processors, and 4 are allowed/,
+      /4.5 CPUs \(limit: 4\)/,
     ],
     [
       'more than the limit on all nodes of an app together',
       { tenant: anna, takes: { cpus: 3, memory: 0 }, takesBeside: { cpus: 2, memory: 0 } },
       'denied',
-      /5 processors, and 4 are allowed/,
+      /5 CPUs \(limit: 4\)/,
     ],
     [
       'a peer that does not keep to bounds',
@@ -271,8 +271,8 @@ describe.each(['during', 'atLast'] as const)('of two deploys that go on together
   const one = { ...anna, limits: { ...limits, apps: 1 } };
   const shop = { owner: 'anna', takes: { cpus: 3.5, memory: 0 } };
   it.each<[string, World, string]>([
-    ['no one more than there may be is committed', { tenant: one }, 'it has 1 of 1'],
-    ['none that takes too much', { tenant: anna }, '4.5 processors, and 4 are allowed'],
+    ['no one more than there may be is committed', { tenant: one }, 'app limit: 1 of 1 in use'],
+    ['none that takes too much', { tenant: anna }, '4.5 CPUs (limit: 4)'],
   ])('%s', async (_, world, message) => {
     const { error, record } = await deployed({ ...world, [when]: { shop } });
     expect(error).toMatchObject({ code: 'denied', message: expect.stringContaining(message) });
@@ -294,7 +294,7 @@ describe('what ran goes on', () => {
     expect(error).toBeUndefined();
     expect(inspect?.owned?.ran).toBe(true);
     expect(fetch?.bounds?.ran).toEqual(['old']);
-    expect(warnings).toContainEqual(expect.stringMatching(/9 processors, and 4 are allowed/));
+    expect(warnings).toContainEqual(expect.stringMatching(/9 CPUs \(limit: 4\)/));
   });
 
   it.each<[string, World]>([

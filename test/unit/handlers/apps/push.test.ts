@@ -87,7 +87,7 @@ it('names those that have not got it yet, and goes by where the app runs', async
 it.each([
   ['a repository elsewhere', { repo: 'https://git.example.com/shop' }, 'Invalid push request: repo must be'],
   ['a wrong branch', { branch: '--all' }, 'it starts with a dash'],
-  ['a short commit', { commit: 'abc' }, '"abc" is not a commit'],
+  ['a short commit', { commit: 'abc' }, '"abc" is not a full commit hash'],
   ['nobody to run it', { master: '' }, 'No master was specified.'],
   ['a dead master', { master: 'n2' }, 'Cannot use n2 as the master: Consul reports the node as'],
   ['a slave that there is not', { slave: 'n9' }, 'Cannot use n9 as the slave: there is no such node.'],
@@ -127,7 +127,7 @@ it('what a tenant has pushed is his, and counts as an app of his', async () => {
   expect(kv.entries.get(`covey/left/${project}`)?.value).toBe('anna');
   await send({}, tenant('anna'));
   await expect(send({ repo: 'covey:other' }, tenant('anna'))).rejects.toThrow(
-    'anna may not have another app: it has 1 of 1.',
+    'anna has reached the app limit: 1 of 1 in use.',
   );
   await send({ repo: 'covey:other' }, tenant('ben'));
 });

@@ -28,6 +28,6 @@ it.each([
   expect(await idsAt(app, at)).toEqual(ids);
 });
 
-it('says what is no time', async () => {
-  await expect(idsAt('', 'lately')).rejects.toThrow('"lately" is no time');
+it('says what is not a valid time', async () => {
+  await expect(idsAt('', 'lately')).rejects.toThrow('"lately" is not a valid time');
 });

@@ -79,7 +79,7 @@ describe('releases that cannot be read', () => {
       await releasesOrNew(kv, 'shop', { signal, warn: (warning) => said.push(warning.message) }),
     ).toEqual([]);
     expect(said).toEqual([
-      'The releases in covey/releases/shop cannot be read. A new list is started, without the earlier releases.',
+      'Cannot parse the list of releases in the Consul key covey/releases/shop. A new list is started, without the earlier releases.',
     ]);
     await expect(loadReleases(kv, 'shop', signal)).rejects.toMatchObject({ code: 'invalid' });
     expect(await namedByReleases(kv, 'shop', signal)).toBeNull();

@@ -62,8 +62,9 @@ describe('the status', () => {
           node('node3'),
         ],
       },
-      'a would not fail over automatically from node1 to node2: it is not known how old the replica of a_db is: ' +
-        'a clock was wrong, or it was not replicated yet',
+      'a would not fail over automatically from node1 to node2: ' +
+        'the age of the replica of volume a_db is unknown: ' +
+        'a clock was wrong, or the volume has not been replicated yet',
     ],
     [
       'that there is no slave',
@@ -79,12 +80,12 @@ describe('the status', () => {
           node('node3'),
         ],
       },
-      'a would not fail over automatically from node1 to node2: the replica of a_db is 2 h old, older than 1 h',
+      'a would not fail over automatically from node1 to node2: the replica of volume a_db is 2 h old, and the limit is 1 h',
     ],
     [
       'that there is no lease',
       { leases: {} },
-      'a would not fail over automatically from node1 to node2: node1 has no lease: it is not known to stop the app when it is cut off',
+      'a would not fail over automatically from node1 to node2: node1 has no lease, so it might not stop the app when it is cut off',
     ],
     [
       'that two servers are too few',
@@ -101,7 +102,7 @@ describe('the status', () => {
         })),
         leases: { node1: { ...seen, lease: { ...seen.lease, guarded: false } } },
       },
-      'a will not fail over automatically from node1 to node2: the peer of node1 was stopped on purpose, so the app may run on there without it',
+      'a will not fail over automatically from node1 to node2: the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
   ])('says %s', async (_what, more, notice) => {
     expect(await notices(more)).toEqual([expect.stringContaining(notice)]);

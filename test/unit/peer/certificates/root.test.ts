@@ -187,7 +187,7 @@ it('a key that is not what covey writes is told of', async () => {
   const node = await world.start('node1', { own: first });
   await expect
     .poll(() => node.said.join(''), { interval: 5 })
-    .toContain('The key covey/internal-root in Consul is not what covey writes there.');
+    .toContain('The Consul key covey/internal-root has an invalid value.');
 });
 
 it("a peer that does not see Caddy's folder says so, and does nothing", async () => {

@@ -190,7 +190,7 @@ it('what may pass by itself is tried some times', async () => {
 
 it('a copy without data is there, and says how to bring it until somebody has', async () => {
   const { heard, request, record } = start({}, { fails: { Migrate: 'refused' } });
-  const why = `${copy} runs, but without the data of shop: Migrate fails`;
+  const why = `Preview ${copy} is running, but copying the data of shop failed: Migrate fails`;
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'a', why }));
   expect(request()?.until).toBeGreaterThan(Date.now());
   record({ migrated: { id: 'r', source: 'shop', date: '' } });

@@ -121,7 +121,7 @@ describe('images are not taken', () => {
 
   it('where Docker does not take them, or makes others of them', async () => {
     const ended = take(give([5_000_000], 5_000_000), { loadImages: async () => undefined });
-    await expect(ended).rejects.toThrow('Docker ended to load an image before all of it had come');
+    await expect(ended).rejects.toThrow('Docker stopped loading an image before it had received all layers.');
     const other = take(give([2_000], 2_000));
     await expect(other).rejects.toThrow(`Image ${name}, as loaded by Docker, does not match`);
   });

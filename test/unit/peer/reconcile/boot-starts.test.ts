@@ -84,7 +84,7 @@ describe('when a node comes up it', () => {
     expect(errors).toEqual([
       expect.objectContaining({
         app: 'foo',
-        msg: expect.stringMatching(/n1 is the master and has lost foo_db\. .*--master n2 --from-replica/),
+        msg: expect.stringMatching(/The master n1 has lost volume foo_db\. .*--master n2 --from-replica/),
       }),
     ]);
   });

@@ -141,7 +141,9 @@ it('says so where its service does not run', async () => {
   const { on, containers, history, ran } = cluster(fine);
   containers.length = 0;
   await (await only(on('node1'), viewOf(Date.now() - 5 * MINUTE))).run(signal);
-  expect(history()).toMatchObject([{ error: { message: 'mail runs in web, which does not run here.' } }]);
+  expect(history()).toMatchObject([
+    { error: { message: 'mail cannot run, because service web is not running on this node.' } },
+  ]);
   expect(ran).toEqual([]);
 });
 

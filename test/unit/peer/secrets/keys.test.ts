@@ -11,7 +11,7 @@ const { signal } = new AbortController();
 
 it.each([
   ['another key', newKey().bytes, 'node2 sent an encryption key that does not match the fingerprint abc.'],
-  ['what is no key', Buffer.alloc(7), 'A key of secrets has 32 bytes, not 7.'],
+  ['what is no key', Buffer.alloc(7), 'An encryption key for secrets must have 32 bytes, not 7.'],
 ])('does not take %s', async (_, key, message) => {
   const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as Others['channels'];
   const givers = createKeyGivers({ channels, port: 1, address: async () => '127.0.0.1' });
@@ -29,7 +29,7 @@ it('keeps all keys, and overwrites no file that it can not read', async () => {
   const text = await readFile(file, 'utf8');
   const torn = text.slice(0, 90);
   await writeFile(file, torn);
-  const wrong = { code: 'invalid', message: `${file} is not what covey writes there.` };
+  const wrong = { code: 'invalid', message: `${file} is corrupt or has an unexpected format.` };
   await expect(ring.add(newKey())).rejects.toMatchObject(wrong);
   await expect(ring.find('a')).rejects.toMatchObject(wrong);
   expect(await readFile(file, 'utf8')).toBe(torn);

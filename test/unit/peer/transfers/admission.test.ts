@@ -47,7 +47,7 @@ describe('a replica', () => {
     ],
     ['for no slave', { ...record, slave: null }, 'refused', /slave of shop is not set/],
     ['of a volume that is not the app’s', { ...record, volumes: ['x'] }, 'refused', /db is not a replicated/],
-    ['of an unreadable record', { ...record, master: 1 }, 'invalid', /app\/shop is not usable/],
+    ['of an unreadable record', { ...record, master: 1 }, 'invalid', /app\/shop is invalid/],
     ['without Consul', new CoveyError('unavailable', 'no leader'), 'unavailable', /no leader/],
   ])('is refused %s', async (_, value, code, message) => {
     await expect(receiver(value).admit(replica)).rejects.toMatchObject({

@@ -37,7 +37,7 @@ it('fails as the command does', async () => {
     'The dump ended with exit status 2.\n    no such role',
   );
   await expect(command.run(node({ exitCode: 0 }, 'web').deps, action, options)).rejects.toThrow(
-    'The dump runs in db, which does not run here.',
+    'The dump cannot run, because service db is not running on this node.',
   );
 });
 

@@ -44,6 +44,6 @@ it('one that is not there is none, and one that leads out of the repository is r
   await update(async () => undefined);
   await expect(update((file) => symlink('/etc/hostname', file), [web])).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringContaining('update.sh links out of the repository'),
+    message: expect.stringMatching(/update\.sh links to \S+, which is outside the repository/),
   });
 });

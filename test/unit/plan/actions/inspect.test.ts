@@ -39,7 +39,7 @@ it('a release is read by the rules of a coordinator that knows no newer ones', a
   const check = { http: 'http://127.0.0.1:8500/', interval: '60s' };
   const fill = () => writeFile(serviceJson(), JSON.stringify({ name: 'foo', check }));
   expect(await inspected(fill)).toMatchObject({ serviceJson: expect.stringContaining('8500') });
-  await expect(inspected(fill, { isOld: false })).rejects.toThrow("port 8500 is the node's own");
+  await expect(inspected(fill, { isOld: false })).rejects.toThrow('port 8500 is reserved on the node');
 });
 
 describe('a release beside the one that runs', () => {
@@ -102,15 +102,15 @@ describe('a release beside the one that runs', () => {
 });
 
 it.each<[string, () => Promise<unknown>, string]>([
-  ['empty', () => writeFile(serviceJson(), ''), 'not JSON'],
+  ['empty', () => writeFile(serviceJson(), ''), 'invalid JSON'],
   ['no definition', () => writeFile(serviceJson(), '{"id": "foo"}'), 'name: '],
   [
     'too long',
     () => writeFile(serviceJson(), ' '.repeat(32_769)),
-    'service.json has 32769 bytes; at most 32768 are taken',
+    'service.json is too large: it has 32769 bytes, and the limit is 32768.',
   ],
-  ['a folder', () => mkdir(serviceJson()), 'service.json is no file'],
-  ['a link out of the folder', () => symlink('/etc/hostname', serviceJson()), 'links out of the repository'],
+  ['a folder', () => mkdir(serviceJson()), 'service.json is not a regular file'],
+  ['a link out of the folder', () => symlink('/etc/hostname', serviceJson()), 'is outside the repository'],
 ])('a service.json that is %s fails the deploy before anything is stopped', async (_, fill, why) => {
   await expect(inspected(fill)).rejects.toMatchObject({
     code: 'invalid',
