@@ -137,7 +137,7 @@ test('a tenant sees its own apps, and hears which right is missing', async () =>
   const refused = await run(['user', 'list'], 'agency');
   expect(refused).toMatchObject({ stdout: '', exitCode: 77 });
   expect(refused.stderr).toContain(
-    'agency has the role tenant and may not list users: that takes the role admin.',
+    'agency has the role tenant and may not list users. This requires the role admin.',
   );
 });
 
@@ -170,7 +170,7 @@ test('a token lets its holder in, and ends what he is doing when it is taken bac
   await said(['token', 'remove', id]);
   expect(await watching).toMatchObject({
     exitCode: 77,
-    stderr: expect.stringContaining(`The token ${id} is not good`),
+    stderr: expect.stringContaining(`The token ${id} is not valid`),
   });
 });
 

@@ -186,7 +186,7 @@ describe('app', () => {
     expect(await covey(['app', 'nope', ...at(served)])).toMatchObject({
       exitCode: 66,
       stdout: '',
-      stderr: 'covey: There is no app nope.\ncovey apps lists them.',
+      stderr: 'covey: There is no app nope.\nRun `covey apps` to list the apps.',
     });
   });
 });
@@ -290,6 +290,6 @@ test('version has that of each peer, and does without them', async () => {
   const commit = programCommit();
   expect(alone.stdout.split('\n')).toEqual([
     commit === '' ? `covey ${version}` : `covey ${version} (${commit})`,
-    expect.stringMatching(/^Cannot get the versions of the peers: .*ca\.pem is missing$/),
+    expect.stringMatching(/^Cannot get the versions of the peers: .*ca\.pem is missing\.$/),
   ]);
 });

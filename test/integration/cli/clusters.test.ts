@@ -147,8 +147,12 @@ describe('saveCluster', () => {
   test.each([
     ['a name that is none', { name: '../office' }, `"../office" is not a valid cluster name.`],
     ['no peer', { peers: [] }, 'No node is specified for the cluster office.'],
-    ['a peer that is none', { peers: ['http://a'] }, 'is not the address of a peer'],
-    ['certificates that are none', { keys: { ca: '', cert: '', key: '' } }, 'no readable certificate'],
+    ['a peer that is none', { peers: ['http://a'] }, 'is not a valid peer address'],
+    [
+      'certificates that are none',
+      { keys: { ca: '', cert: '', key: '' } },
+      'does not contain a valid certificate',
+    ],
   ])('refuses %s, and leaves what was there', async (_, wrong, message) => {
     const served = await known('office');
     const access = { name: 'office', peers: ['node1'], keys: await alices() };

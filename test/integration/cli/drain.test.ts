@@ -158,7 +158,7 @@ describe('drain', () => {
     const short = await draining([], [db(2)]);
     expect(await short.drain('--check')).toMatchObject({
       exitCode: 72,
-      stderr: expect.stringContaining('one of the last 2 members of db'),
+      stderr: expect.stringContaining('one of the last 2 healthy members of service db'),
     });
     expect([...requests, ...short.requests]).toEqual([]);
   });

@@ -103,7 +103,7 @@ describe('drill', () => {
     const { stderr, exitCode } = await drill('--yes', '--json');
     expect(exitCode).toBe(69);
     const how = 'covey move shop --to node1 --no-slave --same-commit';
-    const hint = `Look at the cable. shop could not be brought back to node1 (no way to node2): ${how}`;
+    const hint = `Look at the cable. Cannot move shop back to node1: no way to node2. Run \`${how}\` to retry.`;
     expect(lines(stderr)).toEqual([{ error: { code: 'unavailable', message: 'no way to node2', hint } }]);
   });
 
@@ -119,7 +119,7 @@ describe('drill', () => {
     running.kill('SIGINT');
     const { exitCode, stderr, stdout } = await running;
     const how = 'covey move shop --to node1 --slave node2 --same-commit';
-    const hint = `Unless covey app shop says that it is on node1: ${how}`;
+    const hint = `Run \`covey app shop\`. If the app is not on node1, run \`${how}\`.`;
     expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: `covey: Interrupted.\n${hint}` });
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     expect(deploys()).toHaveLength(2);
@@ -143,7 +143,9 @@ describe('drill', () => {
     node2.status = 503;
     const { exitCode, stderr } = await running;
     expect(exitCode).toBe(72);
-    expect(stderr).toMatch(/\d+ requests failed before anything was done\.\n.*give a lower --rate/);
+    expect(stderr).toMatch(
+      /\d+ of \d+ requests failed before the drill changed anything\.\nUse a lower `--rate`/,
+    );
     expect(requests).toEqual([]);
   });
 
@@ -160,7 +162,7 @@ describe('drill', () => {
   });
 
   test.each([
-    [shop({ urls: ['http://10.0.0.1'] }), 'shop has no site that visitors could be sent to.', 72],
+    [shop({ urls: ['http://10.0.0.1'] }), 'shop has no site that the drill can send requests to.', 72],
     [shop({ maintenance: true }), 'shop is in maintenance.', 72],
     [shop({ error: 'not JSON' }), 'not JSON', 65],
   ])('is refused for %j', async (app, message, status) => {

@@ -105,6 +105,6 @@ test('what is not right is refused with what is wrong, and nothing is fired', as
     stdout: '',
     stderr:
       'covey: Wrong event payload format. Please provide json: {"repo": "…", "branch": "…"}\n' +
-      'branch: Invalid input: expected string, received undefined.',
+      'Correct these errors: branch: Invalid input: expected string, received undefined.',
   });
 });

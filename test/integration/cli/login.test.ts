@@ -71,7 +71,7 @@ describe('covey login', () => {
     people.forget('bob');
     expect(await guest(['apps'])).toMatchObject({
       exitCode: 77,
-      stderr: expect.stringContaining('nor a token that is good'),
+      stderr: expect.stringContaining('nor a valid token'),
     });
     expect(await guest(['logout'])).toMatchObject({
       exitCode: 0,
@@ -132,7 +132,7 @@ describe('covey login', () => {
 
   test.each([
     ['nothing', () => '', 65, 'No token was provided.'],
-    ['a mangled token', () => token.slice(3), 65, 'This is no token of covey, or not the whole of one'],
+    ['a mangled token', () => token.slice(3), 65, 'The token is incomplete or is not a covey token.'],
     [
       'a token that is not good any more',
       () => createPeople(node.ca).tokenFor({ name: 'bob', role: 'viewer' }),
@@ -148,7 +148,7 @@ describe('covey login', () => {
   });
 
   test.each([
-    ['in the place of a node', () => [`${token}/`], 65, 'is not the address'],
+    ['in the place of a node', () => [`${token}/`], 65, 'is not a valid peer address'],
     ['behind it', () => ['node1', token], 64, 'too many arguments'],
     ['behind it, with --json', () => ['node1', token, '--json'], 64, 'too many arguments'],
   ])('repeats no token that stands %s', async (_, words, exitCode, message) => {
@@ -163,7 +163,7 @@ describe('covey login', () => {
     const peer = await startPeer(await others.of('node5'));
     expect(await guest(['login', peer], { input: token })).toMatchObject({
       exitCode: 69,
-      stderr: expect.stringContaining(`${peer} is no peer of the cluster that the token is for`),
+      stderr: expect.stringContaining(`${peer} is not a node of the cluster that issued the token.`),
     });
   });
 

@@ -72,7 +72,9 @@ test('a try-out whose data does not come follows its branch, and says how to bri
   });
   const { exitCode, stderr } = await covey(['preview', 'shop', 'cart', ...at(served)]);
   expect(asked).toEqual(['Deploy', 'Follow shop_cart.11111', 'Migrate']);
-  expect(stderr).toContain('shop_cart.11111 runs, but without the data of shop: shop is being deployed');
-  expect(stderr).toContain('covey migrate shop shop_cart.11111 brings it.');
+  expect(stderr).toContain(
+    'Preview shop_cart.11111 is running, but copying the data of shop failed: shop is being deployed',
+  );
+  expect(stderr).toContain('Run `covey migrate shop shop_cart.11111` to copy the data.');
   expect(exitCode).toBe(75);
 });

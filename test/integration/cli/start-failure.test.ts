@@ -46,7 +46,7 @@ it('doctor reports that the peer cannot start because the store is not mounted',
   expect(stderr).toMatch(
     /The peer on this node failed to start at 20\S+: The volume store \S+ does not exist/,
   );
-  expect(stderr).toContain(`"mount ${state}/store"`);
+  expect(stderr).toContain(`\`mount ${state}/store\``);
   expect(exitCode).toBe(unreachable);
   // The file says nothing about another node's peer.
   expect((await doctor('127.0.0.2')).stderr).not.toContain('failed to start');

@@ -73,14 +73,14 @@ test('the pages ask the cluster, and an error comes as covey says it', async () 
   // A terminal is no page, and neither is what every object has. Secrets are not theirs.
   for (const path of ['Exec', 'SetSecret', 'constructor', 'Peer/Hello'])
     expect(await lines(path, {})).toMatchObject([
-      { error: { message: `There is no call ${path} for pages` } },
+      { error: { message: `The web UI does not support the call ${path}.` } },
     ]);
   expect(await lines('Apps', { app: 'x'.repeat(1_000_000) })).toMatchObject([
-    { error: { message: 'A request is an object in JSON, of at most 1000000 characters' } },
+    { error: { message: 'The request body must be a JSON object of at most 1000000 characters.' } },
   ]);
   await lines('begin', { method: 'SetUser', request: {} });
   expect(await until(({ ended }) => ended !== undefined)).toMatchObject({
-    error: { code: 'invalid', message: 'SetUser is no operation' },
+    error: { code: 'invalid', message: 'The web UI does not support the operation SetUser.' },
   });
 });
 
@@ -93,7 +93,9 @@ test('only who has the address gets anything, and no page of somebody else', asy
   expect((await ask('Apps', {}, {})).status).toBe(403);
   const other = await ask('Apps', {}, { 'x-covey-key': 'x'.repeat(32) });
   expect(other.status).toBe(403);
-  expect(await other.json()).toMatchObject({ error: { message: 'This is the key of another covey ui' } });
+  expect(await other.json()).toMatchObject({
+    error: { message: 'This key belongs to another `covey ui` process.' },
+  });
   expect((await fetch(new URL('/api/Apps', address))).status).toBe(405);
   // A name of his that leads to this machine.
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
@@ -188,7 +190,7 @@ test('it is undone where somebody gives it up, and says why it did not work', as
   await until((operation) => 'plan' in operation);
   await lines('cancel', { id: reply.id });
   expect(await until(({ ended }) => ended !== undefined)).toMatchObject({
-    error: { code: 'cancelled', message: 'It was given up.' },
+    error: { code: 'cancelled', message: 'The operation was cancelled.' },
   });
   // Until somebody has read it, on whichever page.
   const [{ reply: next }] = await lines('begin', { method: 'Deploy', request: {} });
@@ -212,7 +214,7 @@ test('a port that is taken, and pages that nobody has made, are told', async () 
   const { exitCode, stderr } = await covey(['ui', '--url', '--port', address.port, ...at(served)]);
   expect({ exitCode, stderr }).toEqual({
     exitCode: 69,
-    stderr: expect.stringContaining(`The pages can't be served at 127.0.0.1:${address.port}: `),
+    stderr: expect.stringContaining(`Cannot serve the web UI at 127.0.0.1:${address.port}: `),
   });
   expect((await covey(['ui', '--port', '0', ...at(served)])).stderr).toContain('"0" is not a valid port');
 });

@@ -71,7 +71,7 @@ describe.each([
     const { proxy, connection } = await silent({ connect: 100, greeting: 400 });
     await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({
       code: 'unavailable',
-      message: expect.stringContaining('does not answer (waited 0.4 s)'),
+      message: expect.stringContaining('did not respond within 0.4 s.'),
     });
     await vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
   });

@@ -118,7 +118,7 @@ describe('a call', () => {
     const { error, after } = await failing(connection.call(peerMethods.Hello, {}));
     expect(error).toMatchObject({
       code: 'unavailable',
-      message: expect.stringMatching(/^node1 \(127.*ECONNREFUSED/),
+      message: expect.stringMatching(/^Cannot connect to node1 \(127.*ECONNREFUSED/),
     });
     expect(after).toBeLessThan(1_000);
   });
@@ -131,7 +131,7 @@ describe('a call', () => {
       const { error, after } = await failing(connection.call(peerMethods.Hello, {}));
       expect(error).toMatchObject({
         code: 'unavailable',
-        message: expect.stringContaining('does not answer'),
+        message: expect.stringContaining('did not respond within'),
       });
       expect(after).toBeLessThan(1_500);
     }
@@ -223,7 +223,7 @@ test('a stream that says nothing for too long ends with a timeout; a slow reader
   const { error } = await failing(stream.next());
   expect(error).toMatchObject({
     code: 'timeout',
-    message: expect.stringContaining('said nothing for 0.15 s'),
+    message: expect.stringContaining('sent no data for 0.15 s'),
   });
 });
 
@@ -243,7 +243,7 @@ describe('the pool', () => {
     channels.keep(['node1']);
     expect(await after.call(peerMethods.Hello, {})).toMatchObject({ name: 'moved' });
     channels.keep(['node2']);
-    await expect(after.call(peerMethods.Hello, {})).rejects.toThrow(/^The connection to \S+ .*is closed$/);
+    await expect(after.call(peerMethods.Hello, {})).rejects.toThrow(/^The connection to \S+ .*is closed\.$/);
   });
 
   test("refuses a node that another node's certificate stands for", async () => {
@@ -251,6 +251,6 @@ describe('the pool', () => {
     const channels = createChannels({ tls: node2, times });
     cleanup.add(() => channels.close());
     const call = channels.to({ name: 'node3', address: '127.0.0.1', port }).call(peerMethods.Hello, {});
-    await expect(call).rejects.toThrow(/is the node "node1" by its certificate/);
+    await expect(call).rejects.toThrow(/is for the node "node1", not "node3"/);
   });
 });

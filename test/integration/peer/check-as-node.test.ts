@@ -49,15 +49,15 @@ it('a missing .env is only a warning, as on a node, and the expected secrets are
   const checked = await check({ 'compose.yaml': service(keys) });
   expect(checked.problems).toEqual([]);
   expect(checkedText(checked, false)).toContain(
-    'needs from "covey secret set":\n  key  file for web\n  TOKEN  variable for web; not set without it\n' +
+    'secrets to set with `covey secret set`:\n  key  file for web\n  TOKEN  variable for web; unset if the secret is missing\n' +
       'warning: The `env_file` .env of web',
   );
 });
 
 it.each([
-  ['use_api_socket', '    use_api_socket: true\n'],
-  ['models', '    models: [m]\nmodels: {m: {model: ai/x}}\n'],
-  ['provider', '  db: {provider: {type: x}}\n'],
+  ['`use_api_socket`', '    use_api_socket: true\n'],
+  ['`models`', '    models: [m]\nmodels: {m: {model: ai/x}}\n'],
+  ['`provider`', '  db: {provider: {type: x}}\n'],
   ['a mount of type image', '    volumes: [{type: image, source: x, target: /x}]\n'],
 ])('%s is refused in the model that compose prints', async (key, text) => {
   const { problems } = await check({ 'compose.yaml': service(text) });
@@ -90,7 +90,7 @@ it('an older local compose gives no verdict on a key that the nodes accept', asy
   const rejecting = (key: string) => oldCompose(`services.web Additional property ${key} is not allowed`);
   await expect(check(files, { config: await rejecting('interface_name') })).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringMatching(/^The local docker compose 2\.26\.1-4 is older .*interface_name/),
+    message: expect.stringMatching(/^The local Docker Compose 2\.26\.1-4 is older .*interface_name/),
   });
   for (const key of ['imag', 'provider'])
     expect((await check(files, { config: await rejecting(key) })).problems).toHaveLength(1);
@@ -98,8 +98,10 @@ it('an older local compose gives no verdict on a key that the nodes accept', asy
 
 it("an older local compose gives no verdict on a tenant's key that it would drop", async () => {
   const files = { 'compose.yaml': 'services: {web: {image: "shop:1", gpus: all}}' };
-  await expect(check(files, { as: 'tenant', config: await oldCompose() })).rejects.toThrow(/may ignore gpus/);
+  await expect(check(files, { as: 'tenant', config: await oldCompose() })).rejects.toThrow(
+    /may ignore `gpus`/,
+  );
   expect((await check(files, { as: 'tenant' })).problems).toEqual([
-    expect.stringContaining('gpus is not allowed'),
+    expect.stringContaining('gpus: this setting is not allowed for tenants'),
   ]);
 });

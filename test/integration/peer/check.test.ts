@@ -76,7 +76,7 @@ test('the runner of GitLab is fine, though no tenant may have it', async () => {
   const runner = fileURLToPath(new URL('../../../examples/gitlab/runner', import.meta.url));
   const { stdout, stderr, exitCode } = await check([runner]);
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
-  expect(stdout).toContain('runner: fine');
+  expect(stdout).toContain('runner: no problems found');
   const tenants = await check([runner, '--as', 'tenant']);
   expect([tenants.exitCode, tenants.stdout]).toEqual([1, expect.stringContaining('privileged')]);
 });
@@ -88,7 +88,7 @@ test('a good folder: what a deploy would make of it', async () => {
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
   expect(
     stdout.replaceAll(/\.[0-9a-f]{5}/g, '.#').replaceAll(/shopmaster[0-9a-f]+/g, 'PROJECT'),
-  ).toBe(`shop_master.#: fine
+  ).toBe(`shop_master.#: no problems found
 containers:
   web  PROJECT-web-1
 sites:
@@ -96,7 +96,7 @@ sites:
 app ports:
   git-ssh  *:2222
 volumes:
-  PROJECT_cache  stays on its node (driver local)
+  PROJECT_cache  not replicated (driver local)
   PROJECT_data  replicated every 5 min, snapshots every 90 s, retention 1h:1d
 checks:
   GET http://shop.example.com
@@ -129,7 +129,7 @@ test('services that ask for several nodes, and what keeps them from it', async (
   const { stdout, exitCode } = await check([dir]);
   expect(exitCode).toBe(1);
   expect(stdout).toContain(
-    'service web: covey.nodes and the replicated volume data do not go together: one node alone writes to it',
+    'service web: `covey.nodes` cannot be used with the replicated volume data, because only one node can write to it',
   );
 });
 
@@ -142,7 +142,7 @@ test('what Consul will check: URLs that are named, or what service.json says ins
   );
   const definition = { name: 'shop', checks: [{ tcp: 'shop.example.com:22', interval: '30s' }] };
   await writeFile(join(dir, 'service.json'), JSON.stringify({ service: definition }));
-  expect((await check([dir])).stdout).toContain('checks, by service.json:\n  tcp shop.example.com:22');
+  expect((await check([dir])).stdout).toContain('checks from service.json:\n  tcp shop.example.com:22');
   expect(JSON.parse((await check([dir, '--json'])).stdout)).toMatchObject({
     serviceJson: true,
     checks: ['tcp shop.example.com:22'],
@@ -161,7 +161,7 @@ test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
   expect(stdout.split('\n')).toEqual([
     `2 problems in ${dir}:`,
     expect.stringContaining(
-      'service.json is not a service definition of Consul: check.interval: no duration',
+      'service.json is not a valid Consul service definition: check.interval: must be a duration',
     ),
     expect.stringContaining('service web: CONSUL_CHECK_URLS "http://$CONTAINER/": '),
   ]);
@@ -170,7 +170,7 @@ test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
   expect(one.exitCode).toBe(1);
   expect(one.stdout.split('\n')).toEqual([
     expect.stringMatching(/^1 problem in /),
-    expect.stringContaining('check.interval: no duration'),
+    expect.stringContaining('check.interval: must be a duration'),
     expect.stringMatching(/^ *warning: .*_cache is not replicated/),
     expect.stringMatching(/^ *fix: /),
   ]);
@@ -186,8 +186,12 @@ test('what no app may say beside others', async () => {
   expect(exitCode).toBe(1);
   expect(stdout.split('\n').slice(0, 3)).toEqual([
     `2 problems in ${dir}:`,
-    expect.stringContaining('service web: CADDYFILE line 2, column 12: "{query.dir}" is a path'),
-    expect.stringContaining('service web: CADDYFILE line 3, column 5: "acme_server" could reach'),
+    expect.stringContaining(
+      'service web: CADDYFILE line 2, column 12: "{query.dir}" lets a client choose the path',
+    ),
+    expect.stringContaining(
+      'service web: CADDYFILE line 3, column 5: "acme_server" is not allowed because it could access',
+    ),
   ]);
 });
 
@@ -202,9 +206,9 @@ test('all problems at once, with 1', async () => {
   expect(stdout.split('\n')).toEqual([
     `4 problems in ${dir}:`,
     expect.stringContaining('has no path'),
-    expect.stringContaining('service web: CADDYFILE line 2, column 5: the v1 directive "cgi"'),
+    expect.stringContaining('service web: CADDYFILE line 2, column 5: the Caddy 1 directive "cgi"'),
     expect.stringContaining('service web: HAPROXY git-ssh.backends.0.peer_port: '),
-    expect.stringContaining('volume data: label covey.replicate: '),
+    expect.stringContaining('volume data: label `covey.replicate`: '),
   ]);
 });
 
@@ -229,12 +233,12 @@ test.each<[string, Record<string, string>, RegExp]>([
 test('what cannot be checked ends with 2', async () => {
   expect(await check([join(root, 'nowhere')])).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining('There is no folder'),
+    stderr: expect.stringContaining(`The directory ${join(root, 'nowhere')} does not exist.`),
   });
   const dir = await folder('fine', good);
   expect(await check([dir], { PATH: root })).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringMatching(/There is no `docker compose` here.*\n.*No Docker Engine has to run/),
+    stderr: expect.stringMatching(/`docker compose` is not available\.\n.*Docker Engine is not required/),
   });
   expect(await check([dir, '--repo', 'x'])).toMatchObject({
     exitCode: 64,
@@ -253,10 +257,10 @@ test("what a tenant may not have, by limits of the command's own", async () => {
   expect(stdout.split('\n').slice(0, 3)).toEqual([
     `2 problems in ${dir}:`,
     expect.stringMatching(
-      /^ {2}compose.yaml:14: service web: privileged is not allowed to tenants\. Take it out/,
+      /^ {2}compose.yaml:14: service web: privileged: this setting is not allowed for tenants\. Remove it/,
     ),
     expect.stringMatching(
-      /^ {2}With this release your apps could take 512 MiB of memory, and 256 are allowed/,
+      /^ {2}With this release, your apps would exceed your limits: they could use 512 MiB of memory \(limit: 256 MiB\)/,
     ),
   ]);
   const alone = await check([dir, '--ports', '2222']);

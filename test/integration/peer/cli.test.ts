@@ -47,12 +47,12 @@ describe('deploy', () => {
     expect(timeless(stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
       '   1  node1  build',
-      '      -- from here on it is finished, not undone --',
+      '      -- from here on, a failure no longer undoes the operation --',
       '   2  node1  write the record',
       '[time] node1  build  done',
       '[time] warning: shop.example.com was routed to node2',
       '[time] shop_master.ddb14: done, deploy id-1',
-      'warning: not yet confirmed by node3; they follow when they can',
+      'warning: node3 did not confirm the change yet and will apply it as soon as possible.',
     ]);
   });
 
@@ -103,7 +103,7 @@ describe('deploy', () => {
       },
     });
     const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', ...at(served)]);
-    expect(stdout).toMatch(/warning: it has no slave any more \(it was node2\)/);
+    expect(stdout).toMatch(/warning: node2 is no longer the slave\. The app has no slave/);
   });
 
   test('--plan asks for the plan only', async () => {
@@ -145,7 +145,7 @@ describe('deploy', () => {
     expect(line).toBe('Plan: deploy shop_master.ddb14');
     running.kill('SIGINT');
     expect(await ended.promise).toMatchObject({ code: 'cancelled' });
-    expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted' });
+    expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted.' });
   });
 });
 
@@ -192,13 +192,13 @@ describe('errors', () => {
   });
 
   test.each([
-    [['apps', '--peer', 'a:b'], 65, /not the address of a peer/],
+    [['apps', '--peer', 'a:b'], 65, /not a valid peer address/],
     [['apps', '--tls-dir', '/nowhere'], 66, /ca\.pem is missing/],
-    [['destroy', ...shop], 65, /Nobody is there to confirm/],
+    [['destroy', ...shop], 65, /Cannot ask for confirmation/],
     [
       ['apps', '--insecure', '--peer', '127.0.0.1:1'],
       69,
-      /ECONNREFUSED.*\nSee that a peer runs there, or name another one/,
+      /ECONNREFUSED.*\nCheck that the peer is running, or select another one/,
     ],
   ])('%j', async (args, code, message) => {
     const { exitCode, stderr } = await covey(args);
@@ -220,7 +220,7 @@ test('peers are tried in order until one is serving', async () => {
   const failed = await covey(['apps'], { COVEY_PEERS: peers.slice(0, 2).join(',') });
   expect(failed).toMatchObject({ exitCode: 69 });
   expect(failed.stderr).toMatch(
-    /No peer answers \(tried \S+, \S+\):[\s\S]*ECONNREFUSED[\s\S]*is not serving \(NOT_SERVING\)\nSee that a peer runs there/,
+    /Cannot reach any peer \(tried \S+, \S+\):[\s\S]*ECONNREFUSED[\s\S]*is not serving \(NOT_SERVING\)\.\nCheck that the peer is running/,
   );
 });
 
@@ -276,7 +276,7 @@ test('ca init and issue make what the others use', async () => {
   expect(await readFile(`${dir}/n9/ca.pem`, 'utf8')).toBe(await readFile(`${dir}/ca.pem`, 'utf8'));
   expect(await covey(issue)).toMatchObject({
     exitCode: 73,
-    stderr: expect.stringMatching(/exists already\n.*--force/),
+    stderr: expect.stringMatching(/already exists\.\n.*--force/),
   });
   expect(await covey([...issue, '--force'])).toMatchObject({ exitCode: 0 });
   await expect(initCa({ dir })).rejects.toMatchObject({ code: 'conflict' });
@@ -298,6 +298,6 @@ test('a folder of certificates that is none is named', async () => {
   const failed = await covey(['apps'], { COVEY_TLS_DIR: '/dev/null/tls' });
   expect(failed).toMatchObject({
     exitCode: 2,
-    stderr: expect.stringContaining("Can't read /dev/null/tls/operator.pem: Error: ENOTDIR"),
+    stderr: expect.stringContaining('Cannot read /dev/null/tls/operator.pem: Error: ENOTDIR'),
   });
 });

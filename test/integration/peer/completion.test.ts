@@ -76,7 +76,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
   }
 
   test('completes verbs, options, choices and folders', async () => {
-    expect(await tab('covey s')).toEqual(['secret', 'status', 'snapshots', 'snapshot']);
+    expect(await tab('covey s')).toEqual(['status', 'secret', 'snapshot', 'snapshots']);
     expect(await tab('covey deploy --m')).toEqual(['--master']);
     expect(await tab('covey maintenance ')).toEqual(['on', 'off']);
     expect(await tab('covey check do')).toEqual(['docs']);

@@ -263,6 +263,6 @@ it('another node, or all, are examined by their own peers; a silent one is a fin
   ]);
   await expect(ask(port, { node: 'node9' })).rejects.toMatchObject({
     code: 'not-found',
-    hint: 'covey nodes lists them.',
+    hint: 'Run `covey nodes` to list the nodes.',
   });
 });

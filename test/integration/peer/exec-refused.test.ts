@@ -15,7 +15,7 @@ test('no operator may go past the node that he asks, and what he sends is not lo
   const past = node1.exchange(peerMethods.ContainerExec, of(start), {});
   await expect(past.next()).rejects.toMatchObject({
     code: 'denied',
-    message: 'alice (operator) may not call /covey.v1.Peer/ContainerExec',
+    message: 'alice (operator) may not call /covey.v1.Peer/ContainerExec.',
   });
   await startContainer('node2', 'web', SLEEPER);
   const broken = open({ argv: ['/bin/cat'] }, async function* () {
@@ -34,13 +34,13 @@ describe('refused is', () => {
     await expect(run({ argv })).rejects.toMatchObject({
       code: 'invalid',
       message: `${app} has several services: db, web.`,
-      hint: 'Name the one that is meant: --service.',
+      hint: 'Choose one with `--service NAME`.',
     });
     expect(await run({ argv, service: 'db' })).toMatchObject({ stdout: 'hi\n' });
     expect(await run({ argv, container: db })).toMatchObject({ stdout: 'hi\n' });
     await expect(run({ argv, service: 'mail' })).rejects.toMatchObject({
       code: 'not-found',
-      hint: 'Its services are: db, web.',
+      hint: 'Choose one of these services: db, web.',
     });
     await expect(run({ argv, app: 'nope' })).rejects.toMatchObject({ message: 'There is no app nope.' });
   });
@@ -51,16 +51,16 @@ describe('refused is', () => {
     const { run: ask } = await cluster();
     await expect(ask({ argv: ['/bin/sh'] })).rejects.toMatchObject({
       code: 'refused',
-      message: `No container to run it in runs on node2: ${name} is exited.`,
+      message: `Cannot run the command, because no matching container is running on node2: ${name} is exited.`,
     });
   });
 
   test.each<[string, ExecStart, string]>([
-    ['no program', { argv: [] }, 'What to run is not well said: argv'],
-    ['an empty program', { argv: [''] }, 'argv.0: is empty'],
-    ['a NUL', { argv: ['sh', 'a\0b'] }, 'argv.1: has a NUL'],
-    ['no variable', { argv: ['sh'], environment: ['A'] }, 'environment.0: is not NAME=value'],
-    ['no user', { argv: ['sh'], user: 'a b' }, 'user: is no user'],
+    ['no program', { argv: [] }, 'Invalid exec request: argv'],
+    ['an empty program', { argv: [''] }, 'argv.0: must not be empty'],
+    ['a NUL', { argv: ['sh', 'a\0b'] }, 'argv.1: must not contain a NUL character'],
+    ['no variable', { argv: ['sh'], environment: ['A'] }, 'environment.0: must have the form NAME=value'],
+    ['no user', { argv: ['sh'], user: 'a b' }, 'user: must be a valid user name or ID'],
     ['no size', { argv: ['sh'], size: { rows: 0, columns: 9 } }, 'size.rows: '],
   ])('%s', async (_, start, message) => {
     const { run } = await cluster();
@@ -71,8 +71,16 @@ describe('refused is', () => {
   });
 
   test.each<[string, ExecInput, string]>([
-    ['a second start', { start: {} }, 'Only the first message of an exec says what to start.'],
-    ['a size that is none', { resize: { rows: -1 } }, 'A terminal has from 1 to 10000 rows and columns.'],
+    [
+      'a second start',
+      { start: {} },
+      'Only the first message of an exec request may contain the `start` field.',
+    ],
+    [
+      'a size that is none',
+      { resize: { rows: -1 } },
+      'Invalid terminal size: rows and columns must be between 1 and 10000.',
+    ],
   ])('%s', async (_, input, message) => {
     await startContainer('node2', 'web', SLEEPER);
     const { run } = await cluster();

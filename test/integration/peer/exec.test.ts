@@ -52,8 +52,8 @@ test('a command runs on the node that is named, where that runs services of the 
   const start = { argv: sh('exit 0'), node: 'node1' };
   await expect(run(start)).rejects.toMatchObject({
     code: 'refused',
-    message: `${app} runs nothing on node1.`,
-    hint: 'It runs on: node2.',
+    message: `${app} runs no services on node1.`,
+    hint: "Choose one of the app's nodes: node2.",
   });
   set('node2', ['node2', 'node1']);
   expect(await run(start)).toMatchObject({ exitCode: 0 });

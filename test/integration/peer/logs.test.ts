@@ -88,8 +88,8 @@ test('a node that runs services of the app besides its master is reached by its 
   const { read, set } = await cluster();
   await expect(all(read({ node: 'node1' }))).rejects.toMatchObject({
     code: 'refused',
-    message: `${app} runs nothing on node1.`,
-    hint: 'It runs on: node2.',
+    message: `${app} runs no services on node1.`,
+    hint: "Choose one of the app's nodes: node2.",
   });
   set('node2', ['node2', 'node1']);
   for (const [node, line] of Object.entries({ '': 'here', node1: 'there', node2: 'here' }))
@@ -109,21 +109,21 @@ describe('refused is', () => {
     const name = await startContainer('node2', 'web', 'echo one');
     await expect(all(read({ service: 'db' }))).rejects.toMatchObject({
       code: 'not-found',
-      message: `${app} has no container of a service db.`,
-      hint: 'Its services are: web.',
+      message: `${app} has no container for service db.`,
+      hint: 'Choose one of these services: web.',
     });
     await expect(all(read({ container: 'x' }))).rejects.toMatchObject({
       code: 'not-found',
       message: `${app} has no container x on node2.`,
-      hint: `Its containers are: ${name}.`,
+      hint: `Choose one of these containers: ${name}.`,
     });
     await expect(all(read({ app: 'nope' }))).rejects.toMatchObject({ message: 'There is no app nope.' });
   });
 
   test.each([
-    [{ tail: 10_001 }, 'tail is 10001, and has to be from 0 to 10000.'],
-    [{ tail: -1 }, 'tail is -1, and has to be from 0 to 10000.'],
-    [{ since: 'noon' }, '"noon" is no time: a time such as'],
+    [{ tail: 10_001 }, '`--tail` must be between 0 and 10000, but is 10001.'],
+    [{ tail: -1 }, '`--tail` must be between 0 and 10000, but is -1.'],
+    [{ since: 'noon' }, '"noon" is not a valid time.'],
   ])('%j', async (request, message) => {
     const { read } = await cluster();
     await expect(all(read(request))).rejects.toMatchObject({
@@ -136,7 +136,7 @@ describe('refused is', () => {
     const { read } = await cluster({ away: ['node2'] });
     await expect(all(read())).rejects.toMatchObject({
       code: 'refused',
-      message: `node2, the master of ${app}, is dead or cut off.`,
+      message: `node2, the master of ${app}, is down or unreachable.`,
     });
   });
 });
@@ -196,7 +196,7 @@ describe('followed', () => {
     await run('docker', ['rm', '--force', next]);
     await expect(events.next()).rejects.toMatchObject({
       code: 'refused',
-      message: `${app} runs nothing on node1.`,
+      message: `${app} runs no services on node1.`,
     });
   });
 

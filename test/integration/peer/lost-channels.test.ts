@@ -44,8 +44,8 @@ async function expectNoAnswer(running: Promise<unknown>): Promise<void> {
   if (!(error instanceof CoveyError)) throw error;
   expect(error).toMatchObject({
     code: 'unavailable',
-    message: expect.stringMatching(/^node1 \(127\S+\) does not answer \(waited 0\.3 s\)$/),
-    hint: expect.stringContaining('Is the node up'),
+    message: expect.stringMatching(/^node1 \(127\S+\) did not respond within 0\.3 s\.$/),
+    hint: expect.stringContaining('the node and its peer are running'),
   });
   expect(performance.now() - begun).toBeLessThan(1_500);
 }

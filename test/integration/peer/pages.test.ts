@@ -56,7 +56,7 @@ test('a browser gets the pages where gRPC is, and asks as whose token it shows',
     const refused = await ask('/api/Apps', wrong);
     expect(refused.statusCode).toBe(401);
     expect(await json(refused)).toMatchObject({
-      error: { message: expect.stringContaining('no token of covey') },
+      error: { message: expect.stringContaining('is not a covey token') },
     });
   }
 });

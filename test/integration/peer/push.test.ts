@@ -16,7 +16,7 @@ describe('covey push', () => {
     const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(
-      /^warning: not committed, so not deployed: notes\nPushed \d+ kB: n3, n[12], n[12] have it\./,
+      /^warning: Uncommitted changes are not deployed: notes\nPushed \d+ kB\. The commits are stored on n3, n[12], n[12]\./,
     );
     expect(deployed).toMatchObject([{ repo: 'covey:shop', branch: 'master', master: 'n1', slave: 'n2' }]);
     await record('n1', 'n2');
@@ -48,8 +48,8 @@ describe('covey push', () => {
     const refused = await push('n2', '--master', 'n1');
     expect([refused.exitCode, refused.stderr]).toEqual([
       72,
-      `covey: The cluster has the commit ${first} of shop, which master has not here.\n` +
-        'Merge it first, or replace it: --force. If this is another app, give it a name: --name NAME',
+      `covey: Cannot push shop: the cluster has commit ${first}, which the local branch master does not contain.\n` +
+        'Merge that commit first, or overwrite it with `--force`. If this is a different app, choose another name with `--name NAME`.',
     ]);
     expect((await kept())?.commit).toBe(first);
     expect((await push('n2', '--master', 'n1', '--force')).stderr).toBe('');
@@ -95,7 +95,7 @@ describe('what was pushed', () => {
   });
 
   it.each([
-    ['../other', 'The submodule lib is beside the repository, where nothing is that was pushed.'],
+    ['../other', 'The submodule lib has a relative URL, which cannot be resolved for a pushed app.'],
     ['file:///etc', "transport 'file' not allowed"],
   ])('reads no submodule of this node, as %s', async (url, message) => {
     const { push, on } = await cluster();

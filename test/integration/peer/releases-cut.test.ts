@@ -16,9 +16,11 @@ describe('nothing is left of', () => {
     const { take } = await cluster();
     await expect(take(fetch({ commit: other }))).rejects.toMatchObject({
       code: 'failed',
-      message: expect.stringContaining(`giver does not have all of the commit ${other}`),
+      message: expect.stringContaining(`on giver does not contain the complete commit ${other}`),
     });
-    await expect(take(fetch({ commit: '' }))).rejects.toThrow(/^A release from \S+ needs a commit\.$/);
+    await expect(take(fetch({ commit: '' }))).rejects.toThrow(
+      /^Cannot copy a release from \S+: no commit was specified\.$/,
+    );
     await expectNothing();
   });
 

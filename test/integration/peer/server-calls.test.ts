@@ -84,7 +84,7 @@ describe('the signal of a handler', () => {
   test('aborts when the caller leaves the loop', async () => {
     const { served, reasons } = await waiting();
     for await (const _ of client(served.port, alice).stream(clusterMethods.Deploy, {})) break;
-    const cancelled = { code: 'cancelled', message: 'The caller cancelled /covey.v1.Cluster/Deploy' };
+    const cancelled = { code: 'cancelled', message: 'The caller cancelled /covey.v1.Cluster/Deploy.' };
     await vi.waitFor(() => expect(reasons).toMatchObject([cancelled]));
   });
 

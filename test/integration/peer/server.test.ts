@@ -40,7 +40,7 @@ describe('who may call what', () => {
     expect((await connection.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'alice' }]);
     await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({
       code: 'denied',
-      message: 'alice (operator) may not call /covey.v1.Peer/Hello',
+      message: 'alice (operator) may not call /covey.v1.Peer/Hello.',
       hint: expect.stringContaining('role peer'),
     });
     const steps = connection.stream(peerMethods.RunStep, {});
@@ -66,11 +66,11 @@ describe('who may call what', () => {
     const posing = await startServer(alice, { Cluster: { Apps: apps } });
     cleanup.add(() => posing.stop(0));
     await expect(client(posing.port, node2).call(clusterMethods.Apps, {})).rejects.toThrow(
-      /unsuitable certificate purpose|not that of a peer/,
+      /unsuitable certificate purpose|is not a node certificate/,
     );
     const { port } = await start({ Cluster: { Apps: apps } });
     await expect(client(port, node2, 'node3').call(clusterMethods.Apps, {})).rejects.toThrow(
-      /is the node "node1" by its certificate, not "node3"/,
+      /is for the node "node1", not "node3"/,
     );
     expect(await client(port, node2, 'node1').call(clusterMethods.Apps, {})).toBeDefined();
   });
@@ -127,7 +127,7 @@ describe('stop', () => {
     });
     const running = client(served.port, alice).call(clusterMethods.Apps, {});
     await Promise.all([
-      expect(running).rejects.toMatchObject({ code: 'unavailable', message: 'The peer is stopping' }),
+      expect(running).rejects.toMatchObject({ code: 'unavailable', message: 'The peer is stopping.' }),
       begun.promise.then(() => served.stop(50)),
     ]);
   });
@@ -190,7 +190,7 @@ test('a port that is taken is an error that names it', async () => {
   const config = { listen: { host: '127.0.0.1', port }, insecure: false };
   await expect(startServer(node1, {}, { config })).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Can't listen on 127.0.0.1, port ${port}: `),
+    message: expect.stringContaining(`Cannot listen on 127.0.0.1, port ${port}: `),
   });
 });
 
@@ -200,6 +200,6 @@ test('a server does not start without a handler for each method', async () => {
   const handlers = { Cluster, Peer: without } as Handlers;
   await expect(start({}, { handlers })).rejects.toMatchObject({
     code: 'internal',
-    message: 'No handler for /covey.v1.Peer/Hello',
+    message: 'No handler is registered for /covey.v1.Peer/Hello.',
   });
 });

@@ -29,7 +29,7 @@ test('somebody signs in by his company, stays on the page that he wanted, and si
   page.on('console', (message) => told.push(message.text()));
   await page.goto(`${SITE}/#/history`);
   const signIn = async () => {
-    await page.locator('::-p-text(Sign in by localhost)').click();
+    await page.locator('::-p-text(Sign in with localhost)').click();
     // The company knows him still when he comes again.
     if (!isKnown) {
       await page.locator('input[name=login]').fill('zoe');
@@ -37,23 +37,23 @@ test('somebody signs in by his company, stays on the page that he wanted, and si
       await page.locator('button[type=submit]').click();
       isKnown = true;
     }
-    await page.locator('[title="You are zoe"]').wait();
+    await page.locator('[title="Signed in as zoe"]').wait();
   };
   let isKnown = false;
   await signIn();
   expect(page.url()).toBe(`${SITE}/#/history`);
   await page.locator('::-p-text(Sign out)').click();
-  await page.locator('::-p-text(Sign in by localhost)').wait();
+  await page.locator('::-p-text(Sign in with localhost)').wait();
   expect(await kv.list('covey/tokens/')).toEqual([]);
   // An admin sees who is signed in, and takes it back at once: here his own.
   await signIn();
   await page.locator('::-p-text(Users)').click();
   await page.locator('::-p-text(zoe, signed in as admin)').wait();
-  await page.locator('::-p-text(Take back)').click();
-  await page.locator('::-p-text(is not good)').wait();
+  await page.locator('::-p-text(Revoke)').click();
+  await page.locator('::-p-text(is not valid)').wait();
   // Whoever is led here without having begun gets nothing.
   await page.goto(`${SITE}/signed-in?code=x&state=y`);
-  await page.locator('::-p-text(Nobody has begun to sign in in this window.)').wait();
+  await page.locator('::-p-text(No sign-in was started in this tab.)').wait();
   expect(page.url()).toBe(`${SITE}/signed-in`);
   expect(told.filter((text) => text.includes('Content Security Policy'))).toEqual([]);
 }, 600_000);

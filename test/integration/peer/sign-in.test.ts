@@ -33,7 +33,7 @@ test('who is a user comes in, begins at one node and ends at another, and is kno
   expect(await one.ask('sign-out', {}, reply.token)).toEqual({ reply: {} });
   await expect
     .poll(() => other.ask('WhoAmI', {}, reply.token))
-    .toMatchObject({ error: { message: expect.stringContaining('is not good') } });
+    .toMatchObject({ error: { message: expect.stringContaining('is not valid') } });
 });
 
 test('a code counts once, and for who has begun alone', async () => {
@@ -70,8 +70,8 @@ test('who is no user has the highest role of his groups, and else gets a sentenc
   expect(await who(node, reply.token)).toMatchObject({ name: 'zoe', role: 'admin' });
   expect(await node.signIn('ben')).toMatchObject({
     error: {
-      ...{ code: 'denied', message: 'You are signed in as ben, who is no user of this cluster.' },
-      hint: expect.stringContaining('covey user add ben --role ROLE.'),
+      ...{ code: 'denied', message: 'You signed in as ben, but this cluster has no such user.' },
+      hint: expect.stringContaining('`covey user add ben --role ROLE`.'),
     },
   });
   // Who is blocked has no session any more, nor gets one.
@@ -88,7 +88,7 @@ test('a session ends, and goes from Consul with the next one', async () => {
   expect(await who(node, reply.token)).toMatchObject({ name: 'zoe' });
   await expect
     .poll(() => node.ask('WhoAmI', {}, reply.token), { timeout: 5_000 })
-    .toMatchObject({ error: { message: expect.stringContaining('has ended on') } });
+    .toMatchObject({ error: { message: expect.stringContaining('expired on') } });
   await kv.put('covey/tokens/aaaaaaaaaaaa', '{"user": "anna", "hash": "x", "until": "2020-01-01T00:00:00Z"}');
   const next = await node.signIn('zoe');
   expect((await kv.list('covey/tokens/')).map(({ key }) => key).sort()).toEqual(
@@ -101,7 +101,7 @@ test('nobody is led to a site that is not of the cluster', async () => {
   const site = 'https://evil.example';
   const refusal = {
     error: {
-      ...{ code: 'refused', message: expect.stringContaining(`at ${site}.`) },
+      ...{ code: 'refused', message: expect.stringContaining(`is not enabled for ${site}.`) },
       hint: `Open ${SITE}. The setting \`login.sites\` lists the allowed addresses.`,
     },
   };

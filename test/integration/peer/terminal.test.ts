@@ -96,7 +96,7 @@ test('a shell in a container takes keys and Ctrl-C, has the size of its window, 
   expect(await page.evaluate('document.activeElement.textContent')).toBe('Close');
   await page.keyboard.press('Tab');
   await page.keyboard.type('exit 3\n');
-  await page.locator('::-p-text(The shell has ended with 3.)').wait();
+  await page.locator('::-p-text(The shell exited with status 3.)').wait();
   await page.locator('::-p-text(Open again)').click();
   await shows(/[#$]/);
   // The policy of the pages refuses nothing of it.

@@ -62,7 +62,7 @@ describe('what happens', () => {
     expect(await next(stream)).toMatchObject({
       kind: 'watch.begun',
       node: 'node1',
-      text: 'node1 tells what happens',
+      text: 'node1 is streaming cluster events',
     });
     const before = Date.now();
     memory.becomes({ nodes: nodes('exited') });
@@ -104,7 +104,7 @@ describe('what happens', () => {
     kv.fail();
     const stream = open();
     expect((await next(stream)).text).toBe(
-      'node1 tells what happens; Consul does not answer there, so no operations are told',
+      'node1 is streaming cluster events; it cannot reach Consul, so operations are not reported',
     );
     memory.becomes({ nodes: nodes('exited'), consulAnswers: false });
     expect((await next(stream)).kind).toBe('container.died');

@@ -100,7 +100,8 @@ describe('certificates that another node has', () => {
         },
       },
     });
-    const message = 'What another node gave for "local/../../secret" is no certificate that was asked for.';
+    const message =
+      'Another node sent the certificate "local/../../secret", which is invalid or was not requested.';
     await expect(take()).rejects.toMatchObject({ code: 'invalid', message });
     await nothingTaken();
     expect(said.join('')).not.toMatch(/PRIVATE|redacted/);
@@ -134,7 +135,7 @@ describe('the internal root', () => {
     for (const fingerprint of [ca.root.fingerprint, root.fingerprint]) {
       await expect(givers.root('giver', fingerprint, signal)).rejects.toMatchObject({
         code: 'invalid',
-        message: `It is not the root with the fingerprint ${fingerprint}, and its key.`,
+        message: `The received certificate and key are not those of the root CA with the fingerprint ${fingerprint}.`,
       });
     }
   });

@@ -69,7 +69,7 @@ describe('a purge of both ends', () => {
     const replicas = { snapshots: () => [] };
     expect(await purge(store, transfers, replicas, 'node2')).toEqual({
       done: true,
-      held: 'no snapshot is known yet that node2 has too',
+      held: 'this node and node2 have no known snapshot in common yet',
       removed: [],
     });
     expect(await snapshots(store)).toHaveLength(2);

@@ -109,6 +109,6 @@ describe('a replication fails', () => {
     const { replicas } = await start();
     await expect
       .poll(() => replicas.of('db', 'node2').failure?.error, patient)
-      .toMatch(/db is missing from the BTRFS store/);
+      .toMatch(/db is missing from the volume store/);
   });
 });

@@ -80,6 +80,6 @@ it('no key crosses without TLS', async () => {
     connection.call(peerMethods.SecretKey, { fingerprint: 'a' }, { signal }),
   ).rejects.toMatchObject({
     code: 'refused',
-    message: 'Keys cross between nodes by TLS only.',
+    message: 'Cannot send keys to another node, because the peers do not use TLS.',
   });
 });
