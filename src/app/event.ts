@@ -56,6 +56,7 @@ export function readEvent({ name, payload }: Fired): EventRequest {
   const problems = parsed.error.issues.map(
     ({ path, message }) => `${path.join('.') || 'payload'}: ${message}`,
   );
+  // Existing operators' scripts match this text of the original handler.
   throw new CoveyError('invalid', `Wrong event payload format. Please provide json: ${formats[name]}`, {
     hint:
       json === undefined ? 'The payload is not valid JSON.' : `Correct these errors: ${problems.join('; ')}.`,

@@ -54,6 +54,6 @@ export function migrate(): Command {
 /** No name of an app has a "#": it is made of the letters that a slug leaves. */
 async function appRef(text: string, session: Session): Promise<AppRef> {
   const at = text.indexOf('#');
-  if (at < 0) return { name: await resolveAppName(text, session, { prefix: 'none' }) };
+  if (at < 0) return { name: await resolveAppName(text, session) };
   return { repo: text.slice(0, at), branch: text.slice(at + 1) };
 }

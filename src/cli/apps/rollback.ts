@@ -39,15 +39,10 @@ export function rollback(): Command {
         throw new CoveyError('invalid', '`--code-only` and `--data-only` cannot be used together.', {
           hint: 'Pass only one of them, or omit both to roll back the code and the data.',
         });
-      await operateBy(
-        command,
-        clusterMethods.Rollback,
-        (session) => withApp({ ...options, app }, session, { prefix: 'none' }),
-        {
-          ...options,
-          question: 'Roll back the app?',
-          asShown: ({ target, from }) => ({ to: target, from }),
-        },
-      );
+      await operateBy(command, clusterMethods.Rollback, (session) => withApp({ ...options, app }, session), {
+        ...options,
+        question: 'Roll back the app?',
+        asShown: ({ target, from }) => ({ to: target, from }),
+      });
     });
 }

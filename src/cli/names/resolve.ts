@@ -10,7 +10,7 @@ type AppSource = (session: Session) => Promise<readonly string[]>;
 
 /** How a command resolves the app name that the user typed. */
 export interface AppLookup {
-  /** `none` for commands that delete or replace data, `any` for read-only ones. Default: `word`. */
+  /** `any` for read-only commands. Default: `word`, as in version 0.2.0. */
   readonly prefix?: PrefixRule;
   /** Searched only if the name is not a short name of a deployed app. */
   readonly fallback?: AppSource;

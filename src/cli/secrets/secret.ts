@@ -83,7 +83,7 @@ function remove(): Command {
         clusterMethods.RemoveSecret,
         request,
         (reply) => `Removed secret ${name} from ${reply.app}.`,
-        { isMessage: true, lookup: { prefix: 'none', fallback: appsInHistory } },
+        { isMessage: true, lookup: { fallback: appsInHistory } },
       );
     });
 }

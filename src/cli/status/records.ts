@@ -47,10 +47,7 @@ export function records(): Command {
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const found = await connection.call(clusterMethods.Records, {}, { signal });
-        const lookup: AppLookup = {
-          prefix: 'none',
-          include: async () => found.records.map(({ app }) => app),
-        };
+        const lookup: AppLookup = { include: async () => found.records.map(({ app }) => app) };
         const apps = await Promise.all(typed.map((name) => resolveAppName(name, session, lookup)));
         const asked = found.records.filter(({ app }) => apps.length === 0 || apps.includes(app));
         if (way === undefined) {

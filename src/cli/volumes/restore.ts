@@ -82,10 +82,7 @@ export function restore(): Command {
       // The name of a removed app must not select a deployed app of the same repository.
       const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
       const request = (session: Session) =>
-        withApp({ ...options, app, volumes: volume, snapshots: snapshot }, session, {
-          prefix: 'none',
-          ...sources,
-        });
+        withApp({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
       await operateBy(command, clusterMethods.Restore, request, {
         ...options,
         question: 'Restore the data?',

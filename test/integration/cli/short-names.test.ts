@@ -74,17 +74,21 @@ test.each([...Object.values(appParameters), 'try APP feature', 'prove APP'])(
   },
 );
 
-test.each([
-  'destroy app',
-  'migrate target',
-  'records app',
-  'restore app',
-  'rollback app',
-  'secret remove app',
-])('%s rejects a part of the repository name', async (parameter) => {
-  const line = appParameters[parameter]?.replace('APP', 'my') ?? '';
+test('destroy rejects a part of the repository name', async () => {
+  const line = appParameters['destroy app']?.replace('APP', 'my') ?? '';
   expect(await run(line, [app('my_shop', 'master'), blog])).toMatchObject({ exitCode: 66, selected: [] });
 });
+
+test.each(['migrate target', 'records app', 'restore app', 'rollback app', 'secret remove app'])(
+  '%s accepts a unique prefix that ends before an underscore, as in version 0.2.0',
+  async (parameter) => {
+    const myShop = app('my_shop', 'master');
+    const line = appParameters[parameter]?.replace('APP', 'my') ?? '';
+    const { selected, exitCode } = await run(line, [myShop, blog]);
+    expect(exitCode).toBe(0);
+    expect(selected.filter((name) => name !== blog.name)).toEqual([myShop.name]);
+  },
+);
 
 describe('an app that no longer exists', () => {
   test.each([
