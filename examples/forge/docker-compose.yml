@@ -1,4 +1,5 @@
-# A small forge: git by HTTPS and SSH, a page of all repositories, and a registry of images. ${SITE} is in .env.
+# A small forge: git over HTTPS and SSH, a repository browser and an image registry.
+# Set ${SITE} in .env.
 services:
   git:
     build: git
@@ -17,7 +18,7 @@ services:
       - repositories:/srv/git
     secrets: [users]
     healthcheck:
-      # Who has not signed in gets 401, which is an answer.
+      # This unauthenticated request gets a 401, which is enough to show that the server is up.
       test: ["CMD", "curl", "--silent", "--output", "/dev/null", "http://127.0.0.1:8080/"]
       interval: 2s
       timeout: 5s
@@ -40,7 +41,7 @@ services:
       - cluster_default
 
 volumes:
-  # With the keys of the server, and of those who push.
+  # Also stores the SSH host key and the users' public keys.
   repositories:
     driver: anybox/buttervolume:latest
     labels:
@@ -51,7 +52,7 @@ volumes:
       covey.replicate: 5m
 
 secrets:
-  # A line for each: NAME:PASSWORD
+  # One NAME:PASSWORD line per user.
   users: { external: true }
 
 networks:

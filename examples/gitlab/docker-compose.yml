@@ -1,16 +1,16 @@
-# GitLab with its registry of images, by the image of its makers. ${SITE} is in .env.
+# GitLab and its image registry, from the official image. Set ${SITE} in .env.
 services:
   web:
     image: gitlab/gitlab-ce:18.0.0-ce.0
     restart: unless-stopped
     shm_size: 256m
-    # Its database is in the same container.
+    # The database runs in the same container and needs time to shut down.
     stop_grace_period: 2m
     environment:
       GITLAB_OMNIBUS_CONFIG: |
         external_url 'https://${SITE}'
         registry_external_url 'https://registry.${SITE}'
-        # HTTPS ends at Caddy.
+        # Caddy terminates TLS.
         nginx['listen_port'] = 80
         nginx['listen_https'] = false
         registry_nginx['listen_port'] = 80
@@ -36,14 +36,14 @@ services:
       test: ["CMD", "/opt/gitlab/bin/gitlab-healthcheck", "--fail", "--max-time", "10"]
       interval: 10s
       timeout: 15s
-      # It sets itself up anew at each start, which takes minutes.
+      # GitLab reconfigures itself at every start, which takes minutes.
       start_period: 15m
       retries: 6
     networks:
       - cluster_default
 
 volumes:
-  # Keys, without which nobody can read what the database has encrypted.
+  # Contains the keys that decrypt the encrypted values in the database.
   config:
     driver: anybox/buttervolume:latest
     labels:
@@ -53,7 +53,7 @@ volumes:
     driver: anybox/buttervolume:latest
     labels:
       covey.replicate: 5m
-  # They stay where they are.
+  # Logs are not replicated and do not move with the app.
   logs:
 
 secrets:

@@ -1,5 +1,5 @@
-# A guest book: a small web application with its own PostgreSQL, as one would write it for a single machine.
-# What covey needs to know is in CADDYFILE, in the network cluster_default and in the volume's driver.
+# A guest book: a small web app with its own PostgreSQL, written as for a single machine.
+# The settings for covey are CADDYFILE, the network cluster_default and the volume's driver.
 services:
   web:
     build: web
@@ -46,7 +46,7 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it ten seconds later, instead of within the hour.
+      # Replicate to the slave every 10 seconds. The default is every hour.
       covey.replicate: 10s
 
 networks:

@@ -1,18 +1,19 @@
-# The guest book on all nodes at once, with examples/postgres-cluster as its database: in place of docker-compose.yml.
+# Runs the guest book on all nodes, with examples/postgres-cluster as its database.
+# Use this file instead of docker-compose.yml.
 services:
   web:
     build: web
     restart: unless-stopped
     labels:
       covey.nodes: all
-    # Port 5432 of each node leads to the member that leads.
+    # Every node forwards port 5432 to the database leader.
     extra_hosts: ["db:host-gateway"]
     environment:
       CADDYFILE: |
         http://guestbook.lab, https://guestbook.lab {
             reverse_proxy http://$CONTAINER:8000
         }
-      # A secret, which "database guestbook" of the cluster prints.
+      # A secret with the connection URL that `database guestbook` prints in the database cluster.
       DATABASE:
     healthcheck:
       test:

@@ -1,13 +1,13 @@
-# Copies of the databases of examples/mariadb-cluster, as they were at any moment of the last days.
+# Point-in-time recovery for the databases of examples/mariadb-cluster.
 services:
   backups:
     build: backups
     restart: unless-stopped
     stop_grace_period: 1m
-    # Port 3306 of this node leads to the member that leads.
+    # This node forwards port 3306 to the database leader.
     extra_hosts: ["db:host-gateway"]
     environment:
-      # So many whole copies stay, one of each day, with all changes since the oldest.
+      # The number of daily full copies to keep, along with all changes since the oldest one.
       DAYS: 7
     volumes:
       - copies:/copies
@@ -25,5 +25,5 @@ volumes:
       covey.replicate: 5m
 
 secrets:
-  # What "database --backups" of the cluster printed.
+  # The password that `database --backups` prints in the database cluster.
   db-password: { external: true }

@@ -1,18 +1,18 @@
-# MariaDB on several nodes at once, by Galera. ${NODES} is in .env.
+# A MariaDB Galera cluster on several nodes. Set ${NODES} in .env.
 services:
   db:
     build: mariadb
     restart: unless-stopped
-    # Members have the nodes' own addresses, and ask Consul on the node itself.
+    # Members use their node's address and connect to its local Consul agent.
     network_mode: host
     stop_grace_period: 1m
     labels:
       covey.nodes: ${NODES}
-      # Most of the members have to be there: covey changes one at a time, who leads last.
+      # A majority of the members must stay up. covey updates one at a time, and the leader last.
       covey.quorum: "on"
     environment:
-      # Port 3306 of every node leads to the same member: programs that write to several at once get deadlocks.
-      # It is bound to the address of Docker's bridge, for containers.
+      # Every node forwards port 3306 to the same member, the leader, because concurrent writes to
+      # several members cause deadlocks. The port is bound to Docker's bridge, for containers.
       HAPROXY: |
         mariadb:
           frontend: { mode: tcp, bind: ["ipv4@host.docker.internal:3306"] }
@@ -36,13 +36,14 @@ volumes:
   data:
     driver: anybox/buttervolume:latest
     labels:
-      # Each member has its own, and Galera keeps them the same.
+      # Each member has its own volume, and Galera replicates the data.
       covey.replicate: "off"
-      # Of the snapshots that each node makes every hour. What is older is the business of backups.
+      # Retention of the hourly snapshots on each node. Use backups for older data.
       covey.retention: 1h:1d:1w
 
 secrets:
-  # By it the members know each other.
+  # The members authenticate each other with this password.
   password: { external: true }
-  # Lets them agree in Consul on who leads, and who begins after all were off.
+  # The members use Consul to elect the leader, and to choose which one bootstraps the cluster after
+  # all of them were stopped.
   consul-token: { external: true }

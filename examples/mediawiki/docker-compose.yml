@@ -1,4 +1,4 @@
-# MediaWiki on PostgreSQL, both from Debian's packages. ${SITE} is in .env.
+# MediaWiki on PostgreSQL, both from Debian packages. Set ${SITE} in .env.
 services:
   web:
     build: web
@@ -16,7 +16,7 @@ services:
       db:
         condition: service_healthy
     healthcheck:
-      # Numbers of pages and edits, which come from the database.
+      # Request the page and edit counts, which come from the database.
       test:
         [
           "CMD",
@@ -28,7 +28,7 @@ services:
         ]
       interval: 5s
       timeout: 5s
-      # The first start fills the database.
+      # The first start initializes the database.
       start_period: 90s
       retries: 6
     networks:
@@ -38,7 +38,7 @@ services:
   db:
     build: db
     restart: unless-stopped
-    # Time to write everything down: what is killed has to repair itself at the next start.
+    # Time to flush all data to disk. A killed database needs crash recovery at the next start.
     stop_grace_period: 1m
     volumes:
       - dbdata:/var/lib/postgresql
@@ -53,18 +53,18 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it five minutes later, instead of within the hour.
+      # Replicate to the slave every five minutes. The default is every hour.
       covey.replicate: 5m
   images:
     driver: anybox/buttervolume:latest
     labels:
       covey.replicate: 5m
-  # The database's password and the key of sessions, made at the first start.
+  # The database password and the session key, generated at the first start.
   secret:
     driver: anybox/buttervolume:latest
     labels:
       covey.replicate: 5m
-      # They move with the app, but another branch that gets the data keeps its own.
+      # The volume moves with the app, but `covey migrate` does not copy it to another branch.
       com.github.mlfmonde.cluster.nonmigrable: "true"
 
 networks:

@@ -1,4 +1,5 @@
-# Moodle on PostgreSQL: Debian's Apache and PHP, and Moodle from its makers' repository. ${SITE} is in .env.
+# Moodle on PostgreSQL, with Debian's Apache and PHP and Moodle from its upstream repository.
+# Set ${SITE} in .env.
 services:
   web:
     build: web
@@ -19,7 +20,7 @@ services:
         ["CMD", "curl", "-fsS", "-o", "/dev/null", "-H", "Host: ${SITE}", "http://127.0.0.1/login/index.php"]
       interval: 5s
       timeout: 10s
-      # The first start fills the database, and one with a newer Moodle upgrades it.
+      # The first start initializes the database. A start with a newer Moodle version upgrades it.
       start_period: 15m
       retries: 12
     networks:
@@ -29,7 +30,7 @@ services:
   db:
     image: postgres:17
     restart: unless-stopped
-    # Time to write everything down: what is killed has to repair itself at the next start.
+    # Time to flush all data to disk. A killed database needs crash recovery at the next start.
     stop_grace_period: 1m
     environment:
       POSTGRES_DB: moodle
@@ -46,7 +47,7 @@ services:
 
 x-covey:
   cron:
-    # Each minute, as its makers ask for.
+    # Run every minute, as Moodle recommends.
     jobs:
       schedule: "* * * * *"
       service: web
@@ -57,9 +58,9 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it five minutes later, instead of within the hour.
+      # Replicate to the slave every five minutes. The default is every hour.
       covey.replicate: 5m
-  # What teachers and students upload.
+  # Files that teachers and students upload.
   files:
     driver: anybox/buttervolume:latest
     labels:

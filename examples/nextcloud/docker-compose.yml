@@ -1,4 +1,4 @@
-# Nextcloud on PostgreSQL, by the images of their makers. ${SITE} is in .env.
+# Nextcloud on PostgreSQL, from the official images. Set ${SITE} in .env.
 services:
   web:
     image: nextcloud:31-apache
@@ -13,11 +13,11 @@ services:
       NEXTCLOUD_ADMIN_USER: admin
       NEXTCLOUD_ADMIN_PASSWORD_FILE: /run/secrets/admin-password
       NEXTCLOUD_TRUSTED_DOMAINS: ${SITE}
-      # HTTPS ends at Caddy, whose address is one of Docker's.
+      # Caddy terminates TLS and connects from an address in a Docker network.
       OVERWRITEPROTOCOL: https
       OVERWRITECLIURL: https://${SITE}
       TRUSTED_PROXIES: 172.16.0.0/12 192.168.0.0/16
-      # Files of 10 GB in one piece; the clients send larger ones in parts.
+      # Allow 10 GB per request. Nextcloud's clients upload larger files in chunks.
       PHP_UPLOAD_LIMIT: 10G
       APACHE_BODY_LIMIT: "0"
       CADDYFILE: |
@@ -33,11 +33,11 @@ services:
       db: { condition: service_healthy }
       redis: { condition: service_started }
     healthcheck:
-      # It answers only for the host that it knows.
+      # Nextcloud responds only to requests for a trusted domain.
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "-H", "Host: ${SITE}", "http://127.0.0.1/status.php"]
       interval: 5s
       timeout: 5s
-      # The first start copies the program into the volume, and fills the database. So does an upgrade.
+      # The first start and every upgrade copy the code into the volume and set up the database.
       start_period: 15m
       retries: 12
     networks:
@@ -47,7 +47,7 @@ services:
   db:
     image: postgres:17
     restart: unless-stopped
-    # Time to write everything down: what is killed has to repair itself at the next start.
+    # Time to flush all data to disk. A killed database needs crash recovery at the next start.
     stop_grace_period: 1m
     environment:
       POSTGRES_DB: nextcloud
@@ -62,7 +62,7 @@ services:
       timeout: 5s
       retries: 60
 
-  # Locks of files, and what need not be kept.
+  # Stores file locks and the cache, which do not need to persist.
   redis:
     image: redis:7-alpine
     restart: unless-stopped
@@ -80,9 +80,9 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it five minutes later, instead of within the hour.
+      # Replicate to the slave every five minutes. The default is every hour.
       covey.replicate: 5m
-  # The program, its settings and all files.
+  # Nextcloud's code, its configuration and all user files.
   html:
     driver: anybox/buttervolume:latest
     labels:

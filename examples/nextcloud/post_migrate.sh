@@ -1,7 +1,7 @@
 #!/bin/sh
-# After `covey migrate` has put another app's data in place and before this app starts on it:
+# `covey migrate` runs this after it has copied another app's data and before this app starts:
 #   sh post_migrate.sh -R SOURCE_REPO -B SOURCE_BRANCH -r REPO -b BRANCH
-# The copy goes by its own address, and sends no mails to the people who use the source.
+# Gives the copy its own host name, and keeps it from sending email to the source app's users.
 set -eu
 
 occ() {

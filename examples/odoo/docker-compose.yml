@@ -1,10 +1,10 @@
-# Odoo on PostgreSQL, by the images of their makers. ${SITE} is in .env.
+# Odoo on PostgreSQL, from the official images. Set ${SITE} in .env.
 services:
   web:
     image: odoo:18
     restart: unless-stopped
-    # Workers answer visitors beside each other: two for each processor, and one more. Another process has what stays
-    # open, such as the chat. The database is made at the first start.
+    # Workers handle requests in parallel. Use two per CPU, plus one. A separate process serves
+    # long-lived connections, such as the chat. Odoo creates the database at the first start.
     command:
       - odoo
       - --database=odoo
@@ -31,7 +31,7 @@ services:
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://127.0.0.1:8069/web/health"]
       interval: 5s
       timeout: 5s
-      # The first start fills the database.
+      # The first start initializes the database.
       start_period: 5m
       retries: 12
     networks:
@@ -41,7 +41,7 @@ services:
   db:
     image: postgres:17
     restart: unless-stopped
-    # Time to write everything down: what is killed has to repair itself at the next start.
+    # Time to flush all data to disk. A killed database needs crash recovery at the next start.
     stop_grace_period: 1m
     environment:
       POSTGRES_DB: postgres
@@ -60,9 +60,9 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it five minutes later, instead of within the hour.
+      # Replicate to the slave every five minutes. The default is every hour.
       covey.replicate: 5m
-  # Attachments, and who is logged in.
+  # Attachments and login sessions.
   data:
     driver: anybox/buttervolume:latest
     labels:

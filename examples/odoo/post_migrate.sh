@@ -1,7 +1,7 @@
 #!/bin/sh
-# After `covey migrate` has put another app's data in place and before this app starts on it:
+# `covey migrate` runs this after it has copied another app's data and before this app starts:
 #   sh post_migrate.sh -R SOURCE_REPO -B SOURCE_BRANCH -r REPO -b BRANCH
-# The copy has its own password, and neither sends mails nor runs the planned jobs of the source.
+# Gives the copy its own database password, and disables its outgoing email and scheduled jobs.
 set -eu
 
 docker compose up --detach --wait db

@@ -1,4 +1,4 @@
-# The cluster's pages as a site, through any node. ${SITE} and ${NODES} are in .env.
+# Serves covey's web UI on a public host name, through any node. Set ${SITE} and ${NODES} in .env.
 services:
   web:
     build: web

@@ -1,12 +1,12 @@
-# Copies of the databases of examples/postgres-cluster, as they were at any moment of the last days.
+# Point-in-time recovery for the databases of examples/postgres-cluster.
 services:
   backups:
     build: backups
     restart: unless-stopped
-    # Port 5432 of this node leads to the member that leads.
+    # This node forwards port 5432 to the database leader.
     extra_hosts: ["db:host-gateway"]
     environment:
-      # So many whole copies stay, one of each day, with all changes since the oldest.
+      # The number of daily base backups to keep, along with all WAL since the oldest one.
       DAYS: 7
     volumes:
       - copies:/copies
@@ -24,5 +24,5 @@ volumes:
       covey.replicate: 5m
 
 secrets:
-  # What "database --backups" of the cluster printed.
+  # The connection URL that `database --backups` prints in the database cluster.
   database-url: { external: true }

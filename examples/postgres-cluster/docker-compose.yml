@@ -1,23 +1,23 @@
-# PostgreSQL on several nodes at once, led by Patroni. ${NODES} is in .env.
+# A PostgreSQL cluster on several nodes, managed by Patroni. Set ${NODES} in .env.
 services:
   db:
     build: postgres
     restart: unless-stopped
-    # Members have the nodes' own addresses, and ask Consul on the node itself.
+    # Members use their node's address and connect to its local Consul agent.
     network_mode: host
-    # The commands `database` and `leader` reach the leader as apps do.
+    # The commands `database` and `leader` connect to the leader in the same way as apps.
     extra_hosts: ["db:host-gateway"]
     # Parallel queries need more shared memory than Docker's 64 MB. This is a limit, not a reservation.
     shm_size: 1g
-    # Time to write everything down, and to have another member lead.
+    # Time to flush all data to disk and to let another member become the leader.
     stop_grace_period: 1m
     labels:
       covey.nodes: ${NODES}
-      # Most of the members have to be there: covey changes one at a time, who leads last.
+      # A majority of the members must stay up. covey updates one at a time, and the leader last.
       covey.quorum: "on"
     environment:
-      # Port 5432 of every node leads to the member that leads, wherever that is. It is bound to the address of
-      # Docker's bridge, for containers.
+      # Every node forwards port 5432 to the current leader.
+      # The port is bound to Docker's bridge, so that only containers can reach it.
       HAPROXY: |
         postgres:
           frontend: { mode: tcp, bind: ["ipv4@host.docker.internal:5432"] }
@@ -41,13 +41,13 @@ volumes:
   data:
     driver: anybox/buttervolume:latest
     labels:
-      # Each member has its own, and PostgreSQL keeps them the same.
+      # Each member has its own volume, and PostgreSQL replicates the data.
       covey.replicate: "off"
-      # Of the snapshots that each node makes every hour. What is older is the business of backups.
+      # Retention of the hourly snapshots on each node. Use backups for older data.
       covey.retention: 1h:1d:1w
 
 secrets:
-  # Of the user postgres. All members have the same.
+  # The password of the user postgres. It is the same on all members.
   password: { external: true }
-  # Lets them agree in Consul on who leads.
+  # The members use Consul to elect the leader.
   consul-token: { external: true }

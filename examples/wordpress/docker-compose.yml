@@ -1,4 +1,4 @@
-# WordPress on MariaDB, both from Debian's packages. ${SITE} is in .env.
+# WordPress on MariaDB, both from Debian packages. Set ${SITE} in .env.
 services:
   web:
     build: web
@@ -16,7 +16,7 @@ services:
       db:
         condition: service_healthy
     healthcheck:
-      # WordPress answers with 500 where it does not reach its database.
+      # WordPress responds with 500 if it cannot reach its database.
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://127.0.0.1/wp-login.php"]
       interval: 5s
       timeout: 5s
@@ -28,7 +28,7 @@ services:
   db:
     build: db
     restart: unless-stopped
-    # Time to write everything down: what is killed has to repair itself at the next start.
+    # Time to flush all data to disk. A killed database needs crash recovery at the next start.
     stop_grace_period: 1m
     volumes:
       - dbdata:/var/lib/mysql
@@ -43,18 +43,18 @@ volumes:
   dbdata:
     driver: anybox/buttervolume:latest
     labels:
-      # The slave has it five minutes later, instead of within the hour.
+      # Replicate to the slave every five minutes. The default is every hour.
       covey.replicate: 5m
   uploads:
     driver: anybox/buttervolume:latest
     labels:
       covey.replicate: 5m
-  # The database's password and the key of the session cookies, made at the first start.
+  # The database password and the session cookie key, generated at the first start.
   secret:
     driver: anybox/buttervolume:latest
     labels:
       covey.replicate: 5m
-      # They move with the app, but another branch that gets the data keeps its own.
+      # The volume moves with the app, but `covey migrate` does not copy it to another branch.
       com.github.mlfmonde.cluster.nonmigrable: "true"
 
 networks:

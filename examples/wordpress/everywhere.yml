@@ -1,13 +1,15 @@
-# WordPress on all nodes at once, with examples/mariadb-cluster as its database: in place of docker-compose.yml.
+# Runs WordPress on all nodes, with examples/mariadb-cluster as its database.
+# Use this file instead of docker-compose.yml.
 services:
   web:
     build: web
     restart: unless-stopped
-    # Pages come from each node; who uploads, and who looks at pictures, is passed on to the app's master, which has them.
+    # Every node serves pages. Uploads and requests for images are forwarded to the app's master,
+    # which stores the files.
     command: [apache2, -D, FOREGROUND, -D, EVERYWHERE]
     labels:
       covey.nodes: all
-    # Each node has a port for the member that leads, and knows where the master is.
+    # Every node forwards `db` to the database leader, and `files.${SITE}` to the app's master.
     extra_hosts: ["db:host-gateway", "files.${SITE}:host-gateway"]
     environment:
       SITE: ${SITE}
@@ -16,11 +18,11 @@ services:
         https://${SITE} {
             reverse_proxy http://$CONTAINER:80
         }
-    secrets: &secrets # What "database wordpress" of the cluster printed.
+    secrets: &secrets # The password that `database wordpress` prints in the database cluster.
       - { source: db-password, target: /secret/db-password }
-      # Of the session cookies, the same on all nodes.
+      # The session cookie key, which must be the same on all nodes.
       - { source: cookie-key, target: /secret/cookie-key }
-    healthcheck: &health # WordPress answers with 500 where it does not reach its database.
+    healthcheck: &health # WordPress responds with 500 if it cannot reach its database.
       test: ["CMD", "curl", "-fsS", "-o", "/dev/null", "http://127.0.0.1/wp-login.php"]
       interval: 5s
       timeout: 5s

@@ -1,8 +1,8 @@
 #!/bin/sh
-# With `covey deploy --update`, after the old release has stopped and before this one starts:
+# `covey deploy --update` runs this after the previous release stops and before this one starts:
 #   sh update.sh -r REPO -b BRANCH
-# If it fails, the old release starts again with its data as it was.
+# If the script fails, covey restores the data and restarts the previous release.
 set -eu
 
-# Starts the database too, and waits until it is healthy.
+# This command also starts the database and waits until it is healthy.
 docker compose run --rm -T web php /usr/local/lib/upgrade.php

@@ -6,7 +6,7 @@ RUN apt-get update \
  && useradd --home-dir /srv/git --shell /bin/sh git && passwd --delete git \
  && git config --system core.hooksPath /etc/forge/hooks \
  && git config --system safe.directory '*'
-# ca.pem, the cluster's authority, is there if the forge is to call covey.
+# ca.pem is the cluster's CA certificate. It is needed only to call covey's webhook.
 COPY cgitrc lighttpd.conf sshd_config ca.pem* /etc/forge/
 COPY post-receive /etc/forge/hooks/
 COPY entrypoint.sh forge git-command /usr/local/bin/

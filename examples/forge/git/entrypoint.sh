@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts the servers. The keys are made once, and stay with the repositories.
+# Starts the SSH and HTTP servers. The host key is generated once and stored with the repositories.
 set -eu
 keys=/srv/git/.forge
 install -d -o git -g git /srv/git
@@ -7,7 +7,7 @@ install -d -m 755 "$keys" /run/sshd /run/forge
 [ -e "$keys/host" ] || ssh-keygen -q -t ed25519 -N '' -C "$SITE" -f "$keys/host"
 touch "$keys/authorized_keys"
 
-# Everybody who may sign in, with a password that is hashed.
+# Write the users and their hashed passwords to the htpasswd file.
 while IFS=: read -r name password; do
   [ -z "$name" ] || printf '%s' "$password" | htpasswd -niB "$name"
 done < /run/secrets/users > /run/forge/htpasswd

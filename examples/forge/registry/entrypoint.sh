@@ -1,5 +1,5 @@
 #!/bin/sh
-# Who may sign in to the forge may also push and pull images.
+# Starts the registry. Every user of the forge can push and pull images.
 set -eu
 mkdir -p /run/registry
 while IFS=: read -r name password; do

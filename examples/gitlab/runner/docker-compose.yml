@@ -1,16 +1,16 @@
-# A runner for GitLab's pipelines, by the image of its makers. ${SITE} is in .env.
+# A runner for GitLab CI, from the official image. Set ${SITE} in .env.
 services:
-  # Where jobs run and images are built: a Docker of its own, which knows nothing of the node's.
+  # A separate Docker daemon that runs jobs and builds images, independent of the node's daemon.
   docker:
     image: docker:28-dind
     restart: unless-stopped
-    # No Docker runs in a container without it: see README.md for what that means.
+    # Docker in Docker requires this. See README.md for the security implications.
     privileged: true
-    # Named, so that it listens on no port besides.
+    # An explicit command keeps the daemon from also listening on a TCP port.
     command: [dockerd, "--host=unix:///run/build/docker.sock"]
     environment:
       DOCKER_HOST: unix:///run/build/docker.sock
-    # Of all jobs together.
+    # These limits apply to all jobs combined.
     cpus: 2
     mem_limit: 4g
     volumes:
@@ -31,7 +31,8 @@ services:
     environment:
       CI_SERVER_URL: https://${SITE}
       DOCKER_HOST: unix:///run/build/docker.sock
-    # It registers at each start, so that the token is in no volume. Jobs get the same Docker, for docker build.
+    # The runner registers at every start, so that its token is never stored in a volume. Jobs get
+    # the same Docker socket, for `docker build`.
     entrypoint: ["/bin/sh", "-ec"]
     command:
       - |
@@ -46,7 +47,7 @@ services:
     secrets: [runner-token]
 
 volumes:
-  # They stay where they are: a new runner pulls and builds its images anew.
+  # These volumes are not replicated. On another node, the runner pulls and builds its images again.
   images:
   socket:
 

@@ -1,12 +1,12 @@
 #!/bin/sh
-# Makes the database on the first start, then runs the server as the user postgres.
+# Creates the database at the first start, then runs the server as the user postgres.
 set -eu
 
 as_postgres() { setpriv --reuid=postgres --regid=postgres --init-groups "$@"; }
 
 install -d -o postgres -g postgres /var/run/postgresql
 if [ ! -d "$PGDATA" ]; then
-    # Made beside its place and renamed when whole, so that a first start that is cut short is begun anew.
+    # Initialize a temporary directory and rename it, so that an interrupted first start is retried.
     new=$PGDATA.new
     rm -rf "$new"
     install -d -o postgres -g postgres -m 0700 "$new"

@@ -1,4 +1,7 @@
-"""A guest book on PostgreSQL: GET / shows it, POST /notes adds a note, GET /notes gives all as JSON."""
+"""A guest book on PostgreSQL.
+
+GET / shows the page, POST /notes adds a note, and GET /notes returns all notes as JSON.
+"""
 
 import html
 import json
@@ -15,7 +18,7 @@ SCHEMA = "CREATE TABLE IF NOT EXISTS notes (id serial PRIMARY KEY, text text NOT
 
 
 def query(sql, *values):
-    """Runs one statement in a transaction of its own; its rows, if it gives any."""
+    """Runs one statement in its own transaction and returns its rows, if any."""
     connection = psycopg2.connect(os.environ["DATABASE"], connect_timeout=5)
     try:
         with connection, connection.cursor() as cursor:

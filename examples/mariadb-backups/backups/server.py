@@ -1,4 +1,4 @@
-"""A MariaDB in this container, which only this container reaches."""
+"""Runs a MariaDB server that is reachable only from inside this container."""
 
 import shutil
 import subprocess
@@ -9,7 +9,7 @@ import pymysql
 
 COPIES = Path("/copies")
 WHOLE = COPIES / "whole"
-# Of the replica, beside its data: each file begins where the one before ends.
+# The replica's binary logs, stored next to its data. Each file continues the previous one.
 CHANGES = COPIES / "changes"
 
 
@@ -22,7 +22,7 @@ class Server:
         self.process = subprocess.Popen(["mariadbd", "--no-defaults", "--user=mysql", *own, *options])
         while not self.answers():
             if self.process.poll() is not None:
-                raise SystemExit(f"MariaDB does not start on {data}: it ended with {self.process.returncode}")
+                raise SystemExit(f"Cannot start MariaDB on {data}: it exited with status {self.process.returncode}.")
             time.sleep(0.2)
 
     def answers(self) -> bool:

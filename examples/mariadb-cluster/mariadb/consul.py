@@ -1,4 +1,7 @@
-"""What the members keep in Consul, below service/mariadb/. Without an answer each call fails (OSError)."""
+"""Stores the members' shared state in Consul, under service/mariadb/.
+
+Requests raise OSError if Consul does not respond.
+"""
 
 import base64
 import json
@@ -12,7 +15,7 @@ PLACE = "service/mariadb/"
 class Consul:
     def __init__(self) -> None:
         self.token = Path("/run/secrets/consul-token").read_text().strip()
-        # By these Consul sees that this member is gone.
+        # Consul deletes this member's keys when its session expires.
         self.session = ""
 
     def ask(self, method: str, path: str, body: object = None) -> object:
@@ -34,15 +37,15 @@ class Consul:
         self.session = self.ask("PUT", "session/create", about)["ID"]
 
     def leave(self) -> None:
-        """Else the others take it to be there for some seconds."""
+        """Destroys the session, so that the other members do not have to wait for it to expire."""
         try:
             if self.session:
                 self.ask("PUT", f"session/destroy/{self.session}")
         except OSError as error:
-            print(f"Consul hears later that this member has gone: {error}", flush=True)
+            print(f"Cannot destroy the Consul session, so it will expire instead: {error}", flush=True)
 
     def hold(self, key: str, value: object) -> bool:
-        """Whether the key is this member's, as long as it lives."""
+        """Acquires a key for the life of the session. Returns False if another session holds it."""
         return self.ask("PUT", f"kv/{PLACE}{key}?acquire={self.session}", value)
 
     def release(self, key: str) -> None:
@@ -58,6 +61,6 @@ class Consul:
             if error.code != 404:
                 raise
             return {}
-        # One that was released has no value.
+        # A released key has no value.
         filled = [entry for entry in entries if entry["Value"]]
         return {entry["Key"][len(PLACE + below) :]: json.loads(base64.b64decode(entry["Value"])) for entry in filled}

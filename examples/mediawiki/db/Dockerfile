@@ -5,6 +5,6 @@ RUN apt-get update \
 ENV PATH=/usr/lib/postgresql/15/bin:$PATH
 COPY entrypoint.sh /usr/local/bin/entrypoint.sh
 EXPOSE 5432
-# Ends at once what clients are doing, and writes everything down.
+# Fast shutdown: PostgreSQL disconnects its clients and flushes all data to disk.
 STOPSIGNAL SIGINT
 CMD ["sh", "/usr/local/bin/entrypoint.sh"]

@@ -1,16 +1,16 @@
 #!/bin/sh
-# Makes the database and its password on the first start, then is the server.
+# Creates the database and its password at the first start, then runs the server.
 set -eu
 
 data=/var/lib/postgresql/data
 as_postgres() { setpriv --reuid=postgres --regid=postgres --init-groups "$@"; }
-# One statement a line, while no server runs.
+# Runs SQL in single-user mode, one statement per line. The server must not be running.
 sql() { as_postgres postgres --single -D "$1" postgres > /dev/null; }
 
-# Both are made beside their place and renamed when whole, so that a first start that is cut short is begun anew.
+# Create both under temporary names and rename them, so that an interrupted first start is retried.
 if [ ! -e /secret/db-password ]; then
     head -c 32 /dev/urandom | base64 | tr -d '+/=\n' > /secret/db-password.new
-    # PHP of the other container reads it; its group has the same number in all of Debian.
+    # PHP in the web container reads this file. www-data has the same group ID in all Debian images.
     chown root:www-data /secret/db-password.new
     chmod 640 /secret/db-password.new
     mv /secret/db-password.new /secret/db-password
@@ -25,6 +25,7 @@ if [ ! -d $data ]; then
     mv $data.new $data
 fi
 
-# At each start, before anybody can connect: data that came from another branch's app gets our password.
+# Reset the password at every start, before clients can connect. The data may have been copied from
+# another branch's app, which has a different password.
 echo "ALTER ROLE mediawiki PASSWORD '$(cat /secret/db-password)'" | sql $data
 exec setpriv --reuid=postgres --regid=postgres --init-groups postgres -D $data -c listen_addresses='*'

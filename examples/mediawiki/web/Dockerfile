@@ -11,7 +11,7 @@ COPY has-pages.php /usr/local/lib/has-pages.php
 COPY LocalSettings.php /etc/mediawiki/LocalSettings.php
 COPY mediawiki.conf /etc/apache2/sites-enabled/mediawiki.conf
 EXPOSE 80
-# Apache ends the requests that it has begun.
+# Graceful stop: Apache finishes in-flight requests.
 STOPSIGNAL SIGWINCH
 ENTRYPOINT ["sh", "/usr/local/bin/entrypoint.sh"]
 CMD ["apache2", "-D", "FOREGROUND"]

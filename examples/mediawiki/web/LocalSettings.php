@@ -16,16 +16,16 @@ $wgDBmwschema = 'mediawiki';
 
 $wgSecretKey = $secret('session-key');
 $wgMainCacheType = CACHE_ACCEL;
-// What has to outlive a move is in the database.
+// Store sessions in the database, so that they survive a move.
 $wgSessionCacheType = CACHE_DB;
 
 $wgEnableUploads = true;
 $wgUseImageMagick = true;
 $wgImageMagickConvertCommand = '/usr/bin/convert';
 
-// There is no mail in the container.
+// The container has no mail server.
 $wgEnableEmail = false;
-// Small jobs run after a request; no cron is needed.
+// Small jobs run after each request, so no cron job is needed.
 $wgJobRunRate = 1;
 
 wfLoadSkin('Vector');

@@ -1,23 +1,23 @@
 #!/bin/sh
-# Makes the key of sessions and the wiki on the first start, then runs the command.
+# Creates the session key and installs the wiki at the first start, then runs the command.
 set -eu
 
 wiki=/usr/share/mediawiki
-# A new volume belongs to root.
+# A new volume is owned by root.
 chown www-data:www-data /var/lib/mediawiki/images
 if [ ! -e /secret/session-key ]; then
-    # Made beside its place and renamed when whole.
+    # Write a temporary file and rename it, so that the key is never incomplete.
     head -c 32 /dev/urandom | base64 > /secret/session-key.new
     chown root:www-data /secret/session-key.new
     chmod 640 /secret/session-key.new
     mv /secret/session-key.new /secret/session-key
 fi
 
-# The installer writes the main page last. One that was cut short goes on where it was.
+# The installer creates the main page last. An interrupted installation resumes where it stopped.
 if ! php /usr/local/lib/has-pages.php; then
-    # Nobody knows this password; README.md says how the operator sets one.
+    # This random password is discarded. README.md explains how to set your own.
     head -c 32 /dev/urandom | base64 > /tmp/password
-    # It insists on a place of its own for the settings that it would write.
+    # The installer requires a separate directory for the settings file that it generates.
     mkdir /tmp/settings
     MW_CONFIG_FILE=/tmp/settings/LocalSettings.php php $wiki/maintenance/install.php \
         --dbtype=postgres --dbserver=db --dbname=mediawiki --dbuser=mediawiki --dbpassfile=/secret/db-password \
@@ -27,6 +27,6 @@ fi
 
 export APACHE_CONFDIR=/etc/apache2
 . /etc/apache2/envvars
-# That of a container which was killed: the same number may belong to another process by now.
+# A killed container leaves its PID file behind, and that PID may now belong to another process.
 rm -f "$APACHE_PID_FILE"
 exec "$@"

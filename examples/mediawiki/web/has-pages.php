@@ -1,5 +1,5 @@
 <?php
-// Ends with 0 if the wiki in the database has pages.
+// Exits with status 0 if the wiki's database contains any pages.
 $password = trim(file_get_contents('/secret/db-password'));
 $database = new PDO('pgsql:host=db;dbname=mediawiki', 'mediawiki', $password);
 $table = $database->query("SELECT to_regclass('mediawiki.page')")->fetchColumn();

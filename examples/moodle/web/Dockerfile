@@ -1,5 +1,5 @@
 FROM debian:trixie-slim
-# Another release of Moodle is another branch here. From 5.1 on the site is its folder "public".
+# The git branch of the Moodle release. From 5.1 on, the document root is the directory `public`.
 ARG MOODLE=MOODLE_500_STABLE
 RUN apt-get update \
  && apt-get install -y --no-install-recommends \
@@ -15,7 +15,7 @@ COPY moodle.conf /etc/apache2/sites-enabled/moodle.conf
 COPY config.php /var/www/moodle/config.php
 COPY entrypoint.sh /usr/local/bin/entrypoint.sh
 EXPOSE 80
-# Apache ends the requests that it has begun.
+# Graceful stop: Apache finishes in-flight requests.
 STOPSIGNAL SIGWINCH
 ENTRYPOINT ["sh", "/usr/local/bin/entrypoint.sh"]
 CMD ["apache2", "-D", "FOREGROUND"]

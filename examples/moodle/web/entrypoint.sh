@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fills the database at the first start, and upgrades it where the image has a newer Moodle.
+# Initializes the database at the first start, and upgrades it if the image has a newer Moodle.
 set -eu
 . /etc/apache2/envvars
 mkdir -p "$APACHE_RUN_DIR" "$APACHE_LOCK_DIR"
@@ -17,6 +17,6 @@ else
     --adminemail="admin@$SITE" --adminpass="$(cat /run/secrets/admin-password)"
   touch /var/moodledata/installed
 fi
-# Texts hold whole addresses: post_migrate.sh finds here whose they are.
+# Moodle's content contains absolute URLs. Record their host name for post_migrate.sh to replace.
 [ -e /var/moodledata/site ] || printf '%s' "$SITE" > /var/moodledata/site
 exec "$@"

@@ -1,12 +1,13 @@
 #!/bin/sh
-# Makes the database and its password on the first start, then is the server, which ends well on SIGTERM.
+# Creates the database and its password at the first start, then runs the server. The server shuts
+# down cleanly on SIGTERM.
 set -eu
 
 data=/var/lib/mysql/data
-# Both are made beside their place and renamed when whole, so that a first start that is cut short is begun anew.
+# Create both under temporary names and rename them, so that an interrupted first start is retried.
 if [ ! -e /secret/db-password ]; then
     head -c 32 /dev/urandom | base64 | tr -d '+/=\n' > /secret/db-password.new
-    # PHP of the other container reads it; its group has the same number in all of Debian.
+    # PHP in the web container reads this file. www-data has the same group ID in all Debian images.
     chown root:www-data /secret/db-password.new
     chmod 640 /secret/db-password.new
     mv /secret/db-password.new /secret/db-password
@@ -17,7 +18,8 @@ if [ ! -d $data ]; then
     mv $data.new $data
 fi
 
-# At each start, before anybody can connect: data that came from another branch's app gets our password.
+# Reset the password at every start, before clients can connect. The data may have been copied from
+# another branch's app, which has a different password.
 install -d -o mysql -g mysql /run/mysqld
 install -o mysql -g mysql -m 600 /dev/null /run/mysqld/init.sql
 cat > /run/mysqld/init.sql << EOF

@@ -11,7 +11,7 @@ COPY upgrade.php /usr/local/lib/upgrade.php
 COPY config-default.php /etc/wordpress/config-default.php
 COPY wordpress.conf /etc/apache2/sites-enabled/wordpress.conf
 EXPOSE 80
-# Apache ends the requests that it has begun.
+# Graceful stop: Apache finishes in-flight requests.
 STOPSIGNAL SIGWINCH
 ENTRYPOINT ["sh", "/usr/local/bin/entrypoint.sh"]
 CMD ["apache2", "-D", "FOREGROUND"]

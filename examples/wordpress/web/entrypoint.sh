@@ -1,11 +1,11 @@
 #!/bin/sh
-# Makes the key of the session cookies on the first start, then runs the command.
+# Creates the session cookie key at the first start, then runs the command.
 set -eu
 
-# A new volume belongs to root.
+# A new volume is owned by root.
 chown www-data:www-data /var/lib/wordpress/wp-content/uploads
 if [ ! -e /secret/cookie-key ]; then
-    # Made beside its place and renamed when whole.
+    # Write a temporary file and rename it, so that the key is never incomplete.
     head -c 32 /dev/urandom | base64 > /secret/cookie-key.new
     chown root:www-data /secret/cookie-key.new
     chmod 640 /secret/cookie-key.new
@@ -14,6 +14,6 @@ fi
 
 export APACHE_CONFDIR=/etc/apache2
 . /etc/apache2/envvars
-# That of a container which was killed: the same number may belong to another process by now.
+# A killed container leaves its PID file behind, and that PID may now belong to another process.
 rm -f "$APACHE_PID_FILE"
 exec "$@"

@@ -1,5 +1,5 @@
 <?php
-// What the page wp-admin/upgrade.php does: brings the tables to the form that this WordPress wants.
+// Migrates the database schema to this WordPress version, as wp-admin/upgrade.php does.
 $_SERVER['HTTP_HOST'] = getenv('SITE');
 define('WP_INSTALLING', true);
 require '/usr/share/wordpress/wp-load.php';
@@ -7,4 +7,4 @@ require ABSPATH . 'wp-admin/includes/upgrade.php';
 
 if (!is_blog_installed()) exit("WordPress was never set up.\n");
 wp_upgrade();
-echo "The tables are those of version $wp_db_version.\n";
+echo "The database schema is at version $wp_db_version.\n";

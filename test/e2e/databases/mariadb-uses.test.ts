@@ -81,7 +81,7 @@ it('goes on without a node that is lost for good, once somebody says so', {
   for (const node of NODES) await ask(node, 'SELECT * FROM shop.kept; FLUSH ENGINE LOGS');
   await Promise.all(NODES.map((node) => lab.kill(node)));
   await Promise.all(['node1', 'node2'].map((node) => lab.start(node)));
-  await says('node1', 'waits for a member that may have more: node3');
+  await says('node1', 'waiting for members that may have more: node3');
   await exec(['begin']);
   await eventually(
     () => cluster.members('node1'),
@@ -102,12 +102,12 @@ it('members that have more than one that was told to begin keep it, until somebo
   await ask('node2', "INSERT INTO shop.kept VALUES ('without node1')");
   for (const node of ['node2', 'node3'] as const) await docker('stop', node);
   await docker('start', 'node1');
-  await says('node1', 'waits for a member that may have more: node2, node3');
+  await says('node1', 'waiting for members that may have more: node2, node3');
   await exec(['begin']);
   await says('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
   for (const node of ['node2', 'node3'] as const) {
-    await says(node, 'changes without which the others have gone on');
+    await says(node, 'changes that the running cluster is missing');
     await inMember(node, 'reinit');
     await says(node, 'db is a follower');
   }
@@ -131,9 +131,9 @@ it('members keep their data where one without any has begun, as Consul had forgo
   await docker('start', 'node1');
   await says('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
-  for (const node of ['node2', 'node3'] as const) await says(node, 'its data is of another cluster');
+  for (const node of ['node2', 'node3'] as const) await says(node, 'belongs to a different cluster');
   await docker('restart', 'node1');
-  await says('node1', 'its data is of another cluster');
+  await says('node1', 'belongs to a different cluster');
   await exec(['reinit']);
   await whole();
   expect((await ask('node1', 'SELECT what FROM shop.kept')).stdout).toContain('of before');

@@ -204,7 +204,7 @@ it('a member that lacks what the others have no more says so, and gets a new cop
   await must(late, 'docker', 'start', container);
   await eventually(
     () => covey(leader, 'app', app().name),
-    ({ stdout }) => stdout.includes('it gets no changes from who leads'),
+    ({ stdout }) => stdout.includes('not receiving WAL from the leader'),
     GENEROUS,
     1_000,
   );

@@ -13,7 +13,7 @@ const pathOf = (url: string): string => {
 /** WordPress, set up by the form of its first page and written to by its REST API. */
 export const wordpress: Application = {
   name: 'wordpress',
-  updated: /The tables are those of version \d+\./,
+  updated: /The database schema is at version \d+\./,
 
   async setUp(site, node) {
     const first = await site.ask(node, '/');
