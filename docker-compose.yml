@@ -1,5 +1,7 @@
-# One node of a covey cluster. `node/install.sh` prepares the host (folders, BTRFS store, /etc/covey) before the first `up`.
-# Images are named by their whole version: another one may treat visitors otherwise, and comes with an upgrade of covey.
+# One node of a covey cluster. Before the first `up`, `node/install.sh` prepares the host:
+# directories, the BTRFS volume store and /etc/covey.
+# Images are pinned to exact versions, because another version may handle requests differently. New
+# versions come with covey upgrades.
 name: covey
 
 x-service: &service
@@ -9,15 +11,17 @@ x-service: &service
     options: { max-size: 10m, max-file: "3" }
 
 services:
-  # Membership, locks, KV, events. Its API stays on loopback; name, address and peers are in /etc/covey/consul/node.json.
+  # Provides membership, locks, the KV store and events. The API listens only on loopback. The
+  # node's name, its address and the servers to join are in /etc/covey/consul/node.json.
   consul:
     <<: *service
     image: hashicorp/consul:1.21.5
     container_name: covey-consul
     network_mode: host
-    # The token is for who runs `docker exec covey-consul consul …`. Where Consul asks for none, the file is empty. By the other
-    # file install.sh sees which settings it has read. With server_metadata.json Consul refuses to start after 7 days offline.
-    # In the directory `cluster` the peer lists the other servers and disables bootstrapping.
+    # /tmp/token authenticates `docker exec covey-consul consul …`. It is empty if Consul requires
+    # no token. install.sh reads /tmp/settings to check which settings Consul has loaded.
+    # server_metadata.json is removed because it stops Consul from starting after 7 days offline.
+    # In the directory `cluster`, the peer lists the other servers and disables bootstrapping.
     entrypoint: [sh, -c]
     command:
       - |
@@ -34,8 +38,8 @@ services:
       # Listed separately so that Docker creates it on a node that was upgraded without install.sh.
       - /etc/covey/consul/cluster:/etc/covey/consul/cluster:ro
 
-  # Ports 80, 443, 1080, 1443 and those of the apps: on the host's network, so that none has to be published by hand
-  # and clients are seen with their own address. The peer writes the configuration.
+  # Listens on ports 80, 443, 1080, 1443 and the apps' ports. With the host network, no port needs
+  # to be published and HAProxy sees the clients' real addresses. The peer writes the configuration.
   haproxy:
     <<: *service
     image: haproxy:3.0.29
@@ -46,27 +50,30 @@ services:
     user: root
     entrypoint: [haproxy]
     command: [-W, -db, -S, "/run/covey/haproxy-master.sock,mode,600", -f, /var/lib/covey/haproxy/haproxy.cfg]
-    # At once: with the image's own SIGUSR1 it would take no new connections, and wait for the open ones.
+    # Stop immediately. With the image's default, SIGUSR1, HAProxy would reject new connections
+    # while it waits for the open ones to close.
     stop_signal: SIGTERM
     stop_grace_period: 5s
     volumes:
       - /run/covey:/run/covey
       - /var/lib/covey/haproxy:/var/lib/covey/haproxy:ro
 
-  # HTTP of the apps that run here. Reached over unix sockets by haproxy and the peer; starts with what it served last.
+  # Serves HTTP for the apps on this node. HAProxy and the peer connect through Unix sockets. Caddy
+  # starts with its last active configuration.
   caddy:
     <<: *service
     image: caddy:2.11.4
     container_name: covey-caddy
     user: root
     entrypoint: [sh, -c]
-    # Its sockets go before it ends: they would go on taking connections, which nobody answers. So who comes waits in HAProxy.
+    # Remove the sockets before Caddy shuts down, so that new requests wait in HAProxy. Otherwise
+    # the sockets would accept connections that never get a response.
     command:
       - |
         trap 'rm -f /run/covey/caddy-http*.sock; kill $$!; wait $$!; exit $$?' TERM
         caddy run --resume --config /etc/covey/Caddyfile --adapter caddyfile &
         wait $$!
-    # For answers that have begun; event streams would go on for ever.
+    # Time for in-flight responses to finish. It is short because event streams never finish.
     stop_grace_period: 1s
     environment: { XDG_CONFIG_HOME: /config, XDG_DATA_HOME: /data }
     networks: [cluster_default]
@@ -78,7 +85,7 @@ services:
       - /etc/covey/acme:/etc/covey/acme:ro
       - /srv:/srv:ro
 
-  # covey itself: gRPC on port 7700, the volume driver on a socket.
+  # The covey daemon. It serves gRPC on port 7700 and the volume driver on a Unix socket.
   peer:
     <<: *service
     image: covey/peer:latest
@@ -87,31 +94,34 @@ services:
     network_mode: host
     stop_grace_period: 30s
     depends_on: [consul]
-    # BTRFS: snapshots, send and receive.
+    # Required for BTRFS snapshots, send and receive.
     cap_add: [SYS_ADMIN]
     security_opt: ["apparmor:unconfined"]
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
       - /run/docker/plugins:/run/docker/plugins
       - /run/covey:/run/covey
-      # In memory. The proxies do not see it: an app's CADDYFILE could serve it.
+      # Secret files, in memory. The proxies do not mount this directory, because an app's CADDYFILE
+      # could serve its contents.
       - /run/covey-secrets:/run/covey-secrets
       - /etc/covey:/etc/covey:ro
       - /etc/covey/consul/cluster:/etc/covey/consul/cluster
       - /var/lib/covey:/var/lib/covey
-      # Slave: a store that is mounted later on the host shows up here too.
+      # With rslave, a volume store that the host mounts later also appears in the container.
       - /var/lib/buttervolume:/var/lib/buttervolume:rslave
-      # Other nodes take images from here: their layers are read where Docker keeps them. Slave: what is unmounted on the host is gone here too.
+      # The peer reads image layers from Docker's storage to send them to other nodes. With rslave,
+      # an unmount on the host also applies in the container.
       - /var/lib/docker:/var/lib/docker:ro,rslave
       - /var/lib/containerd:/var/lib/containerd:ro,rslave
-      # For covey doctor, which checks that the store's file is not sparse. The file itself cannot be mounted: not every node has one.
+      # `covey doctor` checks that the volume store's file is not sparse. The file itself cannot be
+      # mounted, because not every node has one.
       - /var/lib:/run/host/var/lib:ro,rslave
-      # What a tenant's build may take is limited there.
+      # The peer limits the resources of tenant builds with cgroups.
       - /sys/fs/cgroup:/run/cgroup
-      # The same path inside and outside: compose files of apps bind from it.
+      # Same path as on the host, because the apps' compose files bind-mount files from it.
       - /deploy:/deploy
       - /srv:/srv
-      # The certificates that Caddy keeps, where Caddy has them: they go along when an app moves.
+      # Caddy's certificates, at the same path as in Caddy. The peer copies them when an app moves.
       - caddy-data:/data
 
 networks:
