@@ -6,6 +6,7 @@ import { Definition } from './app/definition.tsx';
 import { Timeline } from './app/timeline.tsx';
 import { doing, isLost, keyOf } from './facts.ts';
 import { Files, shortName } from './files.tsx';
+import { InlineCode } from './inline-code.tsx';
 import { Logs } from './logs.tsx';
 import { ProblemFix, ProblemMessage } from './problem-text.tsx';
 import { listProblems } from './problems.ts';
@@ -124,14 +125,19 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
         . {app.branch} {present?.commit.slice(0, 10)}, {t('deployed {}', ago(deployedAt(app.deployDate)))}.
       </p>
       <p class="soft">
-        {app.following &&
-          [
-            t('Automatic deploys from {}', app.branch),
-            ...(app.following.commit
-              ? [t('commit {} is not deployed', app.following.commit.slice(0, 10))]
-              : []),
-            ...(app.following.why ? [app.following.why] : []),
-          ].join(': ')}
+        {app.following && (
+          <span class="multiline">
+            <InlineCode
+              text={[
+                t('Automatic deploys from {}', app.branch),
+                ...(app.following.commit
+                  ? [t('commit {} is not deployed', app.following.commit.slice(0, 10))]
+                  : []),
+                ...(app.following.why ? [app.following.why] : []),
+              ].join(': ')}
+            />
+          </span>
+        )}
         {onAct && (
           <button type="button" class="quiet" onClick={() => onAct({ kind: 'follow', app })}>
             {app.following ? t('Disable automatic deploys') : t('Enable automatic deploys')}
@@ -262,7 +268,11 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                         : t('no replica')}
                       <br />
                       {lastSnapshotAt > 0 ? t('last snapshot {}', ago(lastSnapshotAt)) : t('no snapshot yet')}
-                      {fault && <p>{fault}</p>}
+                      {fault && (
+                        <p>
+                          <InlineCode text={fault} />
+                        </p>
+                      )}
                     </td>
                     <td>
                       {onAct && (

@@ -1,6 +1,7 @@
 import type { HistoryReply__Output as HistoryReply } from '../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../src/generated/covey/v1/PastOperation.ts';
 import { ask } from './api.ts';
+import { InlineCode } from './inline-code.tsx';
 import { t, word } from './say.ts';
 import { useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
@@ -34,7 +35,11 @@ export const Operations = ({ operations }: { operations: readonly PastOperation[
         <time dateTime={new Date(operation.ended).toISOString()}>{moment(operation.ended)}</time>
         <span>
           <a href={pageOf(operation.app)}>{operation.app}</a>: <Sentence operation={operation} />
-          {operation.errorMessage && <span class="why">{operation.errorMessage}</span>}
+          {operation.errorMessage && (
+            <span class="why">
+              <InlineCode text={operation.errorMessage} />
+            </span>
+          )}
         </span>
         <span class="soft">{operation.by}</span>
       </li>

@@ -3,6 +3,7 @@ import type { TrafficReply__Output as TrafficReply } from '../src/generated/cove
 import { ask } from './api.ts';
 import { Charts } from './chart.tsx';
 import { cpuOf, ratesOf, timesOf } from './facts.ts';
+import { InlineCode } from './inline-code.tsx';
 import { t } from './say.ts';
 import { type Followed, useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
@@ -83,7 +84,7 @@ export function Requests({ use: { now, error } }: { use: Use }) {
       )}
       {problems.map((text) => (
         <p key={text} class="soft">
-          {text}
+          <InlineCode text={text} />
         </p>
       ))}
     </>

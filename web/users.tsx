@@ -5,6 +5,7 @@ import type { TokensReply__Output as TokensReply } from '../src/generated/covey/
 import type { User__Output as User } from '../src/generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../src/generated/covey/v1/UsersReply.ts';
 import { ask, type Refusal } from './api.ts';
+import { InlineCode } from './inline-code.tsx';
 import { rich, t, word } from './say.ts';
 import { lookAgain, useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
@@ -86,7 +87,11 @@ function One({ user, tokens, change }: { user: User; tokens: readonly Token[]; c
           </button>
         )}
       </header>
-      {error && <p class="warning">{error}</p>}
+      {error && (
+        <p class="warning">
+          <InlineCode text={error} />
+        </p>
+      )}
       {apps.length > 0 && <p class="soft">{t('Apps: {}', apps.join(', '))}</p>}
       <Tokens tokens={tokens} change={change} />
       {!blocked && <NewToken user={name} />}

@@ -10,6 +10,7 @@ import { ask, type Refusal } from '../api.ts';
 import { More } from '../cluster/more.tsx';
 import { shortName } from '../files.tsx';
 import { Sentence } from '../history.tsx';
+import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
 import { useFollowed } from '../state.ts';
 import { Trouble } from '../trouble.tsx';
@@ -67,7 +68,9 @@ export function Timeline({ app, releases, snapshots, master, onAct }: Props) {
         {isOutside && !isAsking && !refusal && backups.length === 0 && t('No backups yet.')}
       </p>
       {proof && proof.error !== '' && (
-        <p class="warning">{t('The test restore of the newest backup failed: {}', proof.error)}</p>
+        <p class="warning">
+          <InlineCode text={t('The test restore of the newest backup failed: {}', proof.error)} />
+        </p>
       )}
       {proof && proof.at > 0 && (
         <p class="soft">{t('The backup of {} passed a test restore.', moment(proof.at))}</p>
@@ -178,7 +181,11 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
         <Line at={point.at} isBad={operation.outcome !== 'done'}>
           <span>
             <Sentence operation={operation} />
-            {operation.errorMessage && <span class="why">{operation.errorMessage}</span>}
+            {operation.errorMessage && (
+              <span class="why">
+                <InlineCode text={operation.errorMessage} />
+              </span>
+            )}
           </span>
           <span class="soft">{operation.by}</span>
         </Line>

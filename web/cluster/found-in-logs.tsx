@@ -2,6 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v1/LogsEvent.ts';
 import { type Refusal, stream } from '../api.ts';
+import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
 import { many, moment, numeral, pageOf, titleOf } from '../words.ts';
 
@@ -78,8 +79,8 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
             ))}
           </ul>
           {silent.map((text) => (
-            <p key={text} class="soft">
-              {text}
+            <p key={text} class="soft multiline">
+              <InlineCode text={text} />
             </p>
           ))}
         </>
