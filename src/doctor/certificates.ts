@@ -47,8 +47,8 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
 function reissue({ node, address }: CertificateSource): string {
   const san = address === undefined ? '' : ` --san ${address}`;
   return (
-    'Run `covey ca renew` to renew the certificates of all nodes. ' +
-    'See docs/guides/node-certificates.md, "Renewal". To reissue only this one, ' +
+    'Renew the certificates of all nodes with `covey ca renew`, as shown in ' +
+    'docs/guides/node-certificates.md, "Renewal". To reissue only this one, ' +
     `run \`covey ca issue ${node} --dir DIR --out OUT${san} --force\` on the machine that has ca.key, ` +
     'and copy OUT to /etc/covey/tls.'
   );
