@@ -51,7 +51,9 @@ export async function withFailedContainerLogs(
       return joinSentences([withOutput(`${each.name} ${failureOf(each)}.`, log), healthCheckReport(each)]);
     });
     // Compose prints its progress first, and its error last.
-    const reason = withOutput(withoutOutput(cause.message), outputLines(cause.message).at(-1) ?? '');
+    const lastLine = outputLines(cause.message).at(-1);
+    const reason =
+      lastLine === undefined ? cause.message : withOutput(withoutOutput(cause.message), lastLine);
     // Each failed container with its log, then the error of compose.
     throw new CoveyError('failed', [...(await Promise.all(reports)), reason].join('\n'), {
       cause,
