@@ -117,15 +117,19 @@ export async function filesAmong(paths: readonly string[]): Promise<Set<string>>
   return new Set(paths.filter((_, index) => !found[index]));
 }
 
-/** Above the lines of `.env` that are not the repository's. */
+/**
+ * The marker above the lines that covey adds to `.env`. Do not reword it: peers of every version
+ * find and remove those lines by this exact text.
+ */
 const OWN = '# Below: what docker compose by hand needs. Written by covey.';
 
 /** That line and the two below it. */
 const OWN_LINES = new RegExp(`(?<![^\\n])${OWN.replaceAll('.', '[.]')}(?:\\n[^\\n]*){0,2}(?:\\n|$)`, 'g');
 
 /** JSON is YAML too, and quotes what YAML would read as something else. */
-const SEALED_HEAD = `# How this release is started, written by covey at its deploy; the repository's own compose files are not read any more.
-# Images go by their ids, so nothing is pulled or built. To change anything, change the repository and deploy again.
+const SEALED_HEAD = `# covey generated this file during the deploy. It replaces the repository's compose files.
+# Images are pinned by ID, so nothing is pulled or built.
+# To change the app, change the repository and deploy again.
 `;
 
 /** What version 0.1.0 added, without a line above it; and the file that its last line names. */

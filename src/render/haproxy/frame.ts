@@ -35,18 +35,18 @@ global
     tune.bufsize ${BUFFER}
     tune.http.maxhdr ${HEAD_LINES}
     fd-hard-limit ${FILES}
-    # else the first checks of all servers are spread over the longest interval of any
+    # Without this limit, the first health checks are spread over the longest check interval.
     max-spread-checks 800
-    # old processes keep their connections after a reload, but not for ever
+    # After a reload, old processes continue to serve their connections for a limited time.
     hard-stop-after ${linger.time}
     mworker-max-reloads ${linger.processes}
 
-# The peer answers names of containers. While it is down, the last answers hold.
+# The peer resolves container names. While the peer is down, the last results stay valid.
 resolvers dns
     nameserver covey ${nameserver}
     resolve_retries 3
     timeout resolve 500ms
-    # a service may have many containers
+    # DNS responses are large if a service has many containers.
     accepted_payload_size 8192
     timeout retry 500ms
     hold valid 500ms
@@ -61,11 +61,11 @@ defaults
     log global
     option dontlognull
     timeout connect 5s
-    # How long an app may take, and be silent, is for the app and its CADDYFILE to say; this is as long as HAProxy can wait. Who is
-    # gone without a word is found by the kernel.
+    # This is HAProxy's maximum, so that each app and its CADDYFILE can set their own response and
+    # idle timeouts. TCP keepalive detects dead connections.
     timeout client 24d
     timeout server 24d
-    # Not so of a connection that one side has ended: the kernel of somebody who never ends his own goes on answering for him.
+    # Half-closed connections need a limit, because the other side still responds to TCP keepalive.
     timeout client-fin 1h
     timeout server-fin 1h
     option tcpka
@@ -79,10 +79,10 @@ defaults
     timeout http-keep-alive 60s
     timeout queue 30s
     timeout check 5s
-    # an app's port leaves connections to all others, whatever happens on it; its own options may say more
+    # Prevents one app's port from using up all connections. An app can raise this in its options.
     maxconn 2000
     load-server-state-from-file global
-    # a name that nobody knows yet may not keep HAProxy from starting
+    # HAProxy must start even if a name cannot be resolved yet.
     default-server resolvers dns resolve-prefer ipv4 init-addr last,none
 `;
 }

@@ -124,7 +124,7 @@ describe('whom to believe', () => {
 
 it('what HAProxy takes of memory, and how long it keeps connections, is bounded by us and not by what Docker allows', () => {
   const text = renderHaproxy({ node: 'node1', members, apps: [] });
-  expect(text.slice(text.indexOf('global\n'), text.indexOf('# The peer answers'))).toBe(`global
+  expect(text.slice(text.indexOf('global\n'), text.indexOf('# The peer resolves'))).toBe(`global
     log stdout format raw local0 notice
     stats socket /run/covey/haproxy.sock mode 600 level admin expose-fd listeners
     stats timeout 2m
@@ -132,9 +132,9 @@ it('what HAProxy takes of memory, and how long it keeps connections, is bounded 
     tune.bufsize 65536
     tune.http.maxhdr 4096
     fd-hard-limit 100000
-    # else the first checks of all servers are spread over the longest interval of any
+    # Without this limit, the first health checks are spread over the longest check interval.
     max-spread-checks 800
-    # old processes keep their connections after a reload, but not for ever
+    # After a reload, old processes continue to serve their connections for a limited time.
     hard-stop-after 24h
     mworker-max-reloads 200
 
