@@ -125,7 +125,7 @@ export function keyProblems(config: unknown): string[] {
         .filter(([key, value]) => !accepted.includes(key) && !key.startsWith('x-') && isSet(value))
         .map(
           ([key]) =>
-            `${nameOf(match, key)} is unknown to docker compose ${NODE_COMPOSE}, which the nodes run`,
+            `${nameOf(match, key)} is unknown to Docker Compose ${NODE_COMPOSE}, which the nodes run`,
         ),
     );
   });

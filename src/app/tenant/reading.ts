@@ -230,7 +230,7 @@ async function refusedVariables(checkout: Checkout): Promise<Refusal[]> {
     .filter(([name]) => !HARMLESS.includes(name))
     .map(({ 0: name, index }) => ({
       ...{ file, line: text.slice(0, index).split('\n').length },
-      what: `\`${name}\` would configure docker compose itself`,
+      what: `\`${name}\` would configure Docker Compose itself`,
       instead:
         name === 'COMPOSE_FILE'
           ? 'Rename the file to compose.yaml, or list it under `include` in compose.yaml.'

@@ -137,7 +137,7 @@ function ignoredKeyWarnings({ services, networks }: Uninterpolated): Problem[] {
   ].map(([owner, key]) =>
     createWarning('key-ignored', {
       subject: `${owner}: ${key}`,
-      message: `In ${owner}, \`${key}\` has no effect: docker compose does not implement it.`,
+      message: `In ${owner}, \`${key}\` has no effect: Docker Compose does not implement it.`,
     }),
   );
 }

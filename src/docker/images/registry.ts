@@ -55,7 +55,7 @@ export function createRegistry(settings: ComposeSettings): Registry {
         );
       }
       throw new CoveyError('failed', `Docker returned no digest for image ${image}.`, {
-        hint: 'Install docker compose 2.20 or later.',
+        hint: 'Install Docker Compose 2.20 or later.',
       });
     },
     async has(image, tenant, signal) {

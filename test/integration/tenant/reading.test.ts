@@ -106,7 +106,7 @@ describe('compose reads nothing outside of the repository', () => {
     [
       'a library for docker compose',
       { 'compose.yaml': web(), '.env': "A='b' LD_PRELOAD=./x.so # <-\n" },
-      /`LD_PRELOAD` would configure docker compose itself/,
+      /`LD_PRELOAD` would configure Docker Compose itself/,
     ],
     [
       'another Docker',

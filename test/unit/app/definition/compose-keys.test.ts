@@ -21,7 +21,7 @@ it.each<[string, object, object?]>([
   ['config a: `external` is not supported', {}, { configs: { a: { external: true } } }],
   ['config a: `template_driver` is not supported', {}, { configs: { a: { template_driver: 'golang' } } }],
   ['secret a: `driver` is not supported', {}, { secrets: { a: { driver: 'vault' } } }],
-  ['service web: `pre_start` is unknown to docker compose 2.40', { pre_start: [{ command: ['a'] }] }],
+  ['service web: `pre_start` is unknown to Docker Compose 2.40', { pre_start: [{ command: ['a'] }] }],
   ['service web: `build.no_cache_filter` is unknown', { build: { no_cache_filter: ['a'] } }],
   ['service web: `post_start.image` is unknown', { post_start: [{ command: ['a'], image: 'b' }] }],
   ['`jobs` is unknown', {}, { jobs: { a: {} } }],
