@@ -14,5 +14,8 @@ export const warningSchema = z.object({
   fix: z.string().exactOptional(),
 }) satisfies z.ZodType<Problem>;
 
-/** The structured form of a result's warning strings. Older peers neither send nor read it. */
-export const warningDetailsSchema = z.array(warningSchema).optional();
+/**
+ * The structured form of a result's warning strings. Older peers neither send nor read it. Invalid
+ * details must not fail an operation, so they become empty and `readWarnings` uses the strings.
+ */
+export const warningDetailsSchema = z.array(warningSchema).catch([]).optional();

@@ -21,6 +21,15 @@ it('a current peer reads the fields of a step result, and an older peer reads th
   expect(older.parse(result)).toEqual({ warnings: ['n2 is down. Start it.'] });
 });
 
+it.each([[[{ ...warning, severity: 'critical' }]], [[{ ...warning, fix: null }]], [null]])(
+  'a step result with the invalid details %j is read by its text',
+  (warningDetails) => {
+    const schema = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
+    const result = schema.parse({ warnings: ['n2 is down.'], warningDetails });
+    expect(readWarnings(result)).toEqual([createWarning('unclassified', { message: 'n2 is down.' })]);
+  },
+);
+
 it("an older peer's text becomes an unclassified warning", () => {
   const unclassified = { kind: 'operation', reason: 'unclassified', severity: 'warning', message: 'old' };
   expect(readWarnings({ warnings: ['old'], warningDetails: [] })).toEqual([unclassified]);
