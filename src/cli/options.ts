@@ -35,11 +35,10 @@ export function addFormerOption(command: Command, formerFlag: string, flag: stri
   const option = command.options.find(({ long }) => long === flag);
   if (option === undefined) throw new Error(`covey ${command.name()} has no option ${flag}`);
   const former = new Option(option.flags.replace(flag, formerFlag)).hideHelp();
-  return command.addOption(former).on(`option:${former.name()}`, (value: string) => {
-    command.setOptionValue(
-      option.attributeName(),
-      option.parseArg ? option.parseArg(value, undefined) : value,
-    );
+  if (option.parseArg) former.argParser(option.parseArg);
+  // Commander's own listener runs first. It parses the value and reports an invalid one.
+  return command.addOption(former).on(`option:${former.name()}`, () => {
+    command.setOptionValue(option.attributeName(), command.getOptionValue(former.attributeName()));
   });
 }
 

@@ -64,6 +64,14 @@ it.each([
   expect(command?.opts()).toMatchObject(options);
 });
 
+it('an invalid value for a former flag prints a usage error', async () => {
+  const [command] = await loadCommands(['drill']);
+  let printed = '';
+  command?.exitOverride().configureOutput({ writeErr: (text) => (printed += text) });
+  expect(() => command?.parseOptions(['--longest', '2d'])).toThrow();
+  expect(printed).toContain("option '--longest <time>' argument '2d' is invalid");
+});
+
 it('each command is listed under the name that it gives itself', () => {
   expect(commands.map((command) => command.name())).toEqual(commandNames);
 });
