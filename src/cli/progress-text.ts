@@ -32,7 +32,9 @@ export function planText(plan: Plan, width: number, warnings: WarningPrinter): s
     lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${plain(step.title)}`);
   }
   if (plan.expected) lines.push(...expectedText(plan.expected));
-  return [...lines, ...warnings.list(readWarnings(plan))].join('\n');
+  // An older peer's warnings name no app, and several apps of one command may get the same text.
+  const planWarnings = readWarnings(plan).map((warning) => ({ app: plan.app, ...warning }));
+  return [...lines, ...warnings.list(planWarnings)].join('\n');
 }
 
 /** What is known of what a move will take. */

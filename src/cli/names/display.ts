@@ -32,8 +32,8 @@ export function withShortNames(connection: Connection, signal: AbortSignal): Nam
   let loading: Promise<void> | undefined;
   let shortener: Shortener | undefined;
   let currentApp: string | undefined;
-  /** The app of the latest plan. It is not in the list during its first deploy. */
-  let plannedApp: string | undefined;
+  /** The apps of all plans so far. The list lacks those that this command deploys or restores. */
+  const plannedApps = new Set<string>();
 
   function setApps(reply: AppsReply): void {
     apps = reply.apps;
@@ -59,7 +59,7 @@ export function withShortNames(connection: Connection, signal: AbortSignal): Nam
       await loading;
     }
     if (apps === undefined) return reply;
-    shortener ??= createShortener(including(apps, plannedApp));
+    shortener ??= createShortener(including(apps, plannedApps));
     const shorten = shortener;
     return mapMessages(reply, (message) => shorten(message, currentApp));
   }
@@ -72,7 +72,7 @@ export function withShortNames(connection: Connection, signal: AbortSignal): Nam
   function notePlan({ plan }: Progress): void {
     if (!plan) return;
     currentApp = plan.app;
-    plannedApp = plan.app;
+    plannedApps.add(plan.app);
     shortener = undefined;
   }
 
@@ -98,8 +98,9 @@ export function withShortNames(connection: Connection, signal: AbortSignal): Nam
   };
 }
 
-function including(apps: readonly AppWithVolumes[], name: string | undefined): readonly AppWithVolumes[] {
-  return name === undefined || apps.some((app) => app.name === name) ? apps : [...apps, { name }];
+function including(apps: readonly AppWithVolumes[], names: ReadonlySet<string>): readonly AppWithVolumes[] {
+  const missing = [...names].filter((name) => !apps.some((app) => app.name === name));
+  return [...apps, ...missing.map((name) => ({ name }))];
 }
 
 /** Other streams carry logs, files and events, which are printed unchanged. */

@@ -130,6 +130,18 @@ describe('progress', () => {
     expect(told).toBe(line && `Expected: ${line}`);
   });
 
+  test("an older peer's warning is shown once for each app that it concerns", () => {
+    const about = { operation: 'deploy', steps: [], snapshots: [], target: '', from: '', expected: null };
+    const printer = createWarningPrinter();
+    const show = (app: string) =>
+      planText({ ...about, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
+    expect(['shop', 'blog', 'shop'].map(show)).toEqual([
+      'Plan: deploy shop\nwarning: n2 is down.',
+      'Plan: deploy blog\nwarning: n2 is down.',
+      'Plan: deploy shop',
+    ]);
+  });
+
   test('the plan of a test restore is headed "verify"', () => {
     const plan = { app: 'shop', operation: 'prove', steps: [], snapshots: [], target: '', from: '' };
     expect(

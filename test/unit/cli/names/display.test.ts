@@ -59,3 +59,11 @@ it('shortens the names in the plan of a first deploy, except for its app field',
     progress('create volume data'),
   ]);
 });
+
+it('does not give two apps that one command restores the same short name', async () => {
+  const staging = 'shop_staging.ddb14';
+  const plans = [SHOP, staging].map((app) => ({ plan: { app, steps: [] }, step: null }));
+  const { connection, shorten } = setUp(async () => ({ apps: [] }), ...plans);
+  await Array.fromAsync(connection.stream(clusterMethods.Restore, {}));
+  expect(await shorten(`${staging} failed.`)).toBe('shop_staging failed.');
+});
