@@ -95,7 +95,7 @@ export function coordinate(deps: Deps, context: Context) {
         signal,
       );
       made = written.ok ? written.indexes.get(key) : undefined;
-      if (!written.ok && !(await isCommitted())) throw taken(key);
+      if (!written.ok && !(await isCommitted())) throw taken(app);
     } catch (thrown) {
       if (!journal.inDoubt() || !(await isCommitted())) throw thrown;
     }
@@ -236,12 +236,12 @@ function writesOf({ app, change, existing, destroyed }: Context, results: Result
   ];
 }
 
-function taken(key: string): CoveyError {
+function taken(app: string): CoveyError {
   return new CoveyError(
     'conflict',
-    `The record ${key} changed during the operation, or the operation lost its lock.`,
+    `The record ${APP_PREFIX}${app} changed during the operation, or the operation lost its lock.`,
     {
-      hint: 'Check the app with `covey app`, then run the command again.',
+      hint: `Check the app with \`covey app ${app}\`, then run the command again.`,
     },
   );
 }

@@ -292,7 +292,7 @@ async function regainImages(
     if (isHere || (await regainImage(name, signal))) continue;
     const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
     const hint =
-      'Deploy the app again, or run `covey rollback`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
+      'Deploy the app again, or run `covey rollback APP`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
     throw new CoveyError('not-found', message, { hint });
   }
   return wasLost;
