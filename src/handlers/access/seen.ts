@@ -2,6 +2,7 @@ import { type SeenApp, type Sight, withTexts } from '../../access/sight.ts';
 import { normaliseRepo, projectOf } from '../../app/identity.ts';
 import type { ViewedApp } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../errors.ts';
+import { WARNING_REASONS } from '../../warnings.ts';
 import { STATUS_REASONS } from '../status/reasons.ts';
 
 /** An app as `createSight` wants it. Whose an unreadable one is can't be read: the operators'. */
@@ -25,13 +26,14 @@ export function seenError(thrown: unknown, text: (text: string) => string): Cove
   return new CoveyError(code, text(message), { cause: thrown, ...shown });
 }
 
-const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set(
-  Object.entries(STATUS_REASONS).flatMap(([reason, { kind, severity }]) => [reason, kind, severity]),
-);
+const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
+  ...Object.entries(STATUS_REASONS).flatMap(([reason, { kind, severity }]) => [reason, kind, severity]),
+  ...Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) => [...reasons, kind, 'warning']),
+]);
 
 /**
- * Redacts every string of a reply, except the constants of problems. Otherwise another app's volume
- * named `backup` would corrupt the reason `backup-late`.
+ * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
+ * app's volume named `backup` would corrupt the reason `backup-late`.
  */
 export function redactForTenant<T>(reply: T, sight: Sight): T {
   return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : sight.text(text)));

@@ -3,6 +3,7 @@ import { createSight } from '../../../../src/access/sight.ts';
 import { redactForTenant } from '../../../../src/handlers/access/seen.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
 import { problemText, statusTexts } from '../../../../src/problem.ts';
+import { createWarning } from '../../../../src/warnings.ts';
 import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
 
 const [bank] = foreign;
@@ -59,4 +60,15 @@ test("the kind and reason are not redacted if they match the name of another app
     ...mine,
     message: 'It uses another app.',
   });
+});
+
+test("a warning's constants are not redacted if they match the names of another app's volumes", () => {
+  const volumes = ['images', 'release', 'warning'];
+  const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes };
+  const sight = createSight('agency', {
+    apps: [{ ...other, owner: undefined, slave: undefined }],
+    nodes: [],
+  });
+  const warning = createWarning('images-rebuilt', { subject: bank, message: 'Rebuilt.' });
+  expect(redactForTenant(warning, sight)).toEqual({ ...warning, subject: 'another app' });
 });
