@@ -42,8 +42,10 @@ export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
   const known = new Map<string, TimedProblem>();
   let isFirst = true;
 
+  const knownErrors = () => [...known.values()].filter(({ problem }) => problem.severity === 'error');
+
   function listed(): TimedProblem[] {
-    const errors = [...known.values()].filter(({ problem }) => problem.severity === 'error');
+    const errors = knownErrors();
     const resolved = errors.filter(({ since, until }) => until - since >= TRANSIENT_MS);
     return [
       ...errors.filter(({ until }) => until === 0),
@@ -75,8 +77,9 @@ export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
     },
     lasting: () => {
       const at = now();
-      return listed()
-        .filter((timed) => mayContinue(timed, at) && !timed.orEarlier && at - timed.since >= TRANSIENT_MS)
+      return knownErrors()
+        .filter((timed) => mayContinue(timed, at) && !timed.orEarlier)
+        .filter(({ since, until }) => (until || at) - since >= TRANSIENT_MS)
         .map(({ problem }) => problem);
     },
   };

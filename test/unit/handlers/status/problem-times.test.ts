@@ -73,6 +73,23 @@ test('a problem is lasting from a minute after its start until a minute after it
   expect([lastingAt(20.5), lastingAt(21)]).toEqual([[shop], []]);
 });
 
+test('more than 50 problems that disappear for less than a minute all stay lasting', () => {
+  const { at, lastingAt } = tracking();
+  const many = Array.from({ length: 80 }, (_, index) => down(`app${index}`));
+  at(5);
+  at(10, ...many);
+  at(20);
+  expect(lastingAt(20.5)).toEqual(many);
+});
+
+test('a transient problem is never lasting, even a minute after its start', () => {
+  const { at, lastingAt } = tracking();
+  at(5);
+  at(10, shop);
+  at(10.5);
+  expect(lastingAt(11.25)).toEqual([]);
+});
+
 test('a notice has a start time, but is neither listed nor lasting', () => {
   const { at, lastingAt, times } = tracking();
   const notice = statusProblem('commit-waiting', { app: 'shop', message: 'Waiting.' });
