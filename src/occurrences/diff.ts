@@ -28,7 +28,8 @@ function problemChanges({ problems: before = [] }: Seen, { at, problems: after =
   return [
     ...without(after, before).map((problem) => event('problem.begun', problem, problemText(problem))),
     ...without(before, after).map((problem) =>
-      event('problem.ended', problem, `Resolved: ${problem.message}`),
+      // Not "resolved": a worse problem with another reason may have replaced this one.
+      event('problem.ended', problem, `No longer reported: ${problem.message}`),
     ),
   ];
 }

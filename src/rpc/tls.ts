@@ -35,7 +35,7 @@ export interface TlsPaths {
 }
 
 const reissue =
-  'Run `covey ca renew --dir DIR` to renew the certificates of all nodes, or `covey ca issue NAME --dir DIR --out DIR` to issue a new one.';
+  'Renew the certificates of all nodes with `covey ca renew`, as shown in docs/guides/node-certificates.md, "Renewal". To issue only a new one, run `covey ca issue NAME --dir DIR --out DIR`.';
 
 /**
  * Loads the CA's certificate, our own and its key, and checks that they belong together and are

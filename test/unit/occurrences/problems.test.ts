@@ -16,6 +16,6 @@ it('sends one event when a problem starts and one when it ends, although its mes
   expect(events).toEqual([
     [{ ...fields, kind: 'problem.begun', text: 'Late. Check n2.' }],
     [],
-    [{ ...fields, kind: 'problem.ended', text: 'Resolved: Late: no space.' }],
+    [{ ...fields, kind: 'problem.ended', text: 'No longer reported: Late: no space.' }],
   ]);
 });
