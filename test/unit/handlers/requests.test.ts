@@ -77,12 +77,12 @@ describe('a deploy is refused', () => {
     [
       'without a repository',
       { repo: '' },
-      { code: 'invalid', message: expect.stringContaining('Repository "": ') },
+      { code: 'invalid', message: expect.stringContaining('Invalid repository URL "": ') },
     ],
     [
       'without a branch',
       { branch: '' },
-      { code: 'invalid', message: expect.stringContaining('Branch "": ') },
+      { code: 'invalid', message: expect.stringContaining('Invalid branch name "": ') },
     ],
     [
       'under a request id that is none',

@@ -145,7 +145,7 @@ describe('storage of a preview', () => {
     expect(await check(model)).toEqual([]);
     await writeFile(join(folder, 'post_migrate.sh'), 'docker exec \\\n  db reset\n');
     await expect(check(model)).rejects.toMatchObject(
-      refusal("post_migrate.sh runs docker on the live app's db"),
+      refusal("post_migrate.sh runs `docker` on the live app's db"),
     );
   });
 });

@@ -88,7 +88,7 @@ it.each([
   [{ name: '../x' }, '"../x" is not a valid secret name.'],
   [{ value: Buffer.alloc(0) }, 'The value of the secret a is empty.'],
   [{ value: Buffer.alloc(512_001) }, 'The value of the secret a is larger than 500 KB.'],
-  [{ repo: '-x', branch }, 'Repository "-x": it starts with a dash'],
+  [{ repo: '-x', branch }, 'Invalid repository URL "-x": it starts with a dash.'],
 ])('refuses %j', async (wrong, message) => {
   const { set, list } = cluster({ deployed: false });
   await expect(set({ ...byName, name: 'a', ...given, ...wrong }, call)).rejects.toMatchObject({ message });

@@ -128,10 +128,8 @@ it.each([
   const look = async () => (await node.checks[0]?.look(signal))?.found;
   const job = await only(node, viewOf(Date.now() - 5 * MINUTE));
   expect(await job.run(signal)).toBe('done');
-  expect(history()).toMatchObject([
-    { outcome: 'failed', error: { message: `mail ended with exit status ${text}` } },
-  ]);
-  expect(await look()).toBe(`cron job mail of ${APP} failed: mail ended with exit status ${line}`);
+  expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail exited with ${text}` } }]);
+  expect(await look()).toBe(`cron job mail of ${APP} failed: mail exited with ${line}`);
   answer = fine;
   await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
   expect(await look()).toBe('no cron job or scheduled update has failed');
@@ -154,7 +152,7 @@ it('commands that are due at the same moment all run, and each failure is told',
   expect(await Promise.all(jobs.map((job) => job.run(signal)))).toEqual(['done', 'done', 'done']);
   expect(ran).toHaveLength(3);
   const found = (await node.checks[0]?.look(signal))?.found ?? '';
-  expect(found.match(/exit status 1\. \[output: a \| b\]/g)).toHaveLength(3);
+  expect(found.match(/exited with 1\. \[output: a \| b\]/g)).toHaveLength(3);
 });
 
 it('what cannot be read in Consul begins anew', async () => {

@@ -34,7 +34,7 @@ it('runs in the service, and its undo runs what ends it', async () => {
 it('fails as the command does', async () => {
   const { deps } = node({ exitCode: 2, stdout: 'no such role' });
   await expect(command.run(deps, action, options)).rejects.toThrow(
-    'The dump ended with exit status 2.\n    no such role',
+    'The dump exited with 2.\n    no such role',
   );
   await expect(command.run(node({ exitCode: 0 }, 'web').deps, action, options)).rejects.toThrow(
     'The dump cannot run, because service db is not running on this node.',
@@ -44,7 +44,7 @@ it('fails as the command does', async () => {
 it('an end that fails is told of, and tried again only where Docker did not answer', async () => {
   const { deps } = node({ exitCode: 1 });
   expect(await command.undo?.(deps, action, undefined, options)).toEqual([
-    'could not take the app out of its backup state: The end ended with exit status 1. There was no output.',
+    'could not take the app out of its backup state: The end exited with 1. There was no output.',
   ]);
   const away = node(new CoveyError('unavailable', 'Docker is away'));
   await expect(command.undo?.(away.deps, action, undefined, options)).rejects.toThrow('Docker is away');

@@ -22,7 +22,7 @@ function inspectOn(version: string, api: string, isOld: boolean) {
 }
 
 const message =
-  'This node has Docker Engine 20.10.24, but service web: volumes.volume.subpath needs Docker Engine 26 or later.';
+  'This node has Docker Engine 20.10.24, but service web: `volumes.volume.subpath` needs Docker Engine 26 or later.';
 
 it("refuses a new commit with a key that the node's engine would ignore", async () => {
   await expect(inspectOn('20.10.24', '1.41', false)).rejects.toMatchObject({ code: 'refused', message });
