@@ -119,7 +119,7 @@ it.each([
     'silence',
     async () => ({ exitCode: 1, stdout: '', stderr: '' }),
     '1. There was no output.',
-    '1. There was no output.',
+    '1. There was no output',
   ],
 ])('%s is told in the history, and by the node until it works again', async (_, failing, text, line) => {
   let answer = failing;
