@@ -25,8 +25,14 @@ export function createWarningPrinter(shown: Problem[] = []): WarningPrinter {
   const earlier = new Set(shown.filter((each) => !hasReason(each, 'unclassified')).map(problemKey));
   let deferred: { warning: Problem; line: string } | undefined;
 
+  // The streamed warnings of an older peer name no app, but its plan may repeat them.
+  const firstOfOperation = shown.length;
   const isShown = (warning: Problem): boolean =>
-    shown.some(({ app, message }) => app === warning.app && message === warning.message);
+    shown.some(
+      ({ app, message }, index) =>
+        message === warning.message &&
+        (app === warning.app || (index >= firstOfOperation && !(app && warning.app))),
+    );
 
   function flush(): string[] {
     const lines = deferred ? [deferred.line] : [];
