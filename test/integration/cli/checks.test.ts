@@ -48,7 +48,8 @@ describe('doctor', () => {
     ]);
     const json = await covey(['doctor', '--json', ...at(served)]);
     expect(json.exitCode).toBe(1);
-    expect(JSON.parse(json.stdout)).toEqual({ findings });
+    const defaults = { app: '', reason: '', subject: '' };
+    expect(JSON.parse(json.stdout)).toEqual({ findings: findings.map((each) => ({ ...defaults, ...each })) });
     expect(asked).toEqual([
       { node: '', all: false },
       { node: 'node1', all: false },

@@ -87,7 +87,7 @@ describe('what a peer tells of it', () => {
 
   it('is nothing for an app that was never touched, and an error for one that never was', async () => {
     await given();
-    expect(await ask(APP)).toEqual({ operations: [], problems: [] });
+    expect(await ask(APP)).toEqual({ operations: [], problems: [], details: [] });
     await expect(ask('nope')).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no app nope, and no history under that name.',
