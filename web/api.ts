@@ -101,7 +101,8 @@ export async function* stream<Reply>(
     });
     if (response.status === 403) {
       throw new Refusal({
-        ...{ code: GONE, message: t('This page belongs to a `covey ui` process that has exited.') },
+        code: GONE,
+        message: t('This page belongs to a `covey ui` process that has exited.'),
         hint: t('Open the full URL that `covey ui` printed when you last started it.'),
       });
     }
@@ -123,13 +124,15 @@ export async function* stream<Reply>(
     throw new Refusal(
       isOfNode
         ? {
-            ...{ code: GONE, message: t('{} is unreachable.', location.hostname) },
+            code: GONE,
+            message: t('{} is unreachable.', location.hostname),
             hint: t(
               'Check that the node is up, or open the web UI on another node. Apps keep running without the web UI.',
             ),
           }
         : {
-            ...{ code: GONE, message: t('`covey ui` is no longer running on your machine.') },
+            code: GONE,
+            message: t('`covey ui` is no longer running on your machine.'),
             hint: t('Run `covey ui` again. Apps keep running without the web UI.'),
           },
     );

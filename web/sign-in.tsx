@@ -92,7 +92,8 @@ export function SignedIn() {
     const finish = async () => {
       if (tried === null) {
         throw {
-          ...{ code: 'denied', message: t('No sign-in was started in this tab.') },
+          code: 'denied',
+          message: t('No sign-in was started in this tab.'),
           hint: t('Sign in again.'),
         };
       }

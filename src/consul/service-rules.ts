@@ -97,7 +97,8 @@ const OWN_HEALTH = 'use a container healthcheck or an HTTP check';
 const CLOSED: Readonly<Record<string, string>> = {
   ...{ args: OWN_HEALTH, scriptargs: OWN_HEALTH, shell: OWN_HEALTH, dockercontainerid: OWN_HEALTH },
   osservice: OWN_HEALTH,
-  ...{ proxyhttp: 'use http', proxygrpc: 'use grpc' },
+  proxyhttp: 'use http',
+  proxygrpc: 'use grpc',
 };
 
 /** What a check may say: where it asks is judged besides, and all else says how. */

@@ -6,7 +6,12 @@ import { type Problem, problemText } from '../problem.ts';
 // No peer runs a drain or a drill, so their warnings need the defaults that gRPC would fill in.
 
 const withDefaults = (warning: Problem): ProblemMessage => ({
-  ...{ app: '', node: '', volume: '', subject: '', since: 0, fix: '' },
+  app: '',
+  node: '',
+  volume: '',
+  subject: '',
+  since: 0,
+  fix: '',
   ...warning,
 });
 
@@ -16,7 +21,9 @@ export const planWarnings = (warnings: readonly Problem[]): Pick<Plan, 'warnings
 });
 
 export const warned = (app: string, warning: Problem): Progress => ({
-  ...{ plan: null, step: null, outcome: null },
+  plan: null,
+  step: null,
+  outcome: null,
   warning: problemText(warning),
   warningDetail: withDefaults({ app, ...warning }),
 });

@@ -8,7 +8,9 @@ const overTheWire = (value: unknown): unknown => JSON.parse(JSON.stringify(value
 
 it('a warning gets its kind from its reason, and its message has one line', () => {
   expect(createWarning('hook-failed', { message: 'sh exited with 1.\n    no lock' })).toEqual({
-    ...{ kind: 'operation', reason: 'hook-failed', severity: 'warning' },
+    kind: 'operation',
+    reason: 'hook-failed',
+    severity: 'warning',
     message: 'sh exited with 1. [output: no lock]',
   });
 });

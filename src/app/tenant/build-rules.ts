@@ -73,7 +73,9 @@ const contextNames: Rule = (value, path) =>
   Object.keys(value ?? {})
     .filter((name) => name.includes('='))
     .map((name) => ({
-      ...{ path: [...path, name], what: 'the name contains "="', instead: 'Choose another name.' },
+      path: [...path, name],
+      what: 'the name contains "="',
+      instead: 'Choose another name.',
       needle: name,
     }));
 

@@ -196,7 +196,9 @@ function* unknownKeys(file: string, document: Place, known: Known): Iterable<Ref
     pairs
       .filter(({ key }) => !keys.has(key) && !key.startsWith('x-'))
       .map(({ key, line }) => ({
-        ...{ file, line, what: `${whose}${key}: this setting is unknown to covey` },
+        file,
+        line,
+        what: `${whose}${key}: this setting is unknown to covey`,
         instead: 'Remove it, or contact a cluster admin if your app needs it.',
       }));
   yield* unknown(pairsOf(document), known.top, '');

@@ -128,7 +128,9 @@ export async function bringToLife(
   if (sight) {
     // Kind, reason and severity are fixed values, even if another app has a volume of that name.
     plan.warnings = plan.warnings.map(({ kind, reason, severity, ...texts }) => ({
-      ...{ kind, reason, severity },
+      kind,
+      reason,
+      severity,
       ...withTexts(texts, sight.text),
     }));
   }

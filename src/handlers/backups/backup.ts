@@ -129,7 +129,9 @@ async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promi
 
 /** What follows the plan of the snapshots, in whose place it can't be: it holds no lock. */
 const sendingFrom = (node: string) => ({
-  ...{ id: `backup@${node}`, node, title: 'upload the backup' },
+  id: `backup@${node}`,
+  node,
+  title: 'upload the backup',
   afterCommit: true,
 });
 

@@ -135,7 +135,8 @@ describe.each(Object.entries(servers))('a webhook of %s', (_, headersOf) => {
     const before = peer.kept(app)?.asked ?? 0;
     const body = pushOf('refs/heads/main');
     expect(await peer.send(path, headersOf(body), body)).toEqual({
-      ...{ status: 202, text: `${app}: checking branch main for new commits.` },
+      status: 202,
+      text: `${app}: checking branch main for new commits.`,
     });
     await expect.poll(() => peer.kept(app)?.asked).toBeGreaterThan(before);
   });
@@ -149,7 +150,8 @@ describe.each(Object.entries(servers))('a webhook of %s', (_, headersOf) => {
     const wrong = await peer.send(path, headersOf(body), body);
     secret = right;
     expect(wrong).toEqual({
-      ...{ status: 401, text: 'The request is not signed with a valid webhook secret.' },
+      status: 401,
+      text: 'The request is not signed with a valid webhook secret.',
     });
     for (const each of ['/hooks/', '/hooks/none_main.00000', `/hooks/${other}`, '/hooks/%'])
       expect(await peer.send(each, good, body)).toEqual(wrong);
@@ -180,7 +182,8 @@ it('one webhook is good for all apps of the repository and its owner that follow
   expect(await push('refs/heads/test')).toEqual(nobody);
   await peer.ask(other);
   expect(await push('refs/heads/test')).toEqual({
-    ...{ status: 202, text: `${other}: checking branch test for new commits.` },
+    status: 202,
+    text: `${other}: checking branch test for new commits.`,
   });
 });
 
@@ -188,7 +191,8 @@ it.each(['{"zen": "Keep it logically awesome.", "hook_id": 1}', '{"ref": "main"}
   'what is signed and tells of no push does nothing: %s',
   async (body) => {
     expect(await peer.send(path, servers.GitHub?.(body) ?? {}, body)).toEqual({
-      ...{ status: 200, text: 'Ignored: the event is not a push or a merge request.' },
+      status: 200,
+      text: 'Ignored: the event is not a push or a merge request.',
     });
   },
 );
@@ -285,7 +289,8 @@ describe.each(Object.entries(requestsOf))('a merge request of %s', (server, requ
     expect(peer.written).toEqual([]);
     const later = '2026-03-01T10:00:00Z';
     expect(await tell({ isOpen: false, at: later })).toEqual({
-      ...{ status: 202, text: `${app}: removing the preview of branch new/cart.` },
+      status: 202,
+      text: `${app}: removing the preview of branch new/cart.`,
     });
     await expect.poll(known, { timeout: 5_000 }).toEqual([[7, 'new/cart', false]]);
   });

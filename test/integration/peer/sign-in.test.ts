@@ -70,7 +70,8 @@ test('who is no user has the highest role of his groups, and else gets a sentenc
   expect(await who(node, reply.token)).toMatchObject({ name: 'zoe', role: 'admin' });
   expect(await node.signIn('ben')).toMatchObject({
     error: {
-      ...{ code: 'denied', message: 'You signed in as ben, but this cluster has no such user.' },
+      code: 'denied',
+      message: 'You signed in as ben, but this cluster has no such user.',
       hint: expect.stringContaining('`covey user add ben --role ROLE`.'),
     },
   });
@@ -101,7 +102,8 @@ test('nobody is led to a site that is not of the cluster', async () => {
   const site = 'https://evil.example';
   const refusal = {
     error: {
-      ...{ code: 'refused', message: expect.stringContaining(`is not enabled for ${site}.`) },
+      code: 'refused',
+      message: expect.stringContaining(`is not enabled for ${site}.`),
       hint: `Open ${SITE}. The setting \`login.sites\` lists the allowed addresses.`,
     },
   };

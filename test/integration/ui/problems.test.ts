@@ -5,8 +5,16 @@ import { barriers, opened, useBrowser } from './browser.ts';
 useBrowser();
 
 const problem = (reason: string, app: string, message: string, fix = '') => ({
-  ...{ severity: 'error', kind: '', node: '', volume: '', subject: '', since: 0 },
-  ...{ reason, app, message, fix },
+  severity: 'error',
+  kind: '',
+  node: '',
+  volume: '',
+  subject: '',
+  since: 0,
+  reason,
+  app,
+  message,
+  fix,
 });
 
 test('the first page says since when something is wrong, and until when it was', async () => {

@@ -122,7 +122,10 @@ describe('a destroy', () => {
     const balanced = { nodes: ['n1'], services: ['web'], hosts: [], volumes: ['per-node'] };
     const [hidden = ''] = full(['a']);
     const { warnings } = planDestroy({
-      ...{ coordinator: 'n4', root: '/deploy', project: identity.project, live: ['n1', 'n2'] },
+      coordinator: 'n4',
+      root: '/deploy',
+      project: identity.project,
+      live: ['n1', 'n2'],
       existing: { name: identity.name, record: { ...record(app, 'old'), outside, balanced }, index: 5 },
       spared: ['shared'],
       survey: {

@@ -132,7 +132,9 @@ it('who goes back to an earlier release has it until there is a new commit', asy
   await app.look();
   await isDeployed(first);
   expect((await app.kept()).waiting).toEqual({
-    ...{ commit: second, failed: false, why: 'the app was rolled back from this commit' },
+    commit: second,
+    failed: false,
+    why: 'the app was rolled back from this commit',
   });
   const third = await app.push('third');
   await app.look();

@@ -64,7 +64,9 @@ describe('a receiver', () => {
     const [{ headers, body, message } = { headers: {}, body: '', message: {} }] = received;
     expect(message).toEqual({
       ...{ id: expect.any(String), from: 'node1', kind: 'operation.failed', at: expect.any(Number) },
-      ...{ app: APP, node: 'node1', text: `Operation "deploy" of ${APP} failed: no disk` },
+      app: APP,
+      node: 'node1',
+      text: `Operation "deploy" of ${APP} failed: no disk`,
       details: { operation: 'deploy', id: 'r1', by: 'alice', elapsedMs: '1200', error: 'no disk' },
     });
     expect(headers).toMatchObject({

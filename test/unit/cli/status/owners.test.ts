@@ -91,7 +91,13 @@ test('in the status, where tenants have any', () => {
   };
   const reply = {
     nodes: [{ ...node, containers: [container('shop'), container('wiki')] }],
-    ...{ problems: [], details: [], kinds: [], notices: [], balanced: [], times: [], proofs: [] },
+    problems: [],
+    details: [],
+    kinds: [],
+    notices: [],
+    balanced: [],
+    times: [],
+    proofs: [],
   };
   expect(statusText({ ...reply, owners: { shop: 'agency' } }).split('\n')).toEqual(
     expect.arrayContaining([

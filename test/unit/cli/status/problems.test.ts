@@ -2,8 +2,16 @@ import { expect, test } from 'vitest';
 import { noticesText, problemsText } from '../../../../src/cli/status/problems.ts';
 
 const problem = (message: string, fix = '', severity = 'error') => ({
-  ...{ kind: '', reason: '', app: '', node: '', volume: '', subject: '', since: 0 },
-  ...{ severity, message, fix },
+  kind: '',
+  reason: '',
+  app: '',
+  node: '',
+  volume: '',
+  subject: '',
+  since: 0,
+  severity,
+  message,
+  fix,
 });
 
 test('prints a shared fix once below its messages, and messages without a fix last', () => {

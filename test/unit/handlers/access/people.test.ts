@@ -116,7 +116,8 @@ describe('a user', () => {
     const { set, kv } = cluster();
     const lost = { name: 'n1', role: 'admin', blocked: true };
     await expect(set(lost)).rejects.toMatchObject({
-      ...{ code: 'refused', message: 'n1 is a node, and the certificate of a node cannot be blocked.' },
+      code: 'refused',
+      message: 'n1 is a node, and the certificate of a node cannot be blocked.',
     });
     expect(kv.entries.size).toBe(0);
     // Somebody may be called like one.

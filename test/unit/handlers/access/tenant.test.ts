@@ -156,7 +156,8 @@ describe('before anything begins it is refused', () => {
   test('to look into the folder of a release, which has more than its repository', async () => {
     const peer = guarded();
     await expect(callBy('agency', peer, 'Files', { app: own, release: true })).rejects.toMatchObject({
-      ...{ code: 'denied', message: 'agency may not read files from release directories.' },
+      code: 'denied',
+      message: 'agency may not read files from release directories.',
     });
     expect(peer.called).toEqual([]);
   });
@@ -252,7 +253,8 @@ test.each([
   for (const name of ['Deploy', 'Secrets']) {
     const peer = guarded({}, { keys: { [key]: value } });
     await expect(callBy('agency', peer, name, { ...deploy(), ...request })).rejects.toMatchObject({
-      ...{ code: 'conflict', message: 'The app name new_master.2812e is already taken.' },
+      code: 'conflict',
+      message: 'The app name new_master.2812e is already taken.',
     });
     expect(peer.called).toEqual([]);
   }

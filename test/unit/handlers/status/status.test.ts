@@ -49,7 +49,11 @@ it('derives problems, kinds and notices from the details, each on one line', asy
     memoryOf({ nodes, records: { shop: record } }),
   );
   expect(details?.[1]).toEqual({
-    ...{ kind: 'service', reason: 'app-not-running', severity: 'error', app: 'shop', node: 'n1' },
+    kind: 'service',
+    reason: 'app-not-running',
+    severity: 'error',
+    app: 'shop',
+    node: 'n1',
     since: expect.closeTo(Date.now(), -5),
     message: 'shop is not running on its master n1.',
     fix: 'Run `covey logs shop --node n1` to find the cause, then deploy the app again.',

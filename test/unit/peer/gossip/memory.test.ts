@@ -77,7 +77,9 @@ describe('a node', () => {
       contacts: { n2: lost, n3: reached },
     };
     expect(errorOf(given)).toMatchObject({
-      ...{ reachable: false, error: 'The peer of n2 is unreachable: refused', generation: 7 },
+      reachable: false,
+      error: 'The peer of n2 is unreachable: refused',
+      generation: 7,
     });
     const seen = state('n3', { reach: { node: 'n2', reached: true, since: 1 } });
     expect(errorOf({ ...given, states: [...given.states, seen] })).toMatchObject({ reachable: true });
@@ -106,7 +108,9 @@ describe('a node', () => {
       contacts: { n2: reached },
     };
     expect(errorOf(given)).toMatchObject({
-      ...{ reachable: false, version: '1', error: 'The peer of n2 has not reported its apps yet' },
+      reachable: false,
+      version: '1',
+      error: 'The peer of n2 has not reported its apps yet',
     });
   });
 

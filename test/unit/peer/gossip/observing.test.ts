@@ -222,7 +222,9 @@ it('tells what is not well with the node itself, and what tenants have on it', a
 it('gossips a separate finding for each app and subject, and none that combines them', async () => {
   const failed = (app: string, subject: string): AppFinding => ({
     ...error(`${subject} of ${app} failed`, 'retry'),
-    ...{ app, subject, reason: 'cron-job-failed' },
+    app,
+    subject,
+    reason: 'cron-job-failed',
   });
   const findings = [failed('blog', 'mail'), failed('shop', 'feed'), failed('shop', 'mail')];
   const { told } = start([], findings);
