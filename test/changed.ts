@@ -11,7 +11,7 @@ const STEPS: Readonly<Record<string, number>> = {
 };
 
 /** They read files of the project instead of importing them. */
-const ALWAYS = ['test/unit/sizes.test.ts', 'test/unit/docs/'];
+const ALWAYS = ['test/unit/docs/'];
 
 const SOURCES = /[.](?:tsx?|mjs)$/;
 /** Its importers start the command as a process, so that they import nothing of it. */
