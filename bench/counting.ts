@@ -17,15 +17,17 @@ const engine = makeEngine();
 /** A line as Caddy writes it for a browser: 1.2 KB. */
 const line = (host: string) =>
   JSON.stringify({
-    ...{ level: 'info', ts: 1, logger: `http.log.access.${APP}`, msg: 'handled request' },
+    level: 'info',
+    ts: 1,
+    logger: `http.log.access.${APP}`,
+    msg: 'handled request',
     request: { method: 'GET', host, uri: '/', headers: { Cookie: ['x'.repeat(900)] } },
-    ...{
-      bytes_read: 0,
-      duration: 0.01,
-      size: 5_000,
-      status: 200,
-      resp_headers: { 'Content-Type': ['text/html'] },
-    },
+
+    bytes_read: 0,
+    duration: 0.01,
+    size: 5_000,
+    status: 200,
+    resp_headers: { 'Content-Type': ['text/html'] },
   });
 
 /** Milliseconds of a processor that this process and Docker have had. */

@@ -150,10 +150,8 @@ async function fetched(request: object, whole: number, told: (bytes: number) => 
   // A node that stops ends its answers well.
   if (bytes < whole) {
     throw new Refusal({
-      ...{
-        code: 'unavailable',
-        message: t('The download is incomplete: received {} of {}.', size(bytes), size(whole)),
-      },
+      code: 'unavailable',
+      message: t('The download is incomplete: received {} of {}.', size(bytes), size(whole)),
       hint: t('Try again. The node may be shutting down, or the file may have been truncated.'),
     });
   }

@@ -52,7 +52,9 @@ export function Logs({ app }: { app: string }) {
           if (fresh.length === 0) setTimeout(show, TOGETHER);
           count += 1;
           fresh.push({
-            ...{ id: count, service, isError: stream === 'STDERR' },
+            id: count,
+            service,
+            isError: stream === 'STDERR',
             time: time.format(Date.parse(at)),
             text: String(line), // the server makes text of its bytes
           });

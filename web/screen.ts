@@ -35,8 +35,12 @@ export function createScreen(
     };
   };
   const terminal = new Terminal({
-    ...{ theme: themeNow(), fontFamily: getComputedStyle(element).fontFamily, fontSize: 13 },
-    ...{ cursorBlink: true, scrollback: 5_000, minimumContrastRatio: 4.5 },
+    theme: themeNow(),
+    fontFamily: getComputedStyle(element).fontFamily,
+    fontSize: 13,
+    cursorBlink: true,
+    scrollback: 5_000,
+    minimumContrastRatio: 4.5,
   });
   const isDark = matchMedia('(prefers-color-scheme: dark)');
   const onTheme = () => {

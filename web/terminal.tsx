@@ -97,7 +97,8 @@ async function run(place: Place, box: HTMLElement, signal: AbortSignal): Promise
       }
     }
     throw new Refusal({
-      ...{ code: 'unavailable', message: t('The connection to the shell was lost.') },
+      code: 'unavailable',
+      message: t('The connection to the shell was lost.'),
       hint: t('Any running command was interrupted.'),
     });
   };

@@ -47,8 +47,13 @@ export interface Fields {
 
 export function firstFields(act: Act): Fields {
   const fields: Fields = {
-    ...{ repo: '', branch: 'main', master: '', slave: '', source: '' },
-    ...{ data: 'all', replicas: false },
+    repo: '',
+    branch: 'main',
+    master: '',
+    slave: '',
+    source: '',
+    data: 'all',
+    replicas: false,
   };
   if (act.kind !== 'move') return fields;
   const { app, isLost } = act;
@@ -65,7 +70,8 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
   if (act.kind === 'deploy') {
     if (!repo || !branch || !master || master === slave) return undefined;
     return {
-      ...{ method: 'Deploy', request: { repo, branch, master, slave } },
+      method: 'Deploy',
+      request: { repo, branch, master, slave },
       command: ['deploy', repo, branch, ...nodes],
     };
   }
@@ -81,18 +87,21 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       return { method: 'Deploy', request: of, command: ['deploy', app.repo, app.branch] };
     case 'restart':
       return {
-        ...{ method: 'Deploy', request: { ...of, sameCommit: true } },
+        method: 'Deploy',
+        request: { ...of, sameCommit: true },
         command: ['deploy', app.repo, app.branch, '--same-commit'],
       };
     case 'move':
       if (!master || master === app.master || master === slave) return undefined;
       if (act.isLost)
         return {
-          ...{ method: 'Deploy', request: { ...of, master, slave, fromReplica: true } },
+          method: 'Deploy',
+          request: { ...of, master, slave, fromReplica: true },
           command: ['deploy', app.repo, app.branch, ...nodes, '--from-replica'],
         };
       return {
-        ...{ method: 'Deploy', request: { ...of, master, slave, sameCommit: true } },
+        method: 'Deploy',
+        request: { ...of, master, slave, sameCommit: true },
         command: [
           ...['move', app.name, '--to', master, '--same-commit'],
           ...(slave ? ['--slave', slave] : ['--no-slave']),
@@ -101,7 +110,8 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
     case 'migrate':
       if (!source) return undefined;
       return {
-        ...{ method: 'Migrate', request: { source: { name: source }, target: { name: app.name } } },
+        method: 'Migrate',
+        request: { source: { name: source }, target: { name: app.name } },
         command: ['migrate', source, app.name],
       };
     case 'drill':
@@ -112,13 +122,15 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       return { method: 'Backup', request: { app: app.name }, command: ['backup', app.name] };
     case 'maintenance':
       return {
-        ...{ method: 'Maintenance', request: { app: app.name, on: !app.maintenance } },
+        method: 'Maintenance',
+        request: { app: app.name, on: !app.maintenance },
         command: ['maintenance', app.maintenance ? 'off' : 'on', app.name],
       };
     case 'follow': {
       const off = Boolean(app.following);
       return {
-        ...{ method: 'Follow', request: { app: app.name, off } },
+        method: 'Follow',
+        request: { app: app.name, off },
         command: ['follow', app.name, ...(off ? ['--off'] : [])],
       };
     }
@@ -129,21 +141,24 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       const only = { all: {}, code: { codeOnly: true }, data: { dataOnly: true } }[data];
       const options = { all: [], code: ['--code-only'], data: ['--data-only'] }[data];
       return {
-        ...{ method: 'Rollback', request: { app: app.name, to, ...only } },
+        method: 'Rollback',
+        request: { app: app.name, to, ...only },
         command: ['rollback', app.name, '--to', to, ...options],
       };
     }
     case 'backup': {
       const at = new Date(act.at).toISOString();
       return {
-        ...{ method: 'Restore', request: { app: app.name, fromBackup: true, at } },
+        method: 'Restore',
+        request: { app: app.name, fromBackup: true, at },
         command: ['restore', app.name, '--from-backup', '--at', at],
       };
     }
     case 'restore': {
       const names = act.snapshots.map(({ name }) => name);
       return {
-        ...{ method: 'Restore', request: { app: app.name, snapshots: names } },
+        method: 'Restore',
+        request: { app: app.name, snapshots: names },
         command: ['restore', app.name, ...names.flatMap((name) => ['--snapshot', name])],
       };
     }

@@ -67,7 +67,10 @@ export async function setStage(
   await deploy(plain);
   const file = `/var/lib/buttervolume/volumes/${data.project}_data/data`;
   await until(async () => (await sizeOf(file)) >= size * MIB || undefined, {
-    ...{ timeout: 600_000, every: 1_000, signal, describe: () => `${file} does not become full` },
+    timeout: 600_000,
+    every: 1_000,
+    signal,
+    describe: () => `${file} does not become full`,
   });
   const [targets, plainTargets] = [await targetsOf(data.host, signal), await targetsOf(plain.host, signal)];
   const move = async () => {
@@ -141,7 +144,9 @@ async function app(repo: string, composeFile: string, size: number): Promise<Ben
 async function targetsOf(host: string, signal: AbortSignal): Promise<Target[]> {
   const visit = ['curl', '-sfk', '--max-time', '3', '--resolve', `${host}:443:127.0.0.1`, `https://${host}/`];
   await until(async () => (await lab.exec('node1', visit)).exitCode === 0 || undefined, {
-    ...{ timeout: 60_000, signal, describe: () => `https://${host} does not answer` },
+    timeout: 60_000,
+    signal,
+    describe: () => `https://${host} does not answer`,
   });
   const targets = NODES.map(async (node): Promise<Target[]> => {
     const about = { node, address: await lab.address(node) };

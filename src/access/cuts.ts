@@ -27,7 +27,9 @@ export const cutApps = ({ apps = [] }: AppsReply, sight: Sight): AppsReply => ({
 
 export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesReply => ({
   nodes: nodes.map(({ name, state, silent }) => ({
-    ...{ name, state, silent },
+    name,
+    state,
+    silent,
     masters: apps.filter(({ master }) => master === name).length,
     slaves: apps.filter(({ slave }) => slave === name).length,
   })),

@@ -148,7 +148,11 @@ export function withSettled(history: readonly PastOperation[], about: Settled): 
   const message = withRemarks(`The coordinator ${coordinator} was lost before the operation finished.`);
   return withOperation(history, {
     ...draft,
-    ...{ id, coordinator, ended: at, pending: false, endedBy },
+    id,
+    coordinator,
+    ended: at,
+    pending: false,
+    endedBy,
     ...(committed ? { outcome: 'done' } : { outcome: 'failed', error: { code: 'unavailable', message } }),
   });
 }

@@ -74,7 +74,8 @@ export function trialOf(
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
   const hosts = new Set(domains.map((domain) => domain.replace(/:\d+$/, '')));
   return {
-    ...{ of: source.name, label },
+    of: source.name,
+    label,
     hosts: Object.fromEntries([...hosts].map((host) => [host, `${label}.${host}`])),
     until: wanted.until,
   };

@@ -42,8 +42,11 @@ const aboutSchema = z.object({
 });
 
 const certificateSchema = z.object({
-  ...{ issuer: z.string(), host: z.string() },
-  ...{ certificate: z.string(), key: z.string(), metadata: z.string() },
+  issuer: z.string(),
+  host: z.string(),
+  certificate: z.string(),
+  key: z.string(),
+  metadata: z.string(),
 });
 
 export interface ContentsDeps {
@@ -65,8 +68,12 @@ export interface ContentsDeps {
 
 /** What was sent. */
 export const savedSchema = z.object({
-  ...{ app: z.string(), id: z.string(), at: z.number(), node: z.string() },
-  ...{ bytes: z.number(), volumes: z.array(z.string()) },
+  app: z.string(),
+  id: z.string(),
+  at: z.number(),
+  node: z.string(),
+  bytes: z.number(),
+  volumes: z.array(z.string()),
   /** What whoever asked should know, though the data is safe. */
   warnings: z.array(z.string()),
   warningDetails: warningDetailsSchema,

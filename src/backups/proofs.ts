@@ -44,8 +44,11 @@ const proofsSchema = z.looseObject({
   /** The last that came back and answered: `at` of its data, `when` that was seen. */
   good: z
     .looseObject({
-      ...{ at: z.number(), when: z.number(), took: z.number() },
-      ...{ node: z.string(), found: z.string() },
+      at: z.number(),
+      when: z.number(),
+      took: z.number(),
+      node: z.string(),
+      found: z.string(),
     })
     .nullish(),
   /** Tries that have failed since: how many, when the last one did, and why. */

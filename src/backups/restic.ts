@@ -290,7 +290,11 @@ export function createRestic({
       const found = listed.parse(JSON.parse(stdout) ?? []);
       return found
         .map(({ id, time, hostname: host, tags, paths, summary }) => ({
-          ...{ id, at: Date.parse(time), host, tags: tags ?? [], paths },
+          id,
+          at: Date.parse(time),
+          host,
+          tags: tags ?? [],
+          paths,
           bytes: summary?.total_bytes_processed,
         }))
         .toSorted((a, b) => a.at - b.at);

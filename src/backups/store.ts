@@ -214,7 +214,11 @@ export function createBackupStore(deps: {
         place = { url, cluster: tried.cluster, secret };
       }
       const next = settingsSchema.parse({
-        ...{ ...FIRST, ...old, ...place, changed: Date.now(), by },
+        ...FIRST,
+        ...old,
+        ...place,
+        changed: Date.now(),
+        by,
         ...(every !== '' && { every }),
         ...(prove !== '' && { prove }),
         ...(keep !== '' && { keep }),

@@ -55,7 +55,8 @@ export async function* blockingQuery<T>(
       const answer = await consul.call(
         (options) =>
           run({
-            ...{ ...options, wait: `${WAIT_S}s` },
+            ...options,
+            wait: `${WAIT_S}s`,
             ...(index === undefined ? { consistent: true } : { index, stale: true }),
           }),
         { signal, timeoutMs: DEADLINE_MS, waits: true },

@@ -133,7 +133,10 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
       ({ token: own, ...callOptions }) =>
         (raw as unknown as Papi)[verb](
           {
-            ...{ ...about, type: 'json', query, ...callOptions },
+            ...about,
+            type: 'json',
+            query,
+            ...callOptions,
             headers: own ? { 'x-consul-token': own } : {},
           },
           ({ err, res }, next) => (err ? next(err) : next(false, undefined, [res, res?.body])),

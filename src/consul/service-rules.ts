@@ -25,17 +25,44 @@ const ALIAS = ['aliasnode', 'aliasservice'] as const;
 /** All fields that any version of Consul knows, since which one runs the agent alone can tell. */
 const check = z
   .strictObject({
-    ...{ checkid: text, name: text, notes: text, namespace: text, partition: text, serviceid: text },
+    checkid: text,
+    name: text,
+    notes: text,
+    namespace: text,
+    partition: text,
+    serviceid: text,
     status: z.enum(['', 'passing', 'warning', 'critical']).optional(),
-    ...{ args: texts, scriptargs: texts, dockercontainerid: text, shell: text },
-    ...{ http: text, method: text, body: text, disableredirects: flag },
+    args: texts,
+    scriptargs: texts,
+    dockercontainerid: text,
+    shell: text,
+    http: text,
+    method: text,
+    body: text,
+    disableredirects: flag,
     header: z.record(z.string(), z.array(z.string())).optional(),
-    ...{ tcp: text, tcpusetls: flag, udp: text, osservice: text, tlsservername: text, tlsskipverify: flag },
-    ...{ grpc: text, grpcusetls: flag, h2ping: text, h2pingusetls: flag },
-    ...{ aliasnode: text, aliasservice: text },
-    ...{ interval: duration, timeout: duration, ttl: duration, deregistercriticalserviceafter: duration },
-    ...{ successbeforepassing: whole, failuresbeforewarning: whole, failuresbeforecritical: whole },
-    ...{ outputmaxsize: z.int().nonnegative().optional(), proxyhttp: text, proxygrpc: text },
+    tcp: text,
+    tcpusetls: flag,
+    udp: text,
+    osservice: text,
+    tlsservername: text,
+    tlsskipverify: flag,
+    grpc: text,
+    grpcusetls: flag,
+    h2ping: text,
+    h2pingusetls: flag,
+    aliasnode: text,
+    aliasservice: text,
+    interval: duration,
+    timeout: duration,
+    ttl: duration,
+    deregistercriticalserviceafter: duration,
+    successbeforepassing: whole,
+    failuresbeforewarning: whole,
+    failuresbeforecritical: whole,
+    outputmaxsize: z.int().nonnegative().optional(),
+    proxyhttp: text,
+    proxygrpc: text,
   })
   .superRefine((fields, context) => {
     const refuse = (message: string, ...path: string[]) =>
@@ -69,8 +96,17 @@ const weights = z.record(z.string(), z.unknown()).transform((fields) => {
 });
 
 const service = z.strictObject({
-  ...{ id: text, name: text, kind: text, token: text, namespace: text, partition: text, socketpath: text },
-  ...{ tags: texts, port: whole, ports: z.array(z.unknown()).optional(), enabletagoverride: flag },
+  id: text,
+  name: text,
+  kind: text,
+  token: text,
+  namespace: text,
+  partition: text,
+  socketpath: text,
+  tags: texts,
+  port: whole,
+  ports: z.array(z.unknown()).optional(),
+  enabletagoverride: flag,
   address: z
     .string()
     .refine((address) => !['0.0.0.0', '::', '[::]'].includes(address), 'must not be a wildcard address')
@@ -85,7 +121,9 @@ const service = z.strictObject({
   weights: weights
     .pipe(z.strictObject({ passing: weight.positive(), warning: weight.nonnegative().optional() }))
     .optional(),
-  ...{ proxy: object, connect: object, locality: object },
+  proxy: object,
+  connect: object,
+  locality: object,
   // The agent takes an empty one for none.
   check: z.preprocess((one) => (isNothing(one) ? undefined : one), check.optional()),
   checks: z.array(check).optional(),
@@ -95,7 +133,10 @@ const OWN_HEALTH = 'use a container healthcheck or an HTTP check';
 
 /** What an agent would do for whoever writes the file, on the node and as the node. */
 const CLOSED: Readonly<Record<string, string>> = {
-  ...{ args: OWN_HEALTH, scriptargs: OWN_HEALTH, shell: OWN_HEALTH, dockercontainerid: OWN_HEALTH },
+  args: OWN_HEALTH,
+  scriptargs: OWN_HEALTH,
+  shell: OWN_HEALTH,
+  dockercontainerid: OWN_HEALTH,
   osservice: OWN_HEALTH,
   proxyhttp: 'use http',
   proxygrpc: 'use grpc',

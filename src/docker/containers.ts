@@ -140,8 +140,11 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     mounts: (info.Mounts ?? [])
       .filter(({ Type }) => Type !== 'tmpfs')
       .map(({ Type, Source, RW, Destination, Name }) => ({
-        ...{ volume: Type === 'volume', source: Source, writable: RW },
-        ...{ target: Destination, name: Name },
+        volume: Type === 'volume',
+        source: Source,
+        writable: RW,
+        target: Destination,
+        name: Name,
       })),
   };
 }

@@ -86,7 +86,9 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         for (const { subnets, ipv6 } of wanted) {
           const name = `covey-try-${crypto.randomUUID()}`;
           const network = {
-            ...{ Name: name, Driver: 'bridge', Labels: { [TRY]: 'true' } },
+            Name: name,
+            Driver: 'bridge',
+            Labels: { [TRY]: 'true' },
             ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(asDocker) } }),
             ...(ipv6 && { EnableIPv6: true }),
           };
@@ -125,7 +127,9 @@ export function networkCalls(docker: Docker, call: Call): Networks {
       const found = await list({ name: [SHARED_NETWORK] }, options);
       const mtu = found.find(({ Name }) => Name === SHARED_NETWORK)?.Options?.[MTU];
       const network = {
-        ...{ Name: name, Driver: 'bridge', CheckDuplicate: true },
+        Name: name,
+        Driver: 'bridge',
+        CheckDuplicate: true,
         Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU]: mtu }) },
       };
       const make = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
@@ -170,7 +174,9 @@ export function networkCalls(docker: Docker, call: Call): Networks {
             .map(({ PublicPort, Type, IP }) => ({
               container: (Names[0] ?? '').replace(/^\//, ''),
               project: Labels?.['com.docker.compose.project'] ?? '',
-              ...{ port: PublicPort, protocol: Type, address: IP ?? '' },
+              port: PublicPort,
+              protocol: Type,
+              address: IP ?? '',
             })),
         ),
       ),

@@ -159,7 +159,11 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     written(
       logger,
       file.set({
-        ...{ boot, incarnation, earlier, guarded, apps: [...covered].toSorted() },
+        boot,
+        incarnation,
+        earlier,
+        guarded,
+        apps: [...covered].toSorted(),
         renewedAt: Number.isFinite(renewedAt) ? renewedAt : null,
       }),
     );

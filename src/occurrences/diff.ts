@@ -173,8 +173,13 @@ function changeOf(
     ];
   const { master, slave, commit = '', deploy_id: deployId = '' } = is;
   const details = {
-    ...{ generation: `${index}`, master, slave: slave ?? '', commit, deployId },
-    ...{ fromMaster: was?.master ?? '', fromSlave: was?.slave ?? '' },
+    generation: `${index}`,
+    master,
+    slave: slave ?? '',
+    commit,
+    deployId,
+    fromMaster: was?.master ?? '',
+    fromSlave: was?.slave ?? '',
   };
   const where = slave === null ? `on ${master}` : `on ${master}, with ${slave} as its slave`;
   const about = { at, app, node: master };
@@ -307,8 +312,16 @@ function containerChanges(before: Seen, after: Seen): Occurrence[] {
 const isUp = ({ state }: ContainerStatus): boolean => state === 'running' || state === 'restarting';
 
 const whole = (container: ContainerStatus): Required<ContainerStatus> => ({
-  ...{ app: '', service: '', name: '', state: '', health: '', restarts: 0, down: false, oneOff: false },
-  ...{ complaint: '', member: null },
+  app: '',
+  service: '',
+  name: '',
+  state: '',
+  health: '',
+  restarts: 0,
+  down: false,
+  oneOff: false,
+  complaint: '',
+  member: null,
   completed: false,
   ...container,
 });

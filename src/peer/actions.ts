@@ -38,7 +38,12 @@ export function createNodeActions(
   const { handOff, isShared, isPinned } = transfers;
   return createActions({
     ...others,
-    ...{ handOff, isShared, isPinned, health, cutover, caddyContainer },
+    handOff,
+    isShared,
+    isPinned,
+    health,
+    cutover,
+    caddyContainer,
     takeCertificates: certificates.take,
     checkRoutes: proxies.check,
     internalCertificates: config.certificates === 'internal',
@@ -54,6 +59,7 @@ export function createNodeActions(
     logBounds: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
     proxiesIdle: proxies.idle,
     caddyRequests: proxies.requests,
-    ...{ balance: proxies.balance, standIn: proxies.standIn },
+    balance: proxies.balance,
+    standIn: proxies.standIn,
   });
 }

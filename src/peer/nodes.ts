@@ -34,7 +34,10 @@ export function createNodes(others: Others): Nodes {
   return {
     performer: ({ app, id, fence }) => {
       const request = (step: Step, result?: unknown) => ({
-        ...{ app, fence, operationId: id, action: JSON.stringify(step.action) },
+        app,
+        fence,
+        operationId: id,
+        action: JSON.stringify(step.action),
         result: result === undefined ? '' : JSON.stringify(result),
       });
       return {

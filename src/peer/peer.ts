@@ -106,7 +106,10 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   );
   const engine = makeEngine({ socket: config.docker.socket });
   const networks = createTenantNetworks({
-    ...{ engine, caddy: config.caddyContainer, port: config.listen.port, logger },
+    engine,
+    caddy: config.caddyContainer,
+    port: config.listen.port,
+    logger,
   });
   const lease = await startLease({ config, kv: urgentKv, engine, logger });
   const store = await openStore(config.store);
@@ -119,7 +122,12 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   /** Set when anything has changed that this node knows of the cluster. */
   const changed = createWatched<void>(undefined);
   const gossip = createNodeGossip({
-    ...{ node, members, channels, port, logger, changed },
+    node,
+    members,
+    channels,
+    port,
+    logger,
+    changed,
     counter: monitoring.gossip,
     onClock: () => observing.volumes(),
   });
@@ -138,7 +146,12 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     ...bindAddressChecks(view.get),
   ];
   const observing = createObserving({
-    ...{ node, tell: gossip.tell, served, store, replicas, logger },
+    node,
+    tell: gossip.tell,
+    served,
+    store,
+    replicas,
+    logger,
     pins: { common: (volume, other) => pins.common(volume, other) },
     // That others have not told the time yet passes in a moment.
     doubt: (volume, snapshots) => doubt(volume, snapshots, { ...gossip.clock(), hasOthers: false }),
@@ -153,7 +166,13 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   /** Set when there are other records or containers. */
   const changes = createWatched<void>(undefined);
   const proxies = await startProxies({
-    ...{ config, engine, kv: nodeConsul.kv, members, served, logger, signal },
+    config,
+    engine,
+    kv: nodeConsul.kv,
+    members,
+    served,
+    logger,
+    signal,
     onContainers: (now) => {
       containers.set(now);
       observing.containers(now);
@@ -175,7 +194,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const mounts = createMountGuard(node, view.get, lease.keeper.forbids);
   const reaches = (other: string) => gossip.contacts().get(other)?.reached ?? false;
   const stop = stoppingBy(engine, logger);
-  const uncommitted = createUncommitted({ ...{ node, kv, reaches, stop, logger }, view: view.get });
+  const uncommitted = createUncommitted({ node, kv, reaches, stop, logger, view: view.get });
   const { remakes } = uncommitted;
   const driver = await startDriver(config, { store, mounts, remakes, gossip, logger });
 
@@ -186,15 +205,23 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const secrets = createSecrets({ ...about, kv, members, view: view.get, engine, changes, logger });
   const { config: dockerConfig, socket } = config.docker;
   const compose = makeCompose({
-    ...{ dockerConfig, socket },
-    ...{ secrets: secrets.files, join: networks.join },
+    dockerConfig,
+    socket,
+    secrets: secrets.files,
+    join: networks.join,
   });
   const registry = createRegistry({ dockerConfig, socket });
   const queries = createImageChecks(registry, { dockerConfig, socket }, logger, signal);
   const { vault } = secrets;
   const { storage } = certificates.here;
   const backups = createNodeBackups({
-    ...{ config, kv, vault, store, engine, registry, certificates: storage },
+    config,
+    kv,
+    vault,
+    store,
+    engine,
+    registry,
+    certificates: storage,
     doubt: (volumes) => ['', ...volumes].map((volume) => doubt(volume, [])).find(Boolean) ?? null,
   });
   const membership = createMembership({ members, engine, gossip, container: config.consulContainer, logger });
@@ -222,24 +249,56 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const pushed = createPushed({ node, kv, copies, channels, port, address, logger });
   const git = pushed.read(makeGit({ sshFolder: config.git.ssh }));
   const actions = createNodeActions(config, {
-    ...{ node, address, engine, compose, git, store, registration, mounts, tenants },
-    ...{ takeRelease: releases.take, takeImages, regainImage, transfers, certificates, secrets, proxies },
+    node,
+    address,
+    engine,
+    compose,
+    git,
+    store,
+    registration,
+    mounts,
+    tenants,
+    takeRelease: releases.take,
+    takeImages,
+    regainImage,
+    transfers,
+    certificates,
+    secrets,
+    proxies,
   });
   const proofs = createProofs({
-    ...{ node, deployRoot: config.deploy, engine, compose, store, regainImage, health: config.health },
-    ...{ restic: backups.restic, where: backups.where, secrets: secrets.files, logger },
+    node,
+    deployRoot: config.deploy,
+    engine,
+    compose,
+    store,
+    regainImage,
+    health: config.health,
+    restic: backups.restic,
+    where: backups.where,
+    secrets: secrets.files,
+    logger,
     edge: { address: '127.0.0.1', http: 80, https: 443 },
   });
   const follows = createFollows({ kv: nodeConsul.kv, changed, logger });
   const memory = createMemory({
-    ...{ node, gossip, view: view.get, changed, signs: lease.signs, follows: follows.get },
+    node,
+    gossip,
+    view: view.get,
+    changed,
+    signs: lease.signs,
+    follows: follows.get,
     backups: backups.known.get,
   });
   const pastLoads = createPastLoads({ node, ...gossip });
   const caddy = () => containers.get().find(({ name }) => name === config.caddyContainer);
   const traffic = createTraffic({ caddy, engine, logger });
   const appsPast = createAppsPast({
-    ...{ node, engine, containers: containers.get, view: view.get, logger },
+    node,
+    engine,
+    containers: containers.get,
+    view: view.get,
+    logger,
     volumes: () => {
       const own = gossip.states().get(node);
       return own ? toldBy(own).volumes : [];
@@ -260,7 +319,8 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     memory,
     problemTimes,
     loads: pastLoads.reply,
-    ...{ vault, openPlace: nodeConsul.openPlace },
+    vault,
+    openPlace: nodeConsul.openPlace,
     backups: backups.cluster,
     pushed: pushed.here,
     deployRoot: config.deploy,
@@ -285,7 +345,9 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
         ...ofApps,
         secrets.files.check,
       ]),
-      ...{ store, lookAt, deployRoot: config.deploy },
+      store,
+      lookAt,
+      deployRoot: config.deploy,
       purger,
       kv,
       hear: gossip.hear,
@@ -312,16 +374,29 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const sessions = createSessions(cluster);
   const { recognise } = access;
   const update = updateByClock({
-    ...{ kv, engine, outdated, recognise, logger },
+    kv,
+    engine,
+    outdated,
+    recognise,
+    logger,
     deploy: table.Cluster.Deploy,
   });
   const { watchCall } = monitoring;
   const answerHook = createHooks({
-    ...{ kv, vault: secrets.vault, follows, view: view.get, logger, signal },
+    kv,
+    vault: secrets.vault,
+    follows,
+    view: view.get,
+    logger,
+    signal,
   });
   const takesWebhooks = () => [...follows.get().values()].some(({ webhook }) => webhook !== undefined);
   const pages = createNodePages({
-    ...{ node, logger, access, answerHook, ca: () => tls?.ca ?? '' },
+    node,
+    logger,
+    access,
+    answerHook,
+    ca: () => tls?.ca ?? '',
     listens: () => ({ host: config.listen.host ?? '127.0.0.1', port: server.port }),
     guests: createLogin({ settings: config.login, access, sessions, logger }),
     isOwn: (address) =>
@@ -330,35 +405,62 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   });
   const onBrowser = pages.take;
   const server = await serve({
-    ...{ config, tls, handlers: table, logger, protocols, onBrowser, watchCall, takesWebhooks, ...access },
+    config,
+    tls,
+    handlers: table,
+    logger,
+    protocols,
+    onBrowser,
+    watchCall,
+    takesWebhooks,
+    ...access,
   });
   logger.info({ port: server.port, version }, 'The peer is listening');
 
   const hearing = Promise.all([pastLoads.run(signal), traffic.run(signal), appsPast.run(signal)]);
   const background = startTasks(
     {
-      ...{
-        config,
-        cluster,
-        handlers: table,
-        engine,
-        compose,
-        git,
-        pushed,
-        regainImage,
-        proxies,
-        certificates,
-        secrets,
-        backups,
-        proofs,
-        lease,
-      },
+      config,
+      cluster,
+      handlers: table,
+      engine,
+      compose,
+      git,
+      pushed,
+      regainImage,
+      proxies,
+      certificates,
+      secrets,
+      backups,
+      proofs,
+      lease,
       consul,
-      ...{ locks, events, claims, registration },
-      ...{ store, replicas, volumes, replicate: transfers.replicate, purger, purgeTimes, pins },
-      ...{ networks, disks: tenants.disks, clock, doubt },
-      ...{ follows, recognise: access.recognise },
-      ...{ gossip, observing, webhooks, uncommitted, view, containers, changes, members, tls },
+      locks,
+      events,
+      claims,
+      registration,
+      store,
+      replicas,
+      volumes,
+      replicate: transfers.replicate,
+      purger,
+      purgeTimes,
+      pins,
+      networks,
+      disks: tenants.disks,
+      clock,
+      doubt,
+      follows,
+      recognise: access.recognise,
+      gossip,
+      observing,
+      webhooks,
+      uncommitted,
+      view,
+      containers,
+      changes,
+      members,
+      tls,
     },
     signal,
   );

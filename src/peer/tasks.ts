@@ -139,16 +139,29 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
 
   let isCurrent = false;
   const releases = createReleases({
-    ...{ node, deployRoot, engine },
+    node,
+    deployRoot,
+    engine,
     sourceArchitecture: (app, until) => releaseArchitecture(cluster, app, until),
     standBy: (app, until) => standBy(cluster, app, until),
     tell: (lacking) =>
       deps.gossip.tell('lacking', new Map([...lacking].map(([app, error]) => [app, { app, error }]))),
   });
   const loop = createLoop({
-    ...{ node, deployRoot, engine, store, locks, view: view.get, releases, logger },
-    ...{ compose: deps.compose, regainImage: deps.regainImage, changes: deps.changes },
-    ...{ kv: cluster.kv, lease: lease.keeper, remembered: proxies.remembered },
+    node,
+    deployRoot,
+    engine,
+    store,
+    locks,
+    view: view.get,
+    releases,
+    logger,
+    compose: deps.compose,
+    regainImage: deps.regainImage,
+    changes: deps.changes,
+    kv: cluster.kv,
+    lease: lease.keeper,
+    remembered: proxies.remembered,
     deployments: () => readDeployments(deployRoot),
     isCurrent: () => isCurrent,
     isUnrecorded: deps.uncommitted.has,
@@ -210,7 +223,8 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
       purges({ node, times, kv, purger, logger }),
       {
         ...backups({
-          ...{ node, known: known.get },
+          node,
+          known: known.get,
           backUp: (app, until) => backUp(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
@@ -222,13 +236,16 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
         run: (task, until) => deps.backups.upkeep(task, cluster.acquire, until),
       }),
       clusterBackups({
-        ...{ node, known: known.get, digest: cluster.backups.own.digest },
+        node,
+        known: known.get,
+        digest: cluster.backups.own.digest,
         members: cluster.members,
         backUp: (until) => backUpCluster(cluster, until),
       }),
       {
         ...proofs({
-          ...{ node, known: known.get },
+          node,
+          known: known.get,
           prove: (app, until) => prove(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
@@ -246,7 +263,9 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
 
   /** As which a backup, or a proof of one, is asked for that nobody waits for. */
   const byClock = (app: string, until: AbortSignal): Parameters<typeof backUp>[2] => ({
-    ...{ requestId: randomUUID(), by: 'covey: schedule', signal: until },
+    requestId: randomUUID(),
+    by: 'covey: schedule',
+    signal: until,
     emit: ({ warning }) => {
       if (warning) logger.warn({ app }, warning);
     },

@@ -132,7 +132,9 @@ function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'
   const isInside = runsScript(input) && Boolean(record.owner);
   if (runsScript(input) && !isInside)
     steps.add(record.master, 'run update.sh', {
-      ...{ kind: 'script', folder, project: identity.project },
+      kind: 'script',
+      folder,
+      project: identity.project,
       ...update,
       newVolumes,
       ...(input.existing?.record.master === record.master && { inherits: true }),

@@ -36,7 +36,10 @@ const balance = z
 const stored = z.object({
   caddy: z.array(
     z.object({
-      ...{ ...named, caddyfile: z.string(), containers: z.array(z.string()).optional(), balance },
+      ...named,
+      caddyfile: z.string(),
+      containers: z.array(z.string()).optional(),
+      balance,
       isAside: z.boolean().optional(),
       remoteSites: z
         .array(

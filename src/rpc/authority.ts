@@ -16,7 +16,10 @@ import { defaultTimes, formatTarget, type Target } from './dial.ts';
 export async function authorityOf(target: Target, pin: string): Promise<string> {
   const where = formatTarget(target);
   const socket = connect({
-    ...{ host: target.host, port: target.port, ALPNProtocols: ['h2'], minVersion: 'TLSv1.3' },
+    host: target.host,
+    port: target.port,
+    ALPNProtocols: ['h2'],
+    minVersion: 'TLSv1.3',
     servername: isIP(target.host) === 0 ? target.host : 'covey',
     rejectUnauthorized: false,
   });

@@ -24,8 +24,10 @@ export interface DialTimes {
 
 /** On a private network 3 s is long, and a peer lost without a FIN is noticed within 15 s. */
 export const defaultTimes: DialTimes = {
-  ...{ connect: 3_000, greeting: 15_000 },
-  ...{ keepalive: 10_000, keepaliveTimeout: 5_000 },
+  connect: 3_000,
+  greeting: 15_000,
+  keepalive: 10_000,
+  keepaliveTimeout: 5_000,
 };
 
 /**

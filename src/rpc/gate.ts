@@ -171,7 +171,10 @@ export function guard(
 function admit(stream: ServerHttp2Stream, caller: Caller | undefined, shown: Shown | undefined): Admitted {
   const expelled = new AbortController();
   const admitted: Admitted = {
-    ...{ caller, shown, expelled: expelled.signal, isTaken: false },
+    caller,
+    shown,
+    expelled: expelled.signal,
+    isTaken: false,
     expel: (why) => {
       expelled.abort(why);
       // What answers health, for example, looks at no signal.

@@ -110,7 +110,15 @@ export async function serve(
   const { takesWebhooks = () => false, onBrowser } = options;
   const takesTokens = () => options.takesTokens?.() === true || takesWebhooks();
   const listener = await listen({
-    ...{ host, port, tls, logger, warn, onGrpc, onBrowser, protocols, takesTokens },
+    host,
+    port,
+    tls,
+    logger,
+    warn,
+    onGrpc,
+    onBrowser,
+    protocols,
+    takesTokens,
   });
 
   /** True once every connection is closed; false when that takes longer. */

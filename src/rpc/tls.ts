@@ -188,7 +188,12 @@ export async function openLiveTls(options: {
   const changes: (() => void)[] = [];
   let wrong = '';
   const live: LiveTls = {
-    ...{ ca: '', cert: '', key: '', notAfter: new Date(0), name: node, role: 'peer' },
+    ca: '',
+    cert: '',
+    key: '',
+    notAfter: new Date(0),
+    name: node,
+    role: 'peer',
     onChange: (apply) => changes.push(apply),
     refresh,
   };

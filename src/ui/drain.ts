@@ -62,7 +62,10 @@ export async function drainSteps(
     ),
   ];
   const steps = moves.map((move) => ({
-    ...{ id: move.app, node: move.to.master, title: titleOf(move), afterCommit: false },
+    id: move.app,
+    node: move.to.master,
+    title: titleOf(move),
+    afterCommit: false,
   }));
   const about = { app: node, operation: 'drain', snapshots: [], target: '', from: '', expected: null };
   return { plan: { ...about, steps, ...planWarnings(warnings) }, moves };

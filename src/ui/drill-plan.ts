@@ -57,7 +57,12 @@ export function planDrill(
 ): Pick<Drill, 'before' | 'phases' | 'all' | 'nodes'> {
   const { master, slave } = app;
   const phase = (name: Phase['phase'], place: Pick<Phase, 'master' | 'slave'>): Phase => ({
-    ...{ phase: name, ...place, state: 'planned', operationMs: 0, sentBytes: 0, ...NOTHING },
+    phase: name,
+    ...place,
+    state: 'planned',
+    operationMs: 0,
+    sentBytes: 0,
+    ...NOTHING,
   });
   const living = nodes.filter(({ state }) => state === 'alive');
   const phases = [phase('redeploy', { master, slave })];

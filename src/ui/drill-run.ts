@@ -59,8 +59,10 @@ export async function runDrill(
   }
   for (const phase of phases) Object.assign(phase, recorder.summary(phase.phase));
   Object.assign(drill, {
-    ...{ before: recorder.summary(BEFOREHAND), all: recorder.summary() },
-    ...{ nodes: recorder.nodes(), failures: recorder.failures() },
+    before: recorder.summary(BEFOREHAND),
+    all: recorder.summary(),
+    nodes: recorder.nodes(),
+    failures: recorder.failures(),
   });
   return failure;
 }

@@ -56,7 +56,9 @@ function halved({ span, requests, failed, longest }: Load): Load {
   const add = (a: number, b: number) => a + b;
   return {
     span: span * 2,
-    ...{ requests: pairs(requests, add), failed: pairs(failed, add), longest: pairs(longest, Math.max) },
+    requests: pairs(requests, add),
+    failed: pairs(failed, add),
+    longest: pairs(longest, Math.max),
   };
 }
 
@@ -71,16 +73,28 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
   const { repo, branch } = app;
   await ask('Plan', { deploy: { repo, branch, sameCommit: true } }, signal);
   const drill: Drill = {
-    ...{ app: name, sites: sites.map(urlOf), rate: RATE, failures: [] },
+    app: name,
+    sites: sites.map(urlOf),
+    rate: RATE,
+    failures: [],
     ...planDrill(app, { to: '', redeployOnly: false }, nodes),
   };
   const titles = { redeploy: 'redeploy the app', there: 'move the app', back: 'move the app back' };
   const steps = drill.phases.map(({ phase, master }) => ({
-    ...{ id: phase, node: master, title: titles[phase], afterCommit: false },
+    id: phase,
+    node: master,
+    title: titles[phase],
+    afterCommit: false,
   }));
   const message = `The drill sends ${RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
   const plan: Plan = {
-    ...{ app: name, operation: 'drill', steps, snapshots: [], target: '', from: '', expected: null },
+    app: name,
+    operation: 'drill',
+    steps,
+    snapshots: [],
+    target: '',
+    from: '',
+    expected: null,
     ...planWarnings([createWarning('drill-load', { app: name, message })]),
   };
   return { plan, drill, app, targets: targetsOf(drill, sites, nodes) };

@@ -36,9 +36,18 @@ export async function makeTryOut(calls: TryOutCalls, wanted: TryOut): Promise<st
   const { of, branch, label, until, isNew, data, wait } = wanted;
   const master = wanted.master ?? (isNew ? of.slave || of.master : '');
   const made = await calls.deploy({
-    ...{ repo: of.repo, branch, master, slave: '', trial: { of: of.name, label, until } },
-    ...{ update: false, sameCommit: false, newestImages: false, fromReplica: false },
-    ...{ wait, planOnly: false, requestId: randomUUID() },
+    repo: of.repo,
+    branch,
+    master,
+    slave: '',
+    trial: { of: of.name, label, until },
+    update: false,
+    sameCommit: false,
+    newestImages: false,
+    fromReplica: false,
+    wait,
+    planOnly: false,
+    requestId: randomUUID(),
   });
   await calls.follow(made);
   if (isNew && data && of.volumes.length > 0) await bringData(calls, of.name, made, wait);

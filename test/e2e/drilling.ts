@@ -72,7 +72,10 @@ export function expectUnnoticed(
 ): void {
   const { failures, all, phases, sites, nodes } = report;
   expect({ failures, failed: all.failed, stderr, exitCode }).toEqual({
-    ...{ failures: [], failed: 0, stderr: '', exitCode: 0 },
+    failures: [],
+    failed: 0,
+    stderr: '',
+    exitCode: 0,
   });
   expect(phases.filter(({ state }) => state !== 'done')).toEqual([]);
   expect(sites).toEqual([`http://${host}/release`, `https://${host}/release`]);

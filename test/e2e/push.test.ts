@@ -59,10 +59,15 @@ async function push(node: NodeName, release: string, ...args: string[]): Promise
   await run([...git, 'commit', '--quiet', '--message', release], { cwd: shop });
   const { exitCode, all } = await execa(process.execPath, [join(root, 'bin/covey'), 'push', ...args], {
     env: {
-      ...{ PATH: process.env.PATH, COVEY_TLS_DIR: join(folder, 'tls') },
+      PATH: process.env.PATH,
+      COVEY_TLS_DIR: join(folder, 'tls'),
       COVEY_PEERS: `${await lab.address(node)}:7700`,
     },
-    ...{ extendEnv: false, reject: false, stdin: 'ignore', cwd: shop, all: true },
+    extendEnv: false,
+    reject: false,
+    stdin: 'ignore',
+    cwd: shop,
+    all: true,
   });
   expect({ exitCode, all }).toEqual({ exitCode: 0, all: expect.stringContaining(`http://${HOST}`) });
   return all;

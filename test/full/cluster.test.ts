@@ -42,7 +42,11 @@ const addresses: Record<string, string> = {};
 function covey(args: string[], home = 'home') {
   return execa(join(program, 'bin/covey'), args, {
     env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(folder, home) },
-    ...{ extendEnv: false, reject: false, stdin: 'ignore', cwd: folder, all: true },
+    extendEnv: false,
+    reject: false,
+    stdin: 'ignore',
+    cwd: folder,
+    all: true,
   });
 }
 
@@ -120,7 +124,8 @@ describe('two fresh machines', () => {
       await machines.on(name, '/opt/covey/node/install.sh', '--start');
     }
     await until(async () => (await doors()).join() === 'warning,warning' || undefined, {
-      ...{ timeout: 60_000, describe: () => 'the cluster does not open' },
+      timeout: 60_000,
+      describe: () => 'the cluster does not open',
     });
     const visits: number[] = [];
     const closing = new AbortController();

@@ -52,7 +52,11 @@ it.each([
     const argv = ['deploy', app.http, 'master', '--master', 'node1', '--slave', 'node2'];
     const { exitCode, all } = await execa(join(prefix, 'bin/covey'), argv, {
       env: { PATH: process.env.PATH, COVEY_TLS_DIR: tls, COVEY_PEERS: `${await lab.address('node1')}:7700` },
-      ...{ extendEnv: false, reject: false, stdin: 'ignore', cwd: folder, all: true },
+      extendEnv: false,
+      reject: false,
+      stdin: 'ignore',
+      cwd: folder,
+      all: true,
     });
     expect({ exitCode, all }).toEqual({ exitCode: 0, all: expect.stringContaining('http://installed.lab') });
     await serves(release);

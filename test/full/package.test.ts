@@ -36,7 +36,8 @@ test.each([16, 18])(
   async (major) => {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, await nodeOf(major), ['apps']);
     expect({ exitCode, stdout, stderr }).toEqual({
-      ...{ exitCode: 1, stdout: '' },
+      exitCode: 1,
+      stdout: '',
       stderr: expect.stringMatching(
         /^covey needs Node 20\.12 or later, and this is [\d.]+: install a newer one$/,
       ),

@@ -22,11 +22,26 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
   const names = ['node1', 'node2', 'node3', ...numbered(more.nodes).map((at) => `node${at}`)];
   const nodeAt = (at: number) => names[at % names.length] ?? '';
   const app = (name: string, branch: string, master: string, slave: string, more: object = {}) => ({
-    ...{ name: `${name}_${branch}.${name.length}1111`, repo: `https://git.example.com/${name}.git`, branch },
-    ...{ master, slave, deployId: `deploy-${name}`, deployDate: dateOf(now - 26 * HOUR) },
-    ...{ urls: [`https://${name}.example.com`], volumes: [`${name}_data`], maintenance: false, error: '' },
-    ...{ generation: 1, balanced: [], unreplicated: [], owner: '', cpus: 0, memoryBytes: 0 },
-    ...{ quorum: [], even: false, ...more },
+    name: `${name}_${branch}.${name.length}1111`,
+    repo: `https://git.example.com/${name}.git`,
+    branch,
+    master,
+    slave,
+    deployId: `deploy-${name}`,
+    deployDate: dateOf(now - 26 * HOUR),
+    urls: [`https://${name}.example.com`],
+    volumes: [`${name}_data`],
+    maintenance: false,
+    error: '',
+    generation: 1,
+    balanced: [],
+    unreplicated: [],
+    owner: '',
+    cpus: 0,
+    memoryBytes: 0,
+    quorum: [],
+    even: false,
+    ...more,
   });
   const apps = [
     app('shop', 'main', 'node1', 'node2', {
@@ -41,12 +56,22 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     ),
   ];
   const load = (part: number) => ({
-    ...{ load: 4 * part, cpus: 4, memoryBytes: 16 * GIB, memoryAvailableBytes: 16 * GIB * (1 - part) },
-    ...{ storeBytes: 500 * GIB, storeFreeBytes: 500 * GIB * (1 - part / 2) },
+    load: 4 * part,
+    cpus: 4,
+    memoryBytes: 16 * GIB,
+    memoryAvailableBytes: 16 * GIB * (1 - part),
+    storeBytes: 500 * GIB,
+    storeFreeBytes: 500 * GIB * (1 - part / 2),
   });
   const nodes = names.map((name, at) => ({
-    ...{ name, address: `192.0.2.${at + 1}`, state: 'alive', version: '1.0.0', silent: false },
-    ...{ masters: apps.filter(({ master }) => master === name).length, slaves: 1, servicesOf: 0 },
+    name,
+    address: `192.0.2.${at + 1}`,
+    state: 'alive',
+    version: '1.0.0',
+    silent: false,
+    masters: apps.filter(({ master }) => master === name).length,
+    slaves: 1,
+    servicesOf: 0,
     load: load(0.2 + (at % 3) / 4),
   }));
   const containers = (of: string) =>
@@ -54,8 +79,14 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
       .filter(({ master }) => master === of)
       .flatMap(({ name }) =>
         ['web', 'db'].map((service) => ({
-          ...{ app: name, service, name: `${name}-${service}-1`, state: 'running', restarts: 0 },
-          ...{ health: service === 'web' ? 'healthy' : '', down: false, oneOff: false },
+          app: name,
+          service,
+          name: `${name}-${service}-1`,
+          state: 'running',
+          restarts: 0,
+          health: service === 'web' ? 'healthy' : '',
+          down: false,
+          oneOff: false,
         })),
       );
   const wave = (height: number, shift = 0) =>
@@ -64,33 +95,34 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     );
   const history = apps.flatMap(({ name, master }, at) =>
     ['deploy', 'snapshot', 'move'].map((operation, step) => ({
-      ...{ app: name, operation, id: `${name}-${step}`, by: at % 2 ? 'alice' : 'bob', coordinator: 'node1' },
-      ...{
-        begun: now - (at * 9 + step * 3 + 1) * HOUR,
-        ended: now - (at * 9 + step * 3 + 1) * HOUR + 42_000,
-      },
+      app: name,
+      operation,
+      id: `${name}-${step}`,
+      by: at % 2 ? 'alice' : 'bob',
+      coordinator: 'node1',
+
+      begun: now - (at * 9 + step * 3 + 1) * HOUR,
+      ended: now - (at * 9 + step * 3 + 1) * HOUR + 42_000,
       outcome: at === 3 && step === 0 ? 'failed' : 'done',
       errorMessage: at === 3 && step === 0 ? 'The healthcheck of web fails since 60 s' : '',
-      ...{
-        fromMaster: operation === 'move' ? 'node3' : master,
-        toMaster: master,
-        commit: `c0ffee${at}${step}00000`,
-      },
+
+      fromMaster: operation === 'move' ? 'node3' : master,
+      toMaster: master,
+      commit: `c0ffee${at}${step}00000`,
     })),
   );
   const release = (name: string, at: number) => ({
-    ...{
-      deployId: `${name}-r${at}`,
-      deployedAt: now - (26 + at * 50) * HOUR,
-      commit: `c0ffee${at}1234567890`,
-    },
-    ...{
-      master: 'node1',
-      endedAt: at === 0 ? 0 : now - (26 + (at - 1) * 50) * HOUR,
-      snapshots: [],
-      missing: [],
-    },
-    ...{ hasImages: true, imagesFrom: '', movedTo: '' },
+    deployId: `${name}-r${at}`,
+    deployedAt: now - (26 + at * 50) * HOUR,
+    commit: `c0ffee${at}1234567890`,
+
+    master: 'node1',
+    endedAt: at === 0 ? 0 : now - (26 + (at - 1) * 50) * HOUR,
+    snapshots: [],
+    missing: [],
+    hasImages: true,
+    imagesFrom: '',
+    movedTo: '',
   });
   const told: Record<string, (request: Record<string, string>) => object> = {
     WhoAmI: () => ({ name: 'alice', role: 'admin', limits: null }),
@@ -98,11 +130,17 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     Nodes: () => ({ nodes }),
     Status: () => ({
       nodes: nodes.map(({ name }) => ({
-        ...{ name, reachable: true, containers: containers(name), quarantines: [], findings: [] },
+        name,
+        reachable: true,
+        containers: containers(name),
+        quarantines: [],
+        findings: [],
         volumes: apps
           .filter(({ master }) => master === name)
           .map((each) => ({
-            ...{ volume: each.volumes[0], app: each.name, replicatedTo: each.slave },
+            volume: each.volumes[0],
+            app: each.name,
+            replicatedTo: each.slave,
             replicatedAt: now - 5 * MINUTE,
           })),
       })),
@@ -114,13 +152,11 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     Loads: () => ({
       since: Math.floor(now / 600_000) * 600_000,
       nodes: nodes.map(({ name }, at) => ({
-        ...{
-          name,
-          cpu: wave(30, at * 20),
-          memory: wave(20, at * 9),
-          store: wave(15, 60),
-          networkKb: wave(900, at * 7),
-        },
+        name,
+        cpu: wave(30, at * 20),
+        memory: wave(20, at * 9),
+        store: wave(15, 60),
+        networkKb: wave(900, at * 7),
       })),
     }),
     Traffic: ({ app: name }) => ({
@@ -132,7 +168,10 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
         slowMs: wave(120, 30),
       })),
       services: ['db', 'web'].map((service, at) => ({
-        ...{ node: 'node1', service, at: Date.now(), cpuMs: (Date.now() - now) * (0.05 + at / 5) },
+        node: 'node1',
+        service,
+        at: Date.now(),
+        cpuMs: (Date.now() - now) * (0.05 + at / 5),
         memoryBytes: (180 + at * 300) * 1024 ** 2,
       })),
       problems: [],
@@ -147,12 +186,19 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
       const found = apps.find((each) => each.name === name);
       if (!found) throw new Error('no such app');
       return {
-        ...{ app: found, problems: [], releasesKnown: true, lock: null },
+        app: found,
+        problems: [],
+        releasesKnown: true,
+        lock: null,
         containers: containers(found.master)
           .filter((each) => each.app === name)
           .map((each) => ({ ...each, node: found.master })),
         volumes: found.volumes.map((volume) => ({
-          ...{ volume, slave: found.slave, lagMs: 5 * MINUTE, lastSnapshotAt: now - 5 * MINUTE, error: '' },
+          volume,
+          slave: found.slave,
+          lagMs: 5 * MINUTE,
+          lastSnapshotAt: now - 5 * MINUTE,
+          error: '',
         })),
         releases: [2, 1, 0].map((at) => release(found.name, at)),
       };
@@ -164,8 +210,11 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     Snapshots: ({ app: name }) => ({
       problems: [],
       snapshots: [30, 20, 10, 1].map((hours) => ({
-        ...{ node: apps.find((each) => each.name === name)?.master, volume: 'shop_data', kind: 'plain' },
-        ...{ name: `shop_data@${hours}`, at: now - hours * HOUR },
+        node: apps.find((each) => each.name === name)?.master,
+        volume: 'shop_data',
+        kind: 'plain',
+        name: `shop_data@${hours}`,
+        at: now - hours * HOUR,
       })),
     }),
     Plan: (request) => ({ plan: planOf(request), warnings: [] }),
@@ -180,12 +229,10 @@ function planOf(request: Record<string, unknown>) {
   const [[operation, about] = ['deploy', {}]] = Object.entries(request);
   const steps = ['fetch', 'build', 'let requests wait', 'stop', 'start', 'write the record'];
   return {
-    ...{
-      operation,
-      app: String((about as { app?: string }).app ?? 'shop_main.41111'),
-      warnings: [],
-      from: '',
-    },
+    operation,
+    app: String((about as { app?: string }).app ?? 'shop_main.41111'),
+    warnings: [],
+    from: '',
     steps: steps.map((title, at) => ({ id: `${at}`, node: at < 2 ? 'node2' : 'node1', title })),
   };
 }

@@ -30,7 +30,10 @@ export function memoryOf({ nodes = [], members, records = {}, ...rest }: Remembe
     members: [],
   };
   const alive = nodes.map(({ name = '' }) => ({
-    ...{ name, address: '10.0.0.1', state: 'alive' as const, server: true },
+    name,
+    address: '10.0.0.1',
+    state: 'alive' as const,
+    server: true,
   }));
   return {
     nodes: () => nodes,

@@ -28,7 +28,10 @@ export function startSchedule(
   const lock = (...apps: string[]) =>
     locks.put(
       ['shop', 'blog'].map((app) => ({
-        ...{ key: `lock/app/${app}`, value: '{}', modifyIndex: 1, createIndex: 1 },
+        key: `lock/app/${app}`,
+        value: '{}',
+        modifyIndex: 1,
+        createIndex: 1,
         ...(apps.includes(app) && { session: 's' }),
       })),
     );

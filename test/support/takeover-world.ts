@@ -83,7 +83,12 @@ export async function simulateTakeover(
     };
     const kv = consul.from(() => isOver() || isCut(MASTER)());
     const life: Keeper = createKeeper({
-      ...{ node: MASTER, kv, file, boot: `${boot}`, time, logger: silent },
+      node: MASTER,
+      kv,
+      file,
+      boot: `${boot}`,
+      time,
+      logger: silent,
       stop: async (apps, { graceSeconds }) => {
         if (isOver() || !apps.includes(APP) || !running.has(MASTER)) return { ran: [], failed: [] };
         await time.sleep(between(50, graceSeconds * 1000 + 300), never);
@@ -152,7 +157,11 @@ export async function simulateTakeover(
     if (answers && (signs.of(MASTER)?.silentFor ?? 0) > SILENT_AFTER) signs.alive(MASTER, time.now());
     const seen = signs.of(MASTER);
     const decision = decide({
-      ...{ master: MASTER, after: 10_000, maxAge: 1, consulAnswers: true, unfinishedOn: undefined },
+      master: MASTER,
+      after: 10_000,
+      maxAge: 1,
+      consulAnswers: true,
+      unfinishedOn: undefined,
       state: isAlive ? 'alive' : 'failed',
       reachedBy: isReached ? ['node3'] : [],
       lease: seen && { ...seen, covers: seen.lease.apps.includes(APP), guarded: seen.lease.guarded },

@@ -8,8 +8,11 @@ import { memoryOf } from './memory.ts';
 import { plainKv } from './plain-kv.ts';
 
 const record = (name: string, owner: string | undefined, more: object = {}) => ({
-  ...{ repo_url: `https://git.example.com/${owner ?? 'staff'}/${name}`, branch: 'master', owner },
-  ...{ master: 'n1', slave: 'n2' },
+  repo_url: `https://git.example.com/${owner ?? 'staff'}/${name}`,
+  branch: 'master',
+  owner,
+  master: 'n1',
+  slave: 'n2',
   ...more,
 });
 
@@ -79,7 +82,10 @@ export function guarded(
     }),
   );
   const members = ['n1', 'n2'].map((name, index) => ({
-    ...{ name, address: `10.9.8.${index + 1}`, state: 'alive' as const, server: true },
+    name,
+    address: `10.9.8.${index + 1}`,
+    state: 'alive' as const,
+    server: true,
   }));
   const others = Array.from({ length: more }, (_, at) => [
     `more${at}_m.aaaaa`,

@@ -17,8 +17,10 @@ test.each([
 });
 
 it('a page of the manual leads to no tests but those that always run', () => {
-  const always = ['test/unit/sizes.test.ts', 'test/unit/docs/'];
+  const always = ['test/unit/docs/'];
   expect(Object.fromEntries(testsOf(['docs/reference/consul.md']))).toEqual({
-    ...{ unit: always, integration: [], proxies: [] },
+    unit: always,
+    integration: [],
+    proxies: [],
   });
 });

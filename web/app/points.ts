@@ -38,7 +38,9 @@ export function pointsOf(told: {
   operations: readonly PastOperation[];
 }): Point[] {
   const releases = told.releases.map((release): Point & { operation?: PastOperation } => ({
-    ...{ kind: 'release', at: release.deployedAt, release },
+    kind: 'release',
+    at: release.deployedAt,
+    release,
   }));
   const moments = momentsOf(told.snapshots, told.master);
   const operations = told.operations.filter((operation) => {

@@ -98,12 +98,16 @@ function useColumns({
     const groups =
       grouping === 'node'
         ? nodes.map((node) => ({
-            ...{ key: node.name, node, own: byMaster.get(node.name) ?? [] },
+            key: node.name,
+            node,
+            own: byMaster.get(node.name) ?? [],
             replicas: bySlave.get(node.name) ?? [],
             isShown: byMaster.has(node.name) || isNamed(node.name),
           }))
         : (grouping === 'owner' ? byOwner(shown) : byState(shown, facts)).map((group) => ({
-            ...{ key: group.key, group, isShown: true },
+            key: group.key,
+            group,
+            isShown: true,
           }));
     const most = Math.max(5, Math.floor(MOST / groups.filter(({ isShown }) => isShown).length));
     const about: About = {

@@ -38,7 +38,9 @@ export function Day({ node }: { node: string }) {
   }, [node]);
   if (its && !its.load) return <p class="soft">{t('No data for this node yet.')}</p>;
   const curve = (title: string, numbers: readonly number[]) => ({
-    ...{ title, numbers, top: 100 },
+    title,
+    numbers,
+    top: 100,
     say: (value: number) => `${value} %`,
   });
   return (

@@ -66,7 +66,9 @@ export function declaredFollow(
   const { not_between: hours, zone, report, trials } = follow;
   return {
     ...(before ?? { since: new Date().toISOString(), asked: Date.now(), passed: [], requests: [] }),
-    ...{ by: who.name, role, declared: true },
+    by: who.name,
+    role,
+    declared: true,
     hours: hours === '' ? undefined : parseHours(hours, zone),
     report: report || undefined,
     // A try-out has the compose file of the app, and no try-outs of its own.

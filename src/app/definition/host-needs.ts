@@ -58,7 +58,8 @@ export function hostNeedsOf(config: ComposeConfig, project: string, given: strin
     networks: networks
       .filter(({ external, driver }) => !external && (driver ?? 'bridge') === 'bridge')
       .map(({ name, services, ipam, enable_ipv6: ipv6 }) => ({
-        ...{ name, services },
+        name,
+        services,
         ...(ipam?.config?.length ? { subnets: ipam.config } : {}),
         ...(ipv6 ? { ipv6 } : {}),
       })),

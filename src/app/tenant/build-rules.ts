@@ -84,7 +84,11 @@ const rules = map({
   provenance: oneOf(['true', 'false', 'mode=min', 'mode=max']),
   // It could name an image that looks at what is built.
   sbom: oneOf(['true', 'false']),
-  ...{ shm_size: any, target: any, labels, ulimits, extra_hosts: hosts },
+  shm_size: any,
+  target: any,
+  labels,
+  ulimits,
+  extra_hosts: hosts,
   args: (value, path) =>
     Object.keys(value ?? {})
       .filter((name) => name.startsWith('BUILDKIT_'))

@@ -51,7 +51,11 @@ const network: Rule = (value, path, about) => {
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
   const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
   return map({
-    ...{ attachable: any, enable_ipv4: any, enable_ipv6: any, internal: any, labels },
+    attachable: any,
+    enable_ipv4: any,
+    enable_ipv6: any,
+    internal: any,
+    labels,
     name: external ? any : ownName(OWN),
     external: never(instead, `network ${shown(name ?? path.at(-1))} does not belong to this app`),
     driver: oneOf(['bridge', 'default']),
@@ -89,12 +93,18 @@ const volume: Rule = (value, path, about) => {
 const IN_REPOSITORY = never('Use `file` with a file in the repository.');
 
 const file = {
-  ...{ name: any, content: any, labels, file: insideRule },
+  name: any,
+  content: any,
+  labels,
+  file: insideRule,
   ...alike('driver driver_opts environment external template_driver', IN_REPOSITORY),
 };
 
 const topRules: Rules = {
-  ...{ name: any, services, networks: each(network), volumes: each(volume) },
+  name: any,
+  services,
+  networks: each(network),
+  volumes: each(volume),
   configs: each(map(file)),
   // Those that are external are kept for each app by itself.
   secrets: each(map({ ...file, external: any })),

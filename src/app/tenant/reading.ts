@@ -183,7 +183,9 @@ function filesOfService({ value: service }: Pair): Named[] {
 }
 
 const named = (key: string, { line, text }: { line: number; text: string }): Named => ({
-  ...{ key, line, path: text },
+  key,
+  line,
+  path: text,
   kind: 'text',
 });
 
@@ -231,7 +233,8 @@ async function refusedVariables(checkout: Checkout): Promise<Refusal[]> {
   return [...text.matchAll(TAKEN)]
     .filter(([name]) => !HARMLESS.includes(name))
     .map(({ 0: name, index }) => ({
-      ...{ file, line: text.slice(0, index).split('\n').length },
+      file,
+      line: text.slice(0, index).split('\n').length,
       what: `\`${name}\` would configure Docker Compose itself`,
       instead:
         name === 'COMPOSE_FILE'

@@ -191,8 +191,14 @@ const aboveZero: Rule = text((value) =>
 const amounts = { cpus: aboveZero, memory: aboveZero, pids: bounded(MOST_PIDS) };
 
 const deploy = map({
-  ...{ mode: oneOf(['replicated']), replicas: any, endpoint_mode: any, labels, placement: any },
-  ...{ restart_policy: any, update_config: any, rollback_config: any },
+  mode: oneOf(['replicated']),
+  replicas: any,
+  endpoint_mode: any,
+  labels,
+  placement: any,
+  restart_policy: any,
+  update_config: any,
+  rollback_config: any,
   resources: map({
     limits: map({ ...amounts, devices: never(RIGHTS) }),
     reservations: map({ cpus: any, memory: any, devices: never(RIGHTS), generic_resources: never(RIGHTS) }),
@@ -209,11 +215,22 @@ const file = each(map(alike('source target uid gid mode', any)));
 /** What a service may say. What is not here no tenant has, whichever compose brings it. */
 export const serviceRules = {
   ...alike('attach cap_drop command depends_on develop entrypoint', any),
-  ...{ environment, expose: any, healthcheck: any, init: any, platform: any, profiles: any },
+  environment,
+  expose: any,
+  healthcheck: any,
+  init: any,
+  platform: any,
+  profiles: any,
   ...alike('read_only restart scale stdin_open tty user working_dir', any),
-  ...{ stop_grace_period: any, stop_signal: any, mem_reservation: any, configs: file, secrets: file },
+  stop_grace_period: any,
+  stop_signal: any,
+  mem_reservation: any,
+  configs: file,
+  secrets: file,
   // Compose has read them when it prints a service: see `readSources`.
-  ...{ env_file: any, label_file: any, extends: any },
+  env_file: any,
+  label_file: any,
+  extends: any,
   image: imageRule,
   container_name: never('Remove it. Services reach each other by their service names.'),
   hostname: aliasRule,

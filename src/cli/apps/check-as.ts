@@ -48,7 +48,9 @@ function role(text: string): 'tenant' {
 
 export function limitsOf({ domain, submodules, ports, cpus, memory }: AsOptions): Limits {
   return {
-    ...{ domains: domain ?? ['*'], repositories: submodules ?? ['**'], nodes: [] },
+    domains: domain ?? ['*'],
+    repositories: submodules ?? ['**'],
+    nodes: [],
     ports: ports ?? [1, 65_535],
     ...(cpus !== undefined && { cpus }),
     ...(memory !== undefined && { memory }),

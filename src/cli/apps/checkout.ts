@@ -79,7 +79,9 @@ export async function checkoutAt(
   const pattern = '^ *(export +)?COMPOSE_FILE *=';
   const setting = await git(['grep', '--quiet', '-E', pattern, commit, '--', '.env'], [0, 1], top);
   return {
-    ...{ name, branch, commit },
+    name,
+    branch,
+    commit,
     uncommitted: (status?.stdout ?? '').split('\0').flatMap((line) => line.slice(3) || []),
     ignored: branch === there ? await ignoredComposeInputs(top, signal) : [],
     top,
@@ -92,7 +94,10 @@ export async function checkoutAt(
       (await git(['merge-base', '--is-ancestor', earlier, commit], [0, 1, 128])).exitCode === 0,
     pack: (known) =>
       outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'], {
-        ...{ cwd: top, env, signal, label: 'git pack-objects' },
+        cwd: top,
+        env,
+        signal,
+        label: 'git pack-objects',
         input: `${commit}\n${known === '' ? '' : `^${known}\n`}`,
       }),
     keepName: async () => {

@@ -59,8 +59,14 @@ export function preview(): Command {
         if ((options.master ?? before?.master ?? (app.slave || app.master)) === app.master)
           await warnOfSharedNode(app, session);
         const wanted = {
-          ...{ of: app, branch, label: options.name ?? '', until: time === 0 ? 0 : Date.now() + time },
-          ...{ master: options.master, isNew: !before, data: options.data, wait: options.wait ?? false },
+          of: app,
+          branch,
+          label: options.name ?? '',
+          until: time === 0 ? 0 : Date.now() + time,
+          master: options.master,
+          isNew: !before,
+          data: options.data,
+          wait: options.wait ?? false,
         };
         const { connection, signal } = session;
         const made = await makeTryOut(

@@ -56,8 +56,13 @@ export async function setUp(
   const argv = ['sh', '-s', '--', ...alive];
   const facts = parseFacts(target, await machine.run(argv, { what: 'The inspection script', signal, input }));
   const judgement = judge(facts, {
-    ...{ name: options.name, address: options.address, storeSize, nodes },
-    ...{ authority: known?.digest, asked, answered: seconds() },
+    name: options.name,
+    address: options.address,
+    storeSize,
+    nodes,
+    authority: known?.digest,
+    asked,
+    answered: seconds(),
   });
   const node = { name: judgement.name, address: judgement.address };
   const addresses = verb === 'add' ? nodes.map(({ address }) => address) : peers.map(hostOf);
@@ -84,9 +89,17 @@ export async function setUp(
   const isNear = verb === 'add' && reached === node.address;
   const present = isNear ? others.map((address) => `${address}:${defaultPort}`) : peers;
   const steps = stepsOf({
-    ...{ cluster, machine, facts, node, reached, others, files, signal },
+    cluster,
+    machine,
+    facts,
+    node,
+    reached,
+    others,
+    files,
+    signal,
     peers: [...new Set([...present, `${reached}:${defaultPort}`])],
-    ...{ upgrades: verb === 'upgrade', storeSize: options.storeSize },
+    upgrades: verb === 'upgrade',
+    storeSize: options.storeSize,
   });
   if (options.dryRun) {
     if (problems.length > 0) process.exitCode = hasProblems;

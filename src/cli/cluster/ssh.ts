@@ -55,7 +55,11 @@ export function machineAt(target: string): Machine {
       };
       const command = argv.map(quoted).join(' ');
       const { exitCode, stdout, stderr } = await run('ssh', [...options, target, command], {
-        ...{ env: loadWholeEnvironment(), signal, input, timeoutMs: LONGEST, label: `ssh ${target}` },
+        env: loadWholeEnvironment(),
+        signal,
+        input,
+        timeoutMs: LONGEST,
+        label: `ssh ${target}`,
         accept: Array.from({ length: 256 }, (_, status) => status),
         ...(onLine && { onLine: listen }),
       });

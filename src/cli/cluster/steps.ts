@@ -86,11 +86,9 @@ export function stepsOf({
         ];
         const how = upgrades ? ['--same'] : options;
         await machine.run(['sh', `${FOLDER}/node/join.sh`, ...how, '--start'], {
-          ...{
-            what: '`node/install.sh`',
-            signal,
-            input: upgrades ? '' : await authority.bundle({ ...node, reached }, others),
-          },
+          what: '`node/install.sh`',
+          signal,
+          input: upgrades ? '' : await authority.bundle({ ...node, reached }, others),
           onLine: (line) => {
             const [, said] = /^install: (.*)$/.exec(line) ?? [];
             if (said !== undefined) tell(said);

@@ -79,7 +79,9 @@ export function drill(): Command {
         const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
         const { to = '', redeployOnly = false } = options;
         const planned: Drill = {
-          ...{ app: app.name, sites: sites.map(urlOf), rate: options.rate ?? 50 },
+          app: app.name,
+          sites: sites.map(urlOf),
+          rate: options.rate ?? 50,
           ...planDrill(app, { to, redeployOnly }, nodes),
           failures: [],
         };

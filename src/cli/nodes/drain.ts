@@ -121,7 +121,12 @@ async function moveOne(move: Move, drained: Drained, options: Options, session: 
   try {
     if (await isThere(move, drained.node, session)) {
       const request = {
-        ...{ repo, branch, master: to.master, slave: to.slave, wait, sameCommit },
+        repo,
+        branch,
+        master: to.master,
+        slave: to.slave,
+        wait,
+        sameCommit,
         requestId: randomUUID(),
       };
       await operate(session, clusterMethods.Deploy, request);

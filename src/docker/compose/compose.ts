@@ -320,7 +320,9 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       const bounds = { ...options, onLine: hear, timeoutMs: 120 * MINUTE };
       if (tenant !== undefined) {
         const wanted = built.map(({ name: service }) => ({
-          ...{ project, service, cgroup },
+          project,
+          service,
+          cgroup,
           name: alias?.(service) ?? builtName(project, service),
         }));
         const about = { ...bounds, cwd: dir, env: { ...env, ...loginOf(settings, tenant) } };

@@ -149,7 +149,8 @@ export function copyOf(read: unknown, places: Places, dockerVersion: string): Co
       services: Object.fromEntries(entries),
       networks: {
         default: {
-          ...{ name: COPY, internal: true },
+          name: COPY,
+          internal: true,
           driver_opts: { 'com.docker.network.bridge.name': BRIDGE },
           ...(hasDefaultRoute && { ipam: { config: [ADDRESSES] } }),
         },

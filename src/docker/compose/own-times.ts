@@ -45,7 +45,9 @@ const healthchecks = z.looseObject({
     z.looseObject({
       healthcheck: z
         .looseObject({
-          ...{ interval: duration, timeout: duration, start_period: duration },
+          interval: duration,
+          timeout: duration,
+          start_period: duration,
           retries: z.number().nullish(),
           disable: z.boolean().nullish(),
         })

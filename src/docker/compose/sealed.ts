@@ -143,7 +143,9 @@ export function sealed(
     ...rest,
     services: withOwnNames(Object.fromEntries(after), `${rest.name}`, off),
     [SOURCE]: {
-      ...{ images: before, logging: unbounded, empty: emptyJoins(services) },
+      images: before,
+      logging: unbounded,
+      empty: emptyJoins(services),
       ...(members && { members: members.services }),
       ...(own && { tenant: own.before }),
       ...(isTrial && { trial: true }),

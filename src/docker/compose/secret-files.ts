@@ -97,7 +97,10 @@ export function withSecretFiles(read: unknown, { folder, project }: { folder: st
       const isOptional = Boolean(each.profiles?.length) && (files.get(made.path)?.optional ?? true);
       files.set(made.path, { ...made, optional: isOptional });
       return {
-        ...{ type: 'bind', source: made.path, target: targetOf(one), read_only: true },
+        type: 'bind',
+        source: made.path,
+        target: targetOf(one),
+        read_only: true,
         bind: { create_host_path: false },
       };
     });

@@ -176,7 +176,8 @@ type Environment = Readonly<Record<string, string>>;
 
 const packOf = (commit: string, has: string, where: { cwd: string; env: Environment; signal: AbortSignal }) =>
   outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'], {
-    ...{ ...where, label: 'git pack-objects' },
+    ...where,
+    label: 'git pack-objects',
     input: `${commit}\n${has === '' ? '' : `^${has}\n`}`,
   });
 

@@ -74,13 +74,18 @@ export async function fetchTree(
           ...options,
           cwd: into,
           env: {
-            ...{ ...options.env, GIT_DIR: scratch, GIT_WORK_TREE: into, GIT_OBJECT_DIRECTORY: objects },
+            ...options.env,
+            GIT_DIR: scratch,
+            GIT_WORK_TREE: into,
+            GIT_OBJECT_DIRECTORY: objects,
             // Of a submodule the same would read whatever its repository names on this node.
             ...(copy !== undefined && { GIT_ALLOW_PROTOCOL: 'file' }),
           },
           config: {
             ...(copy !== undefined && { [`url.${pathToFileURL(copy).href}.insteadOf`]: url }),
-            ...{ 'remote.origin.url': url, 'checkout.workers': '0', ...withoutLfs },
+            'remote.origin.url': url,
+            'checkout.workers': '0',
+            ...withoutLfs,
             // An address that is allowed could lead to one that is not.
             ...(allows && source.branch === undefined && { 'http.followRedirects': 'false' }),
             ...options.config,

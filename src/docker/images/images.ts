@@ -64,7 +64,9 @@ export function imageCalls(docker: Docker, call: Call): Images {
       const found = await call(`inspect image ${name}`, options, inspect);
       const { Id, RootFS, Architecture, RepoDigests } = found;
       return {
-        ...{ id: Id, layers: RootFS.Layers ?? [], architecture: Architecture },
+        id: Id,
+        layers: RootFS.Layers ?? [],
+        architecture: Architecture,
         digests: RepoDigests ?? [],
       };
     } catch (thrown) {

@@ -13,8 +13,12 @@ export function seenApp(app: ViewedApp): SeenApp {
     return { ...of, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
   const { owner, repo_url: repo, master, slave, volumes } = app.record;
   return {
-    ...{ ...of, owner: owner ?? undefined, repo: normaliseRepo(repo) },
-    ...{ master, slave: slave ?? undefined, volumes },
+    ...of,
+    owner: owner ?? undefined,
+    repo: normaliseRepo(repo),
+    master,
+    slave: slave ?? undefined,
+    volumes,
   };
 }
 

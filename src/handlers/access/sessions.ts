@@ -47,7 +47,11 @@ export function createSessions({
       const { id, text, hash } = makeToken(authority());
       const until = new Date(now + milliseconds).toISOString();
       const value: TokenRecord = {
-        ...{ user: name, hash, by, since: new Date(now).toISOString(), until },
+        user: name,
+        hash,
+        by,
+        since: new Date(now).toISOString(),
+        until,
         note: role === undefined ? 'signed in' : `signed in as ${role}`,
         session: { ...(role && { role }) },
       };

@@ -41,7 +41,11 @@ export function addToken({
     const { id, text, hash } = makeToken(pem);
     const now = Date.now();
     const value: TokenRecord = {
-      ...{ user, hash, note, by: caller.name, since: new Date(now).toISOString() },
+      user,
+      hash,
+      note,
+      by: caller.name,
+      since: new Date(now).toISOString(),
       ...(seconds > 0 && { until: new Date(now + seconds * 1_000).toISOString() }),
     };
     const written = await kv.transaction(

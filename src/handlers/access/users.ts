@@ -40,9 +40,12 @@ export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['W
   return async (_, { caller }) => {
     const { name, role, user = name, tokenId: token = '', tenant } = caller;
     return {
-      ...{ name: user, role, token },
+      name: user,
+      role,
+      token,
       ...(tenant && {
-        ...{ limits: toldLimits(tenant.limits), apps: appsOf(memory, tenant.name) },
+        limits: toldLimits(tenant.limits),
+        apps: appsOf(memory, tenant.name),
         use: usesIn(memory)(tenant.name),
       }),
     };
@@ -75,7 +78,12 @@ function told(user: ReadUser): UserMessage {
   if ('error' in user) return { name, generation, error: user.error };
   const { role, limits, blocked, by, since } = user.value;
   return {
-    ...{ name, generation, role, blocked, by, since: unixTime(since) },
+    name,
+    generation,
+    role,
+    blocked,
+    by,
+    since: unixTime(since),
     limits: limits ? toldLimits(limits) : null,
   };
 }
@@ -84,8 +92,17 @@ function toldLimits({ repositories, domains, nodes, ports, ...amounts }: Limits)
   const { apps = 0, cpus = 0, memory = 0, disk = 0, images = 0, runtime = '' } = amounts;
   const [firstPort, lastPort] = ports ?? [0, 0];
   return {
-    ...{ repositories, domains, nodes, apps, cpus, runtime },
-    ...{ memoryBytes: memory, diskBytes: disk, imageBytes: images, firstPort, lastPort },
+    repositories,
+    domains,
+    nodes,
+    apps,
+    cpus,
+    runtime,
+    memoryBytes: memory,
+    diskBytes: disk,
+    imageBytes: images,
+    firstPort,
+    lastPort,
   };
 }
 
@@ -191,9 +208,14 @@ function readLimits(given: GivenLimits | null): Limits {
   const { firstPort = 0, lastPort = 0, repositories = [], domains = [], nodes = [] } = given ?? {};
   const limit = (amount: number) => (amount === 0 ? undefined : amount);
   const read = limitsSchema.safeParse({
-    ...{ repositories, domains: domains.map((domain) => domain.toLowerCase()), nodes },
-    ...{ apps: limit(apps), cpus: limit(cpus), memory: limit(memoryBytes) },
-    ...{ disk: limit(diskBytes), images: limit(imageBytes) },
+    repositories,
+    domains: domains.map((domain) => domain.toLowerCase()),
+    nodes,
+    apps: limit(apps),
+    cpus: limit(cpus),
+    memory: limit(memoryBytes),
+    disk: limit(diskBytes),
+    images: limit(imageBytes),
     ports: firstPort === 0 && lastPort === 0 ? undefined : [firstPort, lastPort],
     runtime: given?.runtime || undefined,
   });
@@ -215,7 +237,10 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
       // His apps go on, and as they ran: by gVisor, say.
       const { runtime } = ('value' in found && found.value.limits) || {};
       const value: User = {
-        ...{ role: 'viewer', blocked: true, removed: true, by: caller.name },
+        role: 'viewer',
+        blocked: true,
+        removed: true,
+        by: caller.name,
         ...(runtime && { limits: limitsSchema.parse({ runtime }) }),
         since: new Date().toISOString(),
       };

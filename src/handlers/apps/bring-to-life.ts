@@ -188,7 +188,9 @@ async function prepare(deps: Deps, operation: Operation, prepared: Prepared) {
   const judgedBefore = owner ? ranOf(owner, existing, releases) : [];
   const bounds = owner && { repositories: owner.limits.repositories, ran: judgedBefore };
   const { commit } = await obtain({
-    ...{ operation, nodes: deps.nodes, master },
+    operation,
+    nodes: deps.nodes,
+    master,
     others: askedInOrder(deps.node, existing, slave, live),
     fetch: { ...fetch, ran, ...(bounds && { bounds }) },
     orRan: data.from === 'replicas',
@@ -249,7 +251,8 @@ async function prepare(deps: Deps, operation: Operation, prepared: Prepared) {
   const kept = [...volumes, ...(old?.volumes ?? [])];
   const isMoving = oldSurvey !== undefined && operation.dryRun;
   const survey = await lookAt(master, {
-    ...{ ...about, states: isMoving },
+    ...about,
+    states: isMoving,
     names: { ...names, volumes: [...new Set([...names.volumes, ...kept])] },
     host: release.host && { ...release.host, external: external ?? [] },
   });

@@ -55,7 +55,10 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
       await operate(deps, about, async (operation) => {
         if (isUpdate && (await isNewest(deps, operation))) return;
         await bringToLife(deps, operation, async ({ records: now, existing, live: alive }) => ({
-          ...{ identity, update, images: null, newest },
+          identity,
+          update,
+          images: null,
+          newest,
           ...(await wantFor(existing, alive)),
           trial: request.trial
             ? trialFor(request.trial, { records: now, identity, existing, tenant: call.caller.tenant })

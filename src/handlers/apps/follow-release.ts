@@ -56,8 +56,13 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
       );
     if (!isAlone) await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
     await step('clean up the previous release', {
-      ...{ kind: 'clear', ...here, name: app },
-      ...{ everything: false, volumes: [], leftTo: '', past },
+      kind: 'clear',
+      ...here,
+      name: app,
+      everything: false,
+      volumes: [],
+      leftTo: '',
+      past,
     });
     await step('route requests to this node again', { ...balance, in: true });
     await letGo(step, wanted, keep);
@@ -133,7 +138,10 @@ async function wantedHere({ node, kv, logger, deployRoot }: Deps, app: string, s
   const warn = (warning: Problem) => logger.warn({ app }, problemText(warning));
   const releases = await releasesOrNew(kv, app, { signal, warn });
   return {
-    ...{ app, index, record, needs },
+    app,
+    index,
+    record,
+    needs,
     here: { folder: deployFolder(deployRoot, app, record), project: projectOf(app) },
     /** Undefined: nothing is known of them. */
     images: releases.find((each) => each.record.deploy_id === record.deploy_id)?.images,
@@ -159,8 +167,14 @@ async function obtain(
   await step(`fetch the release from ${master}`, fetch);
   const sourceArchitecture = await masterArchitecture(deps, wanted, signal);
   const made = await step(titleOfTaking({ record, insecure: deps.insecure }), {
-    ...{ kind: 'build', ...here, images: {}, giver: master, ...which, ...sealOf(record) },
-    ...{ reuse: { ...images?.ids }, ids: { ...images?.services } },
+    kind: 'build',
+    ...here,
+    images: {},
+    giver: master,
+    ...which,
+    ...sealOf(record),
+    reuse: { ...images?.ids },
+    ids: { ...images?.services },
     ...(sourceArchitecture && { sourceArchitecture }),
   });
   return Object.values(buildResult.safeParse(made).data?.services ?? {});

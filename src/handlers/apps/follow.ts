@@ -83,7 +83,10 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
     const next = await changeFollow(kv, app, signal, (before) => ({
       ...(before ?? { passed: [], requests: [] }),
       declared: undefined,
-      ...{ by, role, since: new Date().toISOString(), asked: later(before) },
+      by,
+      role,
+      since: new Date().toISOString(),
+      asked: later(before),
       ...(hours !== undefined && { hours: hours ?? undefined }),
       ...(report !== undefined && { report: report ?? undefined, reportError: undefined }),
       ...(trials !== undefined && { trials: trials ?? undefined }),
@@ -109,7 +112,8 @@ function overriddenWarning(app: string, hasWebhook: boolean): Problem {
 
 const saidOf = ({ hours, report = '', trials = '' }: Follow) => ({
   notBetween: hours ? formatHours(hours) : '',
-  ...{ report, trials },
+  report,
+  trials,
 });
 
 /** Null: none any more; undefined: as before. */

@@ -60,7 +60,11 @@ export async function lookAtFurther(about: {
     try {
       const services = servicesOn(node, record);
       found[node] = await lookAt(node, {
-        ...{ operation, name, volumes, answers: true, first },
+        operation,
+        name,
+        volumes,
+        answers: true,
+        first,
         host: host && services.length > 0 ? needsFor(services, host) : undefined,
       });
     } catch (thrown) {

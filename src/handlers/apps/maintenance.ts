@@ -34,7 +34,9 @@ export function maintenance({
     await noteOperation({ kv, logger, app }, (history) =>
       withOperation(history, {
         ...ended,
-        ...{ operation: maintenanceOperation(on), outcome: 'done', pending: false },
+        operation: maintenanceOperation(on),
+        outcome: 'done',
+        pending: false,
       }),
     );
     return {};

@@ -159,7 +159,8 @@ function taken(name: string): CoveyError {
 
 /** What a commit writes of an app that is destroyed: whose it was; empty: the operators'. */
 export const leftBy = (app: string, { owner }: Pick<AppRecord, 'owner'> = {}): KvOp => ({
-  ...{ op: 'set', key: `${LEFT_PREFIX}${projectOf(app)}` },
+  op: 'set',
+  key: `${LEFT_PREFIX}${projectOf(app)}`,
   value: owner ?? '',
 });
 

@@ -229,7 +229,10 @@ async function storeParts(
   if (entry === undefined || now === undefined) return [];
   const then = parseSettings(entry.value);
   const timesOf = ({ every, prove, keep, limit, hours }: StoreSettings) => ({
-    ...{ every, prove, keep, limit },
+    every,
+    prove,
+    keep,
+    limit,
     hours: hours ?? null,
   });
   if (isDeepStrictEqual(timesOf(now), timesOf(then))) return [];

@@ -247,7 +247,9 @@ function wantedOf(
   const release = deployFolder(deployRoot, app, record).slice(deployRoot.length + 1);
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
-    ...{ commit, master: node, slave: (record.slave && slave) || '' },
+    commit,
+    master: node,
+    slave: (record.slave && slave) || '',
     update: false,
     ...(commit !== '' && { ran: { commit, release, nodes: [node] } }),
   };

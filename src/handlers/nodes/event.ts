@@ -70,7 +70,12 @@ function toldOf({
 }: ClaimRecord): FiredEvent & { since: number } {
   const { name = '', payload = '' } = fired ?? {};
   return {
-    ...{ id, name, payload, apps: fired ? appsOfEvent(fired) : [], state, node },
+    id,
+    name,
+    payload,
+    apps: fired ? appsOfEvent(fired) : [],
+    state,
+    node,
     since: Date.parse(since) || 0,
     errorCode: error?.code ?? '',
     errorMessage: error?.message ?? '',

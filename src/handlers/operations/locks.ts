@@ -66,7 +66,11 @@ async function take(deps: Deps, app: string, request: OperationRequest): Promise
     deps.acquire(
       lockKey(app),
       {
-        ...{ node: deps.node, operation: kind, requestId, since: new Date().toISOString(), by },
+        node: deps.node,
+        operation: kind,
+        requestId,
+        since: new Date().toISOString(),
+        by,
         ...(kind === 'follow' && { givesWay: true }),
         ...(['leave', 'recover'].includes(kind) && { endsSoon: true }),
       },

@@ -58,7 +58,9 @@ export function openLog(
   };
   tell({ kind: asked, phase: 'started' });
   let draft: OperationDraft = {
-    ...{ operation: told, by, begun },
+    operation: told,
+    by,
+    begun,
     ...(isTakeover && { takeover: true }),
     ...(source !== undefined && { source }),
   };
@@ -96,7 +98,11 @@ export function openLog(
       const isTold = !dryRun && !isByItself(kind) && (isPlanned || failure !== undefined);
       const ended: PastOperation = {
         ...draft,
-        ...{ id: requestId, coordinator: node, ended: Date.now(), outcome, pending },
+        id: requestId,
+        coordinator: node,
+        ended: Date.now(),
+        outcome,
+        pending,
         ...(failure && { error: { code: failure.code, message: failure.message, reason: failure.reason } }),
         ...done,
       };

@@ -256,8 +256,13 @@ export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] 
         );
         await noteOperation({ ...deps, app, guard: lock.guard }, (history) =>
           withOperation(history, {
-            ...{ ...about, id: requestId, coordinator: deps.node, begun, ended: Date.now() },
-            ...{ outcome: 'done', pending: false },
+            ...about,
+            id: requestId,
+            coordinator: deps.node,
+            begun,
+            ended: Date.now(),
+            outcome: 'done',
+            pending: false,
           }),
         );
       } finally {

@@ -72,7 +72,10 @@ function see({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen
   const nodes = ifHeard(() => memory.nodes()) ?? [];
   const view = ifHeard(() => memory.view());
   return {
-    ...{ at, self, nodes, view },
+    at,
+    self,
+    nodes,
+    view,
     problems: problemTimes?.lasting() ?? [],
     consulAnswers: memory.consulAnswers(),
     members: ifHeard(() => memory.members()),

@@ -112,8 +112,15 @@ function equalAt(
 }
 
 const OF_NO_APP = {
-  ...{ app: '', diverged: [], replicatedTo: '', replicatedAt: 0, intervalMs: 0, replicationError: '' },
-  ...{ clockDoubt: '', subvolumes: [], trouble: '' },
+  app: '',
+  diverged: [],
+  replicatedTo: '',
+  replicatedAt: 0,
+  intervalMs: 0,
+  replicationError: '',
+  clockDoubt: '',
+  subvolumes: [],
+  trouble: '',
 };
 
 /** Volumes that left data which may be missed: the present release may declare them no more. */

@@ -117,7 +117,9 @@ export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Pr
  */
 export function quorumOf({ record }: Existing, rows: readonly BalancedNode[]): Quorum[] {
   return (record.balanced?.quorum ?? []).map((service) => ({
-    ...{ service, members: rows.length, needed: majorityOf(rows.length) },
+    service,
+    members: rows.length,
+    needed: majorityOf(rows.length),
     well: rows.filter((row) => rolesOn(row, service).length > 0).length,
   }));
 }
@@ -235,6 +237,7 @@ export function balancedRows(app: Existing, nodes: readonly NodeStatus[] | undef
 }
 
 const whole = ({ service = '', role = '', lagBytes = 0 }: Member) => ({
-  ...{ service, role },
+  service,
+  role,
   lagBytes: Number(lagBytes),
 });

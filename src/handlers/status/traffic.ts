@@ -110,6 +110,8 @@ function together(a: Told, b: Told): Told {
   const add = (one: number, other: number) => one + other;
   return {
     host: a.host,
-    ...{ requests: both('requests', add), errors: both('errors', add), slowMs: both('slowMs', Math.max) },
+    requests: both('requests', add),
+    errors: both('errors', add),
+    slowMs: both('slowMs', Math.max),
   };
 }

@@ -142,7 +142,10 @@ export async function dockerDisk(engine: Pick<Engine, 'storage'>, signal?: Abort
   );
   const { blocks, bavail, bfree, bsize, files, ffree } = await statfs(isHere ? root : '/');
   return {
-    ...{ root, size: blocks * bsize, available: bavail * bsize, free: bfree * bsize },
+    root,
+    size: blocks * bsize,
+    available: bavail * bsize,
+    free: bfree * bsize,
     files: files === 0 ? undefined : ffree,
   };
 }

@@ -74,7 +74,8 @@ export function looks(deps: LooksDeps): Kind {
     const now = Date.now();
     const known = seen.get(app) ?? {
       // What was said just before this peer came up counts.
-      ...{ asked: now - times.every, begun: 0 },
+      asked: now - times.every,
+      begun: 0,
       due: now + Math.random() * times.every,
     };
     seen.set(app, known);

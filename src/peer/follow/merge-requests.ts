@@ -86,8 +86,14 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       await tell({ state: 'pending', text: 'Deploying the preview.' });
       const { repo_url: repo, master, slave, volumes } = record;
       const made = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
-        ...{ of: { name: app, repo, master, slave: slave ?? '', volumes }, branch, until },
-        ...{ label: '', master: undefined, isNew: true, data: true, wait: true },
+        of: { name: app, repo, master, slave: slave ?? '', volumes },
+        branch,
+        until,
+        label: '',
+        master: undefined,
+        isNew: true,
+        data: true,
+        wait: true,
       });
       const its = await loadRecord(kv, made, signal);
       await tell({ state: 'success', text: 'Preview deployed.', url: its && siteOf(its.record) });

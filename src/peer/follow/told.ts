@@ -33,8 +33,10 @@ const gitlabSchema = z
     object_attributes: z.looseObject({
       iid: number,
       state: z.string(),
-      ...{ source_branch: z.string(), target_branch: z.string() },
-      ...{ source_project_id: z.number().nullish(), target_project_id: z.number() },
+      source_branch: z.string(),
+      target_branch: z.string(),
+      source_project_id: z.number().nullish(),
+      target_project_id: z.number(),
       last_commit: z.looseObject({ id: commit }),
       updated_at: time,
     }),
@@ -44,7 +46,8 @@ const gitlabSchema = z
     const isOpen = !['closed', 'merged'].includes(its.state);
     return {
       request: { ...about, isOpen, changed: its.updated_at },
-      ...{ into: its.target_branch, isFork: its.source_project_id !== its.target_project_id },
+      into: its.target_branch,
+      isFork: its.source_project_id !== its.target_project_id,
     };
   });
 
@@ -56,7 +59,8 @@ const pullSchema = z
     pull_request: z.looseObject({
       number,
       state: z.string(),
-      ...{ head: side.extend({ sha: commit }), base: side },
+      head: side.extend({ sha: commit }),
+      base: side,
       updated_at: time,
     }),
   })

@@ -73,7 +73,9 @@ export function createClocks({
     },
     standing: () => {
       const all = [...known].map(([node, { atBoot, error }]) => ({
-        ...{ node, error, behind: atBoot + time.now() - now() },
+        node,
+        error,
+        behind: atBoot + time.now() - now(),
       }));
       const against = all.filter(({ behind, error }) => Math.abs(behind) - error > CLOCK_ERROR);
       const isContradicted = against.length > 0 && against.length > all.length - against.length;

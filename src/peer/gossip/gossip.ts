@@ -91,8 +91,12 @@ export function createNodeGossip(deps: {
   const commit = programCommit();
   const random = Math.random;
   const replica = createReplica({
-    ...{ node, random, incarnation: Date.now(), now: Date.now },
-    ...{ keepTombstones: KEEP_TOMBSTONES, keepGone: KEEP_GONE },
+    node,
+    random,
+    incarnation: Date.now(),
+    now: Date.now,
+    keepTombstones: KEEP_TOMBSTONES,
+    keepGone: KEEP_GONE,
   });
   const gossip = createGossip({ replica, random });
   const peers = createGossipPeers({ node, states: replica.states, now: Date.now });

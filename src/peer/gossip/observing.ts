@@ -89,7 +89,14 @@ export function createObserving(deps: ObservingDeps): Observing {
       const { role, lag = 0 } = (deciding.get(project)?.includes(service) && container.member) || {};
       const lagBytes = Math.floor(lag / LAG_STEP) * LAG_STEP;
       facts.set(name, {
-        ...{ app, service, name, state, health: healthOrNone, restarts, down, oneOff },
+        app,
+        service,
+        name,
+        state,
+        health: healthOrNone,
+        restarts,
+        down,
+        oneOff,
         ...(complaint && { complaint }),
         ...(role && { member: { service, role, lagBytes } }),
       });

@@ -107,7 +107,9 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
       const comparison = { image, digests: [row.running, digest], architectures, tenant } as const;
       const isSameHere = hasChanged && (await Promise.race([isSameImage?.(comparison), late]));
       return {
-        ...{ ...row, newest: digest, askedAt },
+        ...row,
+        newest: digest,
+        askedAt,
         running: isSame ? digest : row.running,
         outdated: hasChanged && !isSameHere,
         error: error || (digests.length === 0 ? UNTOLD : ''),

@@ -123,8 +123,13 @@ export function createProvider(settings: {
       const kept = { state: library.generateRandomState(), nonce: library.generateRandomNonce(), verifier };
       const url = new URL(server.authorization_endpoint ?? issuer);
       const asked = {
-        ...{ response_type: 'code', client_id, redirect_uri: redirect, scope: scopes },
-        ...{ state: kept.state, nonce: kept.nonce, code_challenge_method: 'S256' },
+        response_type: 'code',
+        client_id,
+        redirect_uri: redirect,
+        scope: scopes,
+        state: kept.state,
+        nonce: kept.nonce,
+        code_challenge_method: 'S256',
         code_challenge: await library.calculatePKCECodeChallenge(verifier),
       };
       for (const [name, value] of Object.entries(asked)) url.searchParams.set(name, value);

@@ -125,7 +125,9 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     const paths = pathsNamed(read).map((path) => normalize(path).replace(was, () => folder));
     const places = {
       leaving: await leavingPaths(folder, paths),
-      ...{ project: projectOf(app), secrets: secrets.folder, nothing },
+      project: projectOf(app),
+      secrets: secrets.folder,
+      nothing,
       release: { was, is: folder },
       volumes: new Map(volumes.map((volume) => [volume, join(place, 'volumes', volume)])),
     };
@@ -176,14 +178,17 @@ export function createProofs(deps: ProofDeps): NodeProofs {
       const address = containers.find((each) => each.name === name)?.networks[COPY];
       if (!http || address === undefined) continue;
       const target = {
-        ...{ node, address, port },
+        node,
+        address,
+        port,
         site: { scheme: 'http', host: site?.host ?? name, path: '/' } as const,
         // As from the proxies: else many an app only says where to ask.
         headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
       };
       const page = await pageOf(target, {
         what: `${service}:${port} of the test restore`,
-        ...{ within: health.timeout, signal },
+        within: health.timeout,
+        signal,
       });
       found.push(`${service}:${port} responds with ${pageText(page)}`);
     }

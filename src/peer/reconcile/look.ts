@@ -82,7 +82,10 @@ export async function situationOf(
   const isTaken = (volume: string) =>
     recorded?.record.master === node || !here.writers.get(volume)?.some((other) => other !== name);
   return {
-    ...{ node, deployRoot, app, ...course },
+    node,
+    deployRoot,
+    app,
+    ...course,
     isDestroyed:
       app === undefined &&
       view.apps.length > 0 &&

@@ -27,8 +27,12 @@ const WITHOUT_CONSUL = 5_000;
 const copySchema = z.record(
   z.string(),
   z.object({
-    ...{ key: z.string(), iv: z.string(), tag: z.string(), data: z.string() },
-    ...{ changed: z.number(), by: z.string() },
+    key: z.string(),
+    iv: z.string(),
+    tag: z.string(),
+    data: z.string(),
+    changed: z.number(),
+    by: z.string(),
   }),
 );
 

@@ -29,8 +29,13 @@ export async function startLease(deps: {
   const { config, kv, engine, logger } = deps;
   const { node } = config;
   const keeper = createKeeper({
-    ...{ node, kv, stop: stoppingBy(engine, logger), time: sinceBoot, logger },
-    ...{ file: await openLeaseFile(config.state, logger), boot: await bootId() },
+    node,
+    kv,
+    stop: stoppingBy(engine, logger),
+    time: sinceBoot,
+    logger,
+    file: await openLeaseFile(config.state, logger),
+    boot: await bootId(),
   });
   const running = keeper.run();
   return {

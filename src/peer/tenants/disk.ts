@@ -100,7 +100,9 @@ export function createTenantDisks(deps: {
 
     measured: () =>
       [...measured].map(([tenant, { use }]) => ({
-        ...{ tenant, diskBytes: use.disk, imageBytes: use.images },
+        tenant,
+        diskBytes: use.disk,
+        imageBytes: use.images,
       })),
 
     async run(signal) {

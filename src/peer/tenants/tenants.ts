@@ -36,7 +36,10 @@ export function createTenants(deps: {
     );
 
   const disks = createTenantDisks({
-    ...{ limits, engine, logger, containers: containers.get },
+    limits,
+    engine,
+    logger,
+    containers: containers.get,
     projects: () =>
       new Map(
         [...Map.groupBy(owned(), ({ owner }) => owner)].map(([owner, all]) => [

@@ -41,7 +41,9 @@ const bearer = (secret: string | undefined): Record<string, string> =>
 
 const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => Request> = {
   json: ({ url, secret }, { id, kind, body }) => ({
-    ...{ method: 'POST', url, body },
+    method: 'POST',
+    url,
+    body,
     headers: {
       ...JSON_TYPE,
       'X-Covey-Kind': kind,
@@ -51,11 +53,16 @@ const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => 
   }),
 
   slack: ({ url }, { text }) => ({
-    ...{ method: 'POST', url, headers: JSON_TYPE },
+    method: 'POST',
+    url,
+    headers: JSON_TYPE,
     // These three characters are all that Slack reads as more than text; without `mrkdwn` also `*`.
     body: JSON.stringify({
       text: short(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
-      ...{ mrkdwn: false, link_names: false, unfurl_links: false, unfurl_media: false },
+      mrkdwn: false,
+      link_names: false,
+      unfurl_links: false,
+      unfurl_media: false,
     }),
   }),
 
@@ -69,7 +76,9 @@ const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => 
   }),
 
   ntfy: ({ url, secret }, { kind, text }) => ({
-    ...{ method: 'POST', url, body: short(text) },
+    method: 'POST',
+    url,
+    body: short(text),
     headers: { 'Content-Type': 'text/plain; charset=utf-8', 'X-Title': `covey: ${kind}`, ...bearer(secret) },
   }),
 };

@@ -146,7 +146,9 @@ async function ask(receiver: Receiver, message: Message, signal: AbortSignal): P
   const { ca } = receiver;
   const { method, url, headers, body } = requestFor(receiver, message);
   const options = {
-    ...{ method, agent: false, signal },
+    method,
+    agent: false,
+    signal,
     headers: { ...headers, 'Content-Length': Buffer.byteLength(body), 'User-Agent': `covey/${version}` },
   };
   const request =

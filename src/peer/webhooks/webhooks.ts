@@ -77,7 +77,8 @@ export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
   const hooks: Hook[] = [];
   for (const { url, format, kinds, secret, secretFile, ca } of settings) {
     const receiver = {
-      ...{ url: new URL(url), format },
+      url: new URL(url),
+      format,
       secret: secretFile === undefined ? secret : (await read(secretFile)).trim(),
       ca: ca === undefined ? undefined : await read(ca),
     };

@@ -193,8 +193,17 @@ export function clustered(
   });
 
   return {
-    ...{ app: () => app, container, publish, removeAll, exec, query },
-    ...{ members, says, whole, writing, expectNothingLost },
+    app: () => app,
+    container,
+    publish,
+    removeAll,
+    exec,
+    query,
+    members,
+    says,
+    whole,
+    writing,
+    expectNothingLost,
   };
 }
 

@@ -145,7 +145,10 @@ async function engineSettings(mtu: number) {
   const names = (await readFile('/etc/resolv.conf', 'utf8')).matchAll(/^nameserver\s+(\S+)/gm);
   const dns = [...names].flatMap(([, address = '']) => (address.startsWith('127.') ? [] : [address]));
   return {
-    ...{ dns, mtu, 'cgroup-parent': 'PARENT', 'storage-driver': 'overlay2' },
+    dns,
+    mtu,
+    'cgroup-parent': 'PARENT',
+    'storage-driver': 'overlay2',
     'registry-mirrors': ['http://registry:5000'],
     'insecure-registries': ['registry:5000'],
   };

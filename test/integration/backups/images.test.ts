@@ -59,7 +59,9 @@ function docker(name: string) {
     },
   };
   return {
-    ...{ engine, images, loaded },
+    engine,
+    images,
+    loaded,
     /** Puts other bytes in the place of a layer, as a disk that fails. */
     damage: (layer: string, other: string) => {
       const name = digestOf(gzipSync(layer)).replace('sha256:', '');

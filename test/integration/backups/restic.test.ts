@@ -33,11 +33,17 @@ afterAll(async () => {
 const restic = () =>
   createRestic({ place: join(folder, 'own'), ssh: async () => `ssh -F ${sshd?.config ?? ''}` });
 const at = (url: string, more: Partial<Repository> = {}): Repository => ({
-  ...{ url, password: 'correct horse', credentials: {} },
+  url,
+  password: 'correct horse',
+  credentials: {},
   ...more,
 });
 const what = () => ({
-  ...{ folder: join(folder, 'data'), paths: ['volumes/shop_db'], host: 'n1', tags: ['shop.ddb14'], at: AT },
+  folder: join(folder, 'data'),
+  paths: ['volumes/shop_db'],
+  host: 'n1',
+  tags: ['shop.ddb14'],
+  at: AT,
   limit: 0,
 });
 

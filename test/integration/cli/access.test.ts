@@ -57,14 +57,16 @@ async function serve(access: NodeAccess): Promise<Served> {
   const deps = { kv, memory, logger, members, authority: () => ca };
   const { Cluster } = handlersWith({
     Cluster: {
-      ...{ Users: users(deps), SetUser: setUser(deps), RemoveUser: removeUser(deps), WhoAmI: whoAmI(deps) },
-      ...{
-        BindUser: bindUser(deps),
-        Tokens: tokens(deps),
-        MakeToken: addToken(deps),
-        RemoveToken: removeToken(deps),
-        Apps: apps(deps),
-      },
+      Users: users(deps),
+      SetUser: setUser(deps),
+      RemoveUser: removeUser(deps),
+      WhoAmI: whoAmI(deps),
+
+      BindUser: bindUser(deps),
+      Tokens: tokens(deps),
+      MakeToken: addToken(deps),
+      RemoveToken: removeToken(deps),
+      Apps: apps(deps),
       async *Watch(_, { signal }) {
         watched += 1;
         yield { kind: 'watch.begun', at: 1 };

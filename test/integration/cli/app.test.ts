@@ -28,14 +28,12 @@ describe('app', () => {
   const volume = { app: name, volume: 'shopmasterddb14_data', master: 'node1', slave: 'node2', lagMs: 1000 };
   const release = { deployId: 'id-1', deployedAt: Date.UTC(2026, 2, 1, 9), commit: 'd75f3884f7aa' };
   const lastOperation = {
-    ...{
-      app: name,
-      operation: 'deploy',
-      by: 'alice',
-      outcome: 'done',
-      fromMaster: 'node2',
-      toMaster: 'node1',
-    },
+    app: name,
+    operation: 'deploy',
+    by: 'alice',
+    outcome: 'done',
+    fromMaster: 'node2',
+    toMaster: 'node1',
     ended: Date.UTC(2026, 2, 1, 9),
   };
   const reply: AppReply = {

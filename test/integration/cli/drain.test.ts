@@ -9,7 +9,11 @@ import { at, certificates, covey, main, messages, start, useCertificates } from 
 useCertificates();
 
 const app = (name: string, master: string, slave = ''): App => ({
-  ...{ name, repo: `https://git.example.com/${name}`, branch: 'master', master, slave },
+  name,
+  repo: `https://git.example.com/${name}`,
+  branch: 'master',
+  master,
+  slave,
 });
 const node = (name: string, masters: number): Node => ({ name, masters, state: 'alive', version: '1' });
 const nodes = [node('node1', 3), node('node2', 1), node('node3', 2)];
@@ -146,7 +150,8 @@ describe('drain', () => {
   test('says whether a node can be restarted, and does nothing', async () => {
     const members = ['node1', 'node2'].map((node) => ({ node, members: [{ service: 'db' }] }));
     const db = (well: number) => ({
-      ...{ ...app('db', 'node1'), balanced: members },
+      ...app('db', 'node1'),
+      balanced: members,
       quorum: [{ service: 'db', members: 3, well, needed: 2 }],
     });
     const { requests, drain } = await draining([], [db(3)]);

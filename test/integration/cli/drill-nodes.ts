@@ -12,13 +12,11 @@ import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { certificates, plan, start } from './runs.ts';
 
 export const shop = (more: App = {}): App => ({
-  ...{
-    name: 'shop',
-    repo: 'https://git.example.com/shop',
-    branch: 'master',
-    master: 'node1',
-    slave: 'node2',
-  },
+  name: 'shop',
+  repo: 'https://git.example.com/shop',
+  branch: 'master',
+  master: 'node1',
+  slave: 'node2',
   urls: ['http://shop.lab', 'https://shop.lab'],
   ...more,
 });
@@ -84,7 +82,10 @@ async function startNode(name: string): Promise<FakeNode> {
   const sockets = new Set<Socket>();
   let failing: { left: number; answered: Set<unknown>; done: () => void } | undefined;
   const node: FakeNode = {
-    ...{ name, address, status: 200, seen: 0 },
+    name,
+    address,
+    status: 200,
+    seen: 0,
     failNewRequests: (count) =>
       new Promise((done) => {
         failing = { left: count, answered: new Set(), done };

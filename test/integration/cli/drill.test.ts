@@ -58,12 +58,21 @@ describe('drill', () => {
     const last = lines(stdout).at(-1);
     const counts = { retried: expect.any(Number), p99Ms: expect.any(Number), longestMs: expect.any(Number) };
     const phase = (name: string, master: string, failed: unknown) => ({
-      ...{ phase: name, master, slave: 'node2', state: 'done', requests: expect.any(Number), failed },
-      ...{ operationMs: expect.any(Number), sentBytes: 1_500_000, ...counts },
+      phase: name,
+      master,
+      slave: 'node2',
+      state: 'done',
+      requests: expect.any(Number),
+      failed,
+      operationMs: expect.any(Number),
+      sentBytes: 1_500_000,
+      ...counts,
     });
     const some = expect.any(Number);
     expect(last).toEqual({
-      ...{ app: 'shop', sites: ['http://shop.lab/', 'https://shop.lab/'], rate: 100 },
+      app: 'shop',
+      sites: ['http://shop.lab/', 'https://shop.lab/'],
+      rate: 100,
       before: { requests: some, failed: 0, ...counts },
       phases: [phase('redeploy', 'node1', 0), phase('there', 'node3', some), phase('back', 'node1', 0)],
       all: { requests: some, failed: some, ...counts },
@@ -73,7 +82,9 @@ describe('drill', () => {
     expect(last.all.failed).toBe(5);
     expect(last.nodes.map(({ failed }: { failed: number }) => failed > 0)).toEqual([false, true, false]);
     expect(last.failures[0]).toMatchObject({
-      ...{ phase: 'there', node: 'node2', problem: '503 instead of 200' },
+      phase: 'there',
+      node: 'node2',
+      problem: '503 instead of 200',
     });
   });
 
@@ -81,7 +92,8 @@ describe('drill', () => {
     const { deploys, drill } = await drilling(shop(), async (turn) => (turn === 2 ? broken() : undefined));
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
-      ...{ exitCode: 69, stderr: 'covey: no way to node2\nLook at the cable.' },
+      exitCode: 69,
+      stderr: 'covey: no way to node2\nLook at the cable.',
     });
     expect(deploys()).toEqual(['node1/node2', 'node2/node1']);
     expect(stdout).toMatch(/\nmove to node2 \(failed\) .*\nmove back to node1 \(not done\) +0 /);
@@ -91,7 +103,8 @@ describe('drill', () => {
     const { deploys, drill } = await drilling(shop(), async (turn) => (turn === 3 ? broken() : undefined));
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
-      ...{ exitCode: 69, stderr: 'covey: no way to node2\nLook at the cable.' },
+      exitCode: 69,
+      stderr: 'covey: no way to node2\nLook at the cable.',
     });
     expect(deploys()).toEqual(['node1/node2', 'node2/node1', 'node1/node2', 'node1/node2']);
     expect(stdout).toMatch(/\n\nshop: returning to node1\n/);

@@ -60,13 +60,23 @@ describe('lists', () => {
   test('nodes', async () => {
     const gib = 1024 ** 3;
     const load = {
-      ...{ load: 0.5, cpus: 2, memoryBytes: 4 * gib, memoryAvailableBytes: 3 * gib },
-      ...{ storeBytes: 50 * gib, storeFreeBytes: 12.34 * gib },
+      load: 0.5,
+      cpus: 2,
+      memoryBytes: 4 * gib,
+      memoryAvailableBytes: 3 * gib,
+      storeBytes: 50 * gib,
+      storeFreeBytes: 12.34 * gib,
     };
     const nodes = [
       {
-        ...{ name: 'node1', address: '10.0.0.1', state: 'alive', version: '1.2.3' },
-        ...{ masters: 2, slaves: 1, servicesOf: 3, load },
+        name: 'node1',
+        address: '10.0.0.1',
+        state: 'alive',
+        version: '1.2.3',
+        masters: 2,
+        slaves: 1,
+        servicesOf: 3,
+        load,
       },
       { name: 'node2', address: '10.0.0.2', state: 'failed', version: '1.2.3', silent: true },
     ];

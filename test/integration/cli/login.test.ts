@@ -43,7 +43,10 @@ async function startPeer(tls = node): Promise<string> {
 function guest(args: string[], { input = '', ...env }: Record<string, string> = {}) {
   return execa(process.execPath, [main, ...args], {
     env: { PATH: '/usr/bin:/bin', HOME: home, ...env },
-    ...{ extendEnv: false, reject: false, input, timeout: 20_000 },
+    extendEnv: false,
+    reject: false,
+    input,
+    timeout: 20_000,
   });
 }
 
@@ -52,7 +55,8 @@ describe('covey login', () => {
     const peer = await startPeer();
     const made = await guest(['login', peer, '--name', 'office'], { input: `${token}\n` });
     expect(made).toMatchObject({
-      ...{ stderr: '', exitCode: 0 },
+      stderr: '',
+      exitCode: 0,
       stdout: 'Logged in to the cluster office as bob (viewer). It is now the default cluster.',
     });
     expect((await guest(['apps'])).stdout).toContain('app-of-bob');
@@ -122,8 +126,10 @@ describe('covey login', () => {
     const made = await guest(['login', `127.0.0.1:1,${peer}`, '--json'], { COVEY_TOKEN: token });
     expect(made).toMatchObject({ stderr: '', exitCode: 0 });
     expect(JSON.parse(made.stdout)).toEqual({
-      ...{ cluster: '127.0.0.1', current: true },
-      ...{ user: 'bob', role: 'viewer' },
+      cluster: '127.0.0.1',
+      current: true,
+      user: 'bob',
+      role: 'viewer',
     });
     expect((await guest(['apps'])).stdout).toContain('app-of-bob');
     const gone = await guest(['logout', '127.0.0.1', '--json']);

@@ -51,7 +51,12 @@ test('lines come behind their service, all on standard output, as they were writ
   ]);
   const { _tail, ...request } = requests[0] ?? { _tail: undefined };
   expect(request).toEqual({
-    ...{ app: 'shop', service: '', container: '', since: '', follow: false, node: '' },
+    app: 'shop',
+    service: '',
+    container: '',
+    since: '',
+    follow: false,
+    node: '',
   });
 });
 

@@ -53,8 +53,12 @@ async function peer({ there = {}, most = 1e9 }: { there?: PushThere; most?: numb
   });
   const push = (cwd: string, ...args: string[]) =>
     execa(process.execPath, [main, 'push', ...args, ...at(served)], {
-      ...{ cwd, env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') } },
-      ...{ extendEnv: false, reject: false, stdin: 'ignore', timeout: 30_000 },
+      cwd,
+      env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') },
+      extendEnv: false,
+      reject: false,
+      stdin: 'ignore',
+      timeout: 30_000,
     });
   return { asked, deployed, push, bytes: () => bytes };
 }

@@ -18,7 +18,10 @@ async function peer() {
     },
   });
   const settings = (input: string | Uint8Array) => ({
-    ...{ input, reject: false, extendEnv: false, timeout: 20_000 },
+    input,
+    reject: false,
+    extendEnv: false,
+    timeout: 20_000,
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
   });
   const set = (input: string | Uint8Array, ...args: string[]) =>

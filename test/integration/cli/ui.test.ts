@@ -242,8 +242,12 @@ test('what sites were asked comes as numbers, also where nobody has counted', as
   expect(await lines('Traffic', { app: plan.app })).toEqual([
     {
       reply: {
-        ...{ sites: [site], since: 1_800_000_000_000, services: [], problems: [] },
-        ...{ certificates: [], past: [] },
+        sites: [site],
+        since: 1_800_000_000_000,
+        services: [],
+        problems: [],
+        certificates: [],
+        past: [],
       },
     },
   ]);

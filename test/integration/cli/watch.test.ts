@@ -8,7 +8,10 @@ useCertificates();
 
 const AT = Date.UTC(2026, 2, 1, 10);
 const lost: Occurrence = {
-  ...{ kind: 'node.lost', at: AT, node: 'node3', details: { cause: 'peer' } },
+  kind: 'node.lost',
+  at: AT,
+  node: 'node3',
+  details: { cause: 'peer' },
   text: 'node3 is \u001b[31mlost\u001b[0m:\nno node reaches its peer',
 };
 
@@ -32,7 +35,8 @@ test('a line each, in which nothing steers a terminal, until Ctrl-C', async () =
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(await watching).toMatchObject({
-    ...{ exitCode: 130, stderr: '' },
+    exitCode: 130,
+    stderr: '',
     stdout: '2026-03-01T10:00:00.000Z  node.lost            node3 is lost: no node reaches its peer',
   });
   expect(requests).toEqual([{ app: 'shop', node: 'node3', kinds: ['node', 'app.gone'] }]);

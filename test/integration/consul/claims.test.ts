@@ -59,7 +59,9 @@ describe('claims', () => {
     await two.claim('why');
     await two.finish('why', 'failed', undefined, { code: 'refused', message: 'x'.repeat(600) });
     expect(await record('why')).toMatchObject({
-      ...{ state: 'failed', node: 'node2', event: event('why', 8) },
+      state: 'failed',
+      node: 'node2',
+      event: event('why', 8),
       error: { code: 'refused', message: 'x'.repeat(500) },
     });
   });

@@ -41,8 +41,13 @@ async function settle(
 ): Promise<void> {
   await mkdir(dirOf(name), { recursive: true });
   const env = {
-    ...{ NAME: name, ADDRESS: '127.0.0.1', JOIN: servers[0]?.lan ?? '', EXPECT: '3' },
-    ...{ ENCRYPT: about.encrypt, GOSSIP: about.gossip, CONSUL: state },
+    NAME: name,
+    ADDRESS: '127.0.0.1',
+    JOIN: servers[0]?.lan ?? '',
+    EXPECT: '3',
+    ENCRYPT: about.encrypt,
+    GOSSIP: about.gossip,
+    CONSUL: state,
   };
   const { stdout } = await execa('sh', ['node/consul.sh', dirOf(name)], { env });
   await writeFile(join(dirOf(name), 'node.json'), stdout);
@@ -142,7 +147,10 @@ it('a cluster is closed node by node, and takes each write', async () => {
   const view = viewOf({ apps: [{ key: 'app/a', value, modifyIndex: 1 }], maintenance: [], members: [] });
   const tending = tendRegistrations(
     {
-      ...{ node: first.node, registration, internalCertificates: false, locks: createLocks(first.client) },
+      node: first.node,
+      registration,
+      internalCertificates: false,
+      locks: createLocks(first.client),
       view: () => view,
       logger: createLogger({ level: 'silent', name: 'test' }),
     },

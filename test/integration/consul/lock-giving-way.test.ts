@@ -14,7 +14,10 @@ afterAll(() => consul?.stop());
 
 const signal = new AbortController().signal;
 const holder = (node: string, operation: string): LockHolder => ({
-  ...{ node, operation, requestId: 'r1', since: '2026-01-02T03:04:05Z' },
+  node,
+  operation,
+  requestId: 'r1',
+  since: '2026-01-02T03:04:05Z',
   ...(operation === 'follow' && { givesWay: true }),
   ...(operation === 'leave' && { endsSoon: true }),
 });

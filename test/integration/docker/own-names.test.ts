@@ -21,7 +21,10 @@ let dockerConfig: string;
 let root: string;
 
 const service = (networks: object, more: object = {}) => ({
-  ...{ image: TINY_IMAGE, command: ['/bin/sleep', '3600'], stop_grace_period: '0s', networks },
+  image: TINY_IMAGE,
+  command: ['/bin/sleep', '3600'],
+  stop_grace_period: '0s',
+  networks,
   ...more,
 });
 const both = { default: {}, cluster: {} };

@@ -32,8 +32,11 @@ let compose: Compose;
 let root: string;
 
 const service = (more: object = {}) => ({
-  ...{ image: TINY_IMAGE, command: ['/bin/sleep', '3600'], stop_grace_period: '0s' },
-  ...{ networks: { cluster_default: {} }, ...more },
+  image: TINY_IMAGE,
+  command: ['/bin/sleep', '3600'],
+  stop_grace_period: '0s',
+  networks: { cluster_default: {} },
+  ...more,
 });
 
 /** Seals and starts an app of a tenant, as a deploy does. */
@@ -148,7 +151,10 @@ it('a tenant’s container has its limits, and ends where it takes more memory',
   });
   const { HostConfig: host, NetworkSettings: on } = JSON.parse(await inspect(web('eater'), '{{json .}}'));
   expect(host).toMatchObject({
-    ...{ Memory: 2 ** 25, MemorySwap: 2 ** 25, NanoCpus: 1e9, PidsLimit: 512 },
+    Memory: 2 ** 25,
+    MemorySwap: 2 ** 25,
+    NanoCpus: 1e9,
+    PidsLimit: 512,
     SecurityOpt: ['no-new-privileges:true'],
   });
   expect(Object.keys(on.Networks)).toEqual([networkOf(bob)]);

@@ -120,7 +120,9 @@ describe('what a release has written stays', () => {
     await seal([mount('inbox'), mount('e.log'), mount('cache', { read_only: true })]);
     await remove();
     expect(await content(place)).toEqual({
-      ...{ 'data/inbox/c': 'c', 'new/d': 'd', 'e.log': 'e' },
+      'data/inbox/c': 'c',
+      'new/d': 'd',
+      'e.log': 'e',
       inbox: '-> data/inbox',
     });
   });
@@ -134,8 +136,11 @@ describe('what a release has written stays', () => {
     await write({ '.env': (await readFile(path.join(dir, '.env'), 'utf8')).replace('KEY=', 'KEY=secret') });
     await remove();
     expect(await content(place)).toEqual({
-      ...{ conf: 'no folder any more', 'site/.git/HEAD': 'ref: refs/heads/main', 'a*[b]': 'odd' },
-      ...{ current: '-> /srv/nowhere', '.env': 'KEY=secret\n' },
+      conf: 'no folder any more',
+      'site/.git/HEAD': 'ref: refs/heads/main',
+      'a*[b]': 'odd',
+      current: '-> /srv/nowhere',
+      '.env': 'KEY=secret\n',
     });
   });
 

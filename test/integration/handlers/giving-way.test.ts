@@ -24,8 +24,13 @@ afterAll(() => consul?.stop());
 /** @param slave of the app, of which n2 has services in any case */
 async function record(slave: string): Promise<void> {
   const value = {
-    ...{ repo_url: 'https://git.example.com/shop', branch: 'master', master: 'n1', slave },
-    ...{ commit: 'c', deploy_id: 'd', balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] } },
+    repo_url: 'https://git.example.com/shop',
+    branch: 'master',
+    master: 'n1',
+    slave,
+    commit: 'c',
+    deploy_id: 'd',
+    balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] },
   };
   await kv.put('app/shop', JSON.stringify(value));
 }
@@ -50,7 +55,10 @@ async function node(endless: ActionKind) {
     await promise.finally(() => begun.push(`end of ${kind}`));
   };
   const deps = {
-    ...{ node: 'n2', kv, deployRoot: '/deploy', logger: createLogger({ level: 'silent' }) },
+    node: 'n2',
+    kv,
+    deployRoot: '/deploy',
+    logger: createLogger({ level: 'silent' }),
     ...createLocks(consul.client),
     members: async () => [],
     nodes: {
@@ -84,7 +92,12 @@ it.each([
   await operate(deps, { app: 'shop', ...asked, signal, emit: () => undefined }, async ({ prepare }) => {
     begun.push('deploy');
     await prepare('n2', 'fetch', {
-      ...{ kind: 'fetch', folder: '/deploy/shop-r', project: 'shop', repo: 'r', branch: 'b', commit: 'd' },
+      kind: 'fetch',
+      folder: '/deploy/shop-r',
+      project: 'shop',
+      repo: 'r',
+      branch: 'b',
+      commit: 'd',
       from: 'n1',
     });
   });

@@ -35,7 +35,11 @@ afterEach(async () => {
 
 async function keep(): Promise<Keeper> {
   const keeper = createKeeper({
-    ...{ node: 'node1', kv, time: sinceBoot, boot: await bootId(), logger },
+    node: 'node1',
+    kv,
+    time: sinceBoot,
+    boot: await bootId(),
+    logger,
     file: await openLeaseFile(folder, logger),
     stop: async (apps) => ({ ran: apps.filter((app) => running.delete(app)), failed: [] }),
   });

@@ -119,7 +119,8 @@ describe('elsewhere', () => {
       tokens: {},
     });
     const { port } = await start({
-      ...{ metrics: { host: outside ?? '' }, tls: node1 },
+      metrics: { host: outside ?? '' },
+      tls: node1,
       recognise: (shown) => recognise(known, shown, Date.now()),
     });
     const asks = async (name: string) => {

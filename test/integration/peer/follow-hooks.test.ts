@@ -47,7 +47,7 @@ async function opened() {
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'node1', kv, keys });
   const logger = createLogger({ level: 'silent' });
-  const deps = { ...{ node: 'node1', port: 7700, kv, vault, logger } } as unknown as Deps;
+  const deps = { node: 'node1', port: 7700, kv, vault, logger } as unknown as Deps;
   const kept = (name: string): Follow | undefined => {
     const value = kv.entries.get(`covey/follow/${name}`)?.value;
     return value === undefined ? undefined : parseFollow(name, value);
@@ -61,16 +61,26 @@ async function opened() {
     );
   const view = (): View => ({
     apps: Object.keys(apps).map((name) => readApp(name, kv.entries.get(`app/${name}`)?.value ?? '', 1)),
-    ...{ maintenance: new Set(), members: [] },
+    maintenance: new Set(),
+    members: [],
   });
   const stopping = new AbortController();
   cleanup.add(() => stopping.abort());
   const answerHook = createHooks({
-    ...{ kv: counted, vault, follows: { get: follows }, view, logger, signal: stopping.signal },
+    kv: counted,
+    vault,
+    follows: { get: follows },
+    view,
+    logger,
+    signal: stopping.signal,
   });
   const { admission } = createPeople();
   const pages = createNodePages({
-    ...{ node: 'node1', ca: () => node1.ca, access: admission, logger, answerHook },
+    node: 'node1',
+    ca: () => node1.ca,
+    access: admission,
+    logger,
+    answerHook,
     listens: () => ({ host: '127.0.0.1', port: served.port }),
   });
   cleanup.add(() => pages.close());
@@ -246,10 +256,17 @@ const at = '2026-03-01T09:00:00Z';
 const requestsOf: Record<string, (more?: { isOpen?: boolean; fork?: string; at?: string }) => string> = {
   GitLab: ({ isOpen = true, fork, at: updated_at = '2026-03-01 09:00:00 UTC' } = {}) =>
     JSON.stringify({
-      ...{ object_kind: 'merge_request', event_type: 'merge_request' },
+      object_kind: 'merge_request',
+      event_type: 'merge_request',
       object_attributes: {
-        ...{ id: 99, iid: 7, source_branch: 'new/cart', target_branch: 'main', updated_at },
-        ...{ source_project_id: fork ? 15 : 14, target_project_id: 14, last_commit: { id: commit } },
+        id: 99,
+        iid: 7,
+        source_branch: 'new/cart',
+        target_branch: 'main',
+        updated_at,
+        source_project_id: fork ? 15 : 14,
+        target_project_id: 14,
+        last_commit: { id: commit },
         ...(isOpen ? { state: 'opened', action: 'open' } : { state: 'merged', action: 'merge' }),
       },
     }),
@@ -258,9 +275,13 @@ const requestsOf: Record<string, (more?: { isOpen?: boolean; fork?: string; at?:
       name,
       ({ isOpen = true, fork = 'shop/web', at: updated_at = at } = {}) =>
         JSON.stringify({
-          ...{ action: isOpen ? 'opened' : 'closed', number: 7 },
+          action: isOpen ? 'opened' : 'closed',
+          number: 7,
           pull_request: {
-            ...{ id: 99, number: 7, state: isOpen ? 'open' : 'closed', updated_at },
+            id: 99,
+            number: 7,
+            state: isOpen ? 'open' : 'closed',
+            updated_at,
             head: { ref: 'new/cart', sha: commit, repo: { full_name: fork } },
             base: { ref: 'main', sha: zeros, repo: { full_name: 'shop/web' } },
           },

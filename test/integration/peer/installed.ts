@@ -83,7 +83,9 @@ export async function expectWorks(prefix: string, node: string): Promise<void> {
   for (const [args, said] of runs) {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, node, args);
     expect({ args, exitCode, stderr, stdout }).toEqual({
-      ...{ args, exitCode: 0, stderr: '' },
+      args,
+      exitCode: 0,
+      stderr: '',
       stdout: expect.stringContaining(said),
     });
   }

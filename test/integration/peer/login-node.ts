@@ -54,12 +54,14 @@ export async function startNode(
     readFile: () => undefined,
     hostname: 'node1',
     env: {
-      ...{ COVEY_LOGIN_ISSUER: company.issuer, COVEY_LOGIN_CLIENT: 'covey', COVEY_LOGIN_SITES: SITE },
-      ...{ COVEY_LOGIN_SECRET_FILE: join(folder, 'secret'), COVEY_LOGIN_CA: join(folder, 'ca.pem') },
-      ...{
-        COVEY_LOGIN_SCOPES: 'openid profile groups',
-        COVEY_LOGIN_ROLES: '{"admins": "admin", "devs": "viewer"}',
-      },
+      COVEY_LOGIN_ISSUER: company.issuer,
+      COVEY_LOGIN_CLIENT: 'covey',
+      COVEY_LOGIN_SITES: SITE,
+      COVEY_LOGIN_SECRET_FILE: join(folder, 'secret'),
+      COVEY_LOGIN_CA: join(folder, 'ca.pem'),
+
+      COVEY_LOGIN_SCOPES: 'openid profile groups',
+      COVEY_LOGIN_ROLES: '{"admins": "admin", "devs": "viewer"}',
       ...login,
     },
   }).login;
@@ -73,7 +75,11 @@ export async function startNode(
   });
   const sessions = createSessions({ kv, logger, authority: () => node1.ca });
   const pages = createNodePages({
-    ...{ node: 'node1', ca: () => node1.ca, access, logger, signOut: sessions.end },
+    node: 'node1',
+    ca: () => node1.ca,
+    access,
+    logger,
+    signOut: sessions.end,
     guests: createLogin({ settings, access, sessions, logger }),
     answerHook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: served.port }),

@@ -64,7 +64,8 @@ export async function startCompany(
       const cookie = [...cookies].map((each) => each.join('=')).join('; ');
       const type = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
       const asking = request(to, {
-        ...{ method: form === undefined ? 'GET' : 'POST', ca: tls.ca },
+        method: form === undefined ? 'GET' : 'POST',
+        ca: tls.ca,
         headers: { cookie, ...type },
       });
       asking.end(form);

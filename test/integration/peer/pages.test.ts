@@ -25,7 +25,11 @@ async function opened(Cluster: Partial<Handlers['Cluster']>, patience = stranger
     onRightsChanged: (each: () => void) => void again.push(each),
   };
   const pages = createNodePages({
-    ...{ node: 'node1', ca: () => node1.ca, access, patience, logger: pino({ level: 'silent' }) },
+    node: 'node1',
+    ca: () => node1.ca,
+    access,
+    patience,
+    logger: pino({ level: 'silent' }),
     answerHook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: served.port }),
   });

@@ -100,7 +100,10 @@ export async function cluster() {
   const deployed: Parameters<Handlers['Cluster']['Deploy']>[0][] = [];
   const nodes = new Map<Name, Node>();
   const members = NODES.map((name) => ({
-    ...{ name, address: addresses[name] ?? '', state: 'alive' as 'alive' | 'failed', server: true },
+    name,
+    address: addresses[name] ?? '',
+    state: 'alive' as 'alive' | 'failed',
+    server: true,
   }));
   let port = 0;
   for (const name of NODES) {
@@ -175,7 +178,10 @@ export async function cluster() {
       execa(process.execPath, [main, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
         cwd: join(folder, 'shop'),
         env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') },
-        ...{ extendEnv: false, reject: false, stdin: 'ignore', timeout: 60_000 },
+        extendEnv: false,
+        reject: false,
+        stdin: 'ignore',
+        timeout: 60_000,
       }),
   };
 }

@@ -15,8 +15,10 @@ test('somebody signs in by his company, stays on the page that he wanted, and si
   const node = await startNode(
     {},
     {
-      ...{ Apps: async () => ({ apps: [] }), Nodes: async () => ({ nodes: [] }) },
-      ...{ Users: async () => ({ users: [] }), Tokens: tokens({ kv }) },
+      Apps: async () => ({ apps: [] }),
+      Nodes: async () => ({ nodes: [] }),
+      Users: async () => ({ users: [] }),
+      Tokens: tokens({ kv }),
       RemoveToken: removeToken({ kv, logger }),
     },
   );

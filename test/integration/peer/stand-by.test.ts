@@ -75,7 +75,11 @@ async function startNode(
   };
   const releases = startReleaseTransfers({ kept, channels, port, address, tls, logger });
   const actions = createActions({
-    ...{ git, engine: own.engine, deployRoot, takeImages: images.take, logBounds: undefined },
+    git,
+    engine: own.engine,
+    deployRoot,
+    takeImages: images.take,
+    logBounds: undefined,
     compose: makeCompose({ dockerConfig, socket: own.host.replace('unix://', '') }),
     takeRelease: releases.take,
     tenants: { ownerOf: () => undefined },
@@ -136,7 +140,11 @@ beforeAll(async () => {
     }
   })();
   const deps = {
-    ...{ node: 'n2', kv, logger, deployRoot: slave.deployRoot, nodes: slave.nodes },
+    node: 'n2',
+    kv,
+    logger,
+    deployRoot: slave.deployRoot,
+    nodes: slave.nodes,
     fenceOfNobody: locks.fenceOfNobody,
   } as unknown as Deps;
   const here = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
@@ -178,7 +186,12 @@ async function deploy(id: string, text: string) {
   } as const;
   await master.act(build, 1);
   const record = {
-    ...{ repo_url: `file://${work}`, branch: 'master', master: 'n1', slave: 'n2', commit, deploy_id: id },
+    repo_url: `file://${work}`,
+    branch: 'master',
+    master: 'n1',
+    slave: 'n2',
+    commit,
+    deploy_id: id,
   };
   const images = { node: 'n1', ids: { 'house/web:1': image }, services: { web: image } };
   await kv.put(`covey/releases/${APP}`, JSON.stringify({ releases: [{ record, images, ended: null }] }));

@@ -69,6 +69,7 @@ test('a command that reads no further ends though the input goes on', async () =
 test('no command of a tenant gets into an app of somebody else', async () => {
   const never: Handlers['Cluster']['Exec'] = () => expect.unreachable();
   await expect(exec(never, foreign[0], held())).rejects.toMatchObject({
-    ...{ code: 'not-found', message: `There is no app ${foreign[0]}.` },
+    code: 'not-found',
+    message: `There is no app ${foreign[0]}.`,
   });
 });

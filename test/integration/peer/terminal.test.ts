@@ -38,7 +38,10 @@ async function opened() {
         repo: 'r',
         owner: '',
       },
-      ...{ problems: [], volumes: [], releases: [], lock: null },
+      problems: [],
+      volumes: [],
+      releases: [],
+      lock: null,
       containers: [
         { node: 'node2', name: container, service: 'web', state: 'running', health: '', restarts: 0 },
       ],

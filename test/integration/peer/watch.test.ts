@@ -24,11 +24,19 @@ afterAll(() => certificates.remove());
 afterEach(() => cleanup.run());
 
 const container = (state: string, more: object = {}) => ({
-  ...{ app: APP, service: 'web', name: 'shop-web-1', state, health: '', restarts: 0 },
+  app: APP,
+  service: 'web',
+  name: 'shop-web-1',
+  state,
+  health: '',
+  restarts: 0,
   ...more,
 });
 const node = (name: string, more: NodeStatus = {}): NodeStatus => ({
-  ...{ name, reachable: true, version: '1.0.0', generation: 7 },
+  name,
+  reachable: true,
+  version: '1.0.0',
+  generation: 7,
   ...more,
 });
 const nodes = (state = 'running') => [node('node1'), node('node2', { containers: [container(state)] })];
@@ -68,7 +76,10 @@ describe('what happens', () => {
     memory.becomes({ nodes: nodes('exited') });
     const died = await next(stream);
     expect(died).toEqual({
-      ...{ kind: 'container.died', app: APP, node: 'node2', at: expect.any(Number) },
+      kind: 'container.died',
+      app: APP,
+      node: 'node2',
+      at: expect.any(Number),
       text: `Container shop-web-1 of ${APP} is no longer running on node2 (exited).`,
       details: { container: 'shop-web-1', service: 'web', state: 'exited' },
     });
@@ -87,7 +98,12 @@ describe('what happens', () => {
     kv.put(JOURNAL_PREFIX, { [`${JOURNAL_PREFIX}${APP}`]: JSON.stringify(journal) });
     expect(await next(stream)).toMatchObject({ kind: 'operation.started', app: APP, node: 'node3' });
     const past = {
-      ...{ operation: 'deploy', by: 'alice', begun: 1, id: 'r1', coordinator: 'node3', ended: 2 },
+      operation: 'deploy',
+      by: 'alice',
+      begun: 1,
+      id: 'r1',
+      coordinator: 'node3',
+      ended: 2,
     };
     const value = formatOperations([{ ...past, outcome: 'done', pending: false }]);
     kv.put(OPERATIONS_PREFIX, { [`${OPERATIONS_PREFIX}${APP}`]: value });

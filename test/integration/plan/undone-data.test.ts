@@ -157,8 +157,12 @@ describe('what a release has written to volumes that were not there before it', 
     await writeFile(row('other'), 'somebody’s');
     await store.snapshot('other');
     const action: Action = {
-      ...{ kind: 'adopt', volumes: [DATA], present: [], from: '' },
-      ...{ snapshots: { [DATA]: sent }, project: 'shop' },
+      kind: 'adopt',
+      volumes: [DATA],
+      present: [],
+      from: '',
+      snapshots: { [DATA]: sent },
+      project: 'shop',
     };
     await writeFile(row(), 'came meanwhile');
     const result = await actions.run(action, options);

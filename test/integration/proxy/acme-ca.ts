@@ -57,7 +57,8 @@ export async function startAcmeCa(network: string, lookup: Lookup): Promise<Acme
   const ca = await readFile(serverRoot, 'utf8');
   const answer = () => asked(port, '/roots/0', ca).catch(() => undefined); // not up yet: it is asked again
   const root = await until(answer, {
-    ...{ timeout: 30_000, every: 50 },
+    timeout: 30_000,
+    every: 50,
     describe: () => 'the CA does not answer; the log of its container says why',
   });
   const parts = started.move();

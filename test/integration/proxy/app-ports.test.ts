@@ -19,7 +19,11 @@ beforeAll(async () => {
   const [ct = '', port] = container.address.split(':');
   const backend = { name: 'shop', ct, port: Number(port), peer_port: PORT, server_option: 'maxconn 1' };
   const app = {
-    ...{ name: 'shop', master: 'n1', ip: '192.0.2.7', domains: [], maintenance: false },
+    name: 'shop',
+    master: 'n1',
+    ip: '192.0.2.7',
+    domains: [],
+    maintenance: false,
     haproxy: { shop: { frontend: { mode: 'http', bind: [`*:${PORT}`] }, backends: [backend] } },
   } as const;
   const members = [{ name: 'n1', address: '192.0.2.7' }];

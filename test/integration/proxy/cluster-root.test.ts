@@ -55,8 +55,13 @@ const view = () => {
     key: `app/${name}`,
     modifyIndex: 1,
     value: JSON.stringify({
-      ...{ repo_url: name, branch: 'b', master: at, ip: '192.0.2.7', domains: [host(name)] },
-      ...{ urls: `https://${host(name)}`, caddyfile: `https://${host(name)} {\n\trespond "${name}"\n}` },
+      repo_url: name,
+      branch: 'b',
+      master: at,
+      ip: '192.0.2.7',
+      domains: [host(name)],
+      urls: `https://${host(name)}`,
+      caddyfile: `https://${host(name)} {\n\trespond "${name}"\n}`,
     }),
   });
   const members = names.map((name) => ({ name, address: '192.0.2.7' }));

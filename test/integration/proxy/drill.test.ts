@@ -50,7 +50,10 @@ function watchStalls(): () => number {
 it('the load of a drill takes no reload of Caddy for a failure', async () => {
   await node.caddy.load(text(0), signal);
   const target = (scheme: 'http' | 'https', port: number): Target => ({
-    ...{ node: 'n1', address: '127.0.0.1', port, site: { scheme, host: HOST, path: '/' } },
+    node: 'n1',
+    address: '127.0.0.1',
+    port,
+    site: { scheme, host: HOST, path: '/' },
   });
   const targets = [target('http', await node.port(80)), target('https', await node.port(443))];
   // Caddy has to make its certificate first.

@@ -77,7 +77,10 @@ export async function holdNodes({
     const questions = await serveQuestions(asides, { host: apps.n1.host, port });
     const hold = { seconds, queue };
     const haproxySettings = {
-      ...{ ...haproxyDefaults, nameserver, hold, proof: PROOF },
+      ...haproxyDefaults,
+      nameserver,
+      hold,
+      proof: PROOF,
       questions: `${apps.n1.host}:${questions.port}`,
     };
     return { ...nodeApplier(node, nodes[node], state, { haproxySettings, asides }), questions };
@@ -100,15 +103,23 @@ export async function holdNodes({
       .join('\n');
   const record = (node: Name, caddyfile: string, domains: string[], more: object = {}) =>
     JSON.stringify({
-      ...{ repo_url: 'https://git.example.com/a', branch: 'master', master: node, ip: nodes[node].address },
-      ...{ domains, caddyfile, ...more },
+      repo_url: 'https://git.example.com/a',
+      branch: 'master',
+      master: node,
+      ip: nodes[node].address,
+      domains,
+      caddyfile,
+      ...more,
     });
   const raw = (node: Name) => ({
     held: {
       frontend: { mode: 'tcp', bind: [`*:${tcp}`], ...own.frontend },
       backends: [
         {
-          ...{ name: 'held', port: apps[node].port, peer_port: tcp, ct: own.ct ?? apps[node].host },
+          name: 'held',
+          port: apps[node].port,
+          peer_port: tcp,
+          ct: own.ct ?? apps[node].host,
           ...own.backend?.(apps[node]),
         },
       ],

@@ -44,8 +44,14 @@ function ask(scheme: Scheme, { path = '/', headers = {} }: Asked) {
     long: number;
   }>();
   const options = {
-    ...{ host: node.address, path, headers: { host: HOST, ...headers }, agent: false, servername: HOST },
-    ...{ rejectUnauthorized: false, maxHeaderSize: 1_000_000, signal: AbortSignal.timeout(10_000) },
+    host: node.address,
+    path,
+    headers: { host: HOST, ...headers },
+    agent: false,
+    servername: HOST,
+    rejectUnauthorized: false,
+    maxHeaderSize: 1_000_000,
+    signal: AbortSignal.timeout(10_000),
   };
   const asked = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
     const long = String(response.headers['x-long'] ?? '').length;

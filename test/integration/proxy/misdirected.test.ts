@@ -51,7 +51,11 @@ async function ask(name: string, authority: string, own = {}): Promise<{ status:
   const session = connectHttp2(`https://${name}`, {
     createConnection: () =>
       connectTls({
-        ...{ host: '127.0.0.1', port, servername: name, ALPNProtocols: ['h2'], rejectUnauthorized: false },
+        host: '127.0.0.1',
+        port,
+        servername: name,
+        ALPNProtocols: ['h2'],
+        rejectUnauthorized: false,
         ...own,
       }),
   });

@@ -14,7 +14,11 @@ export const nodeApplier = (
   more: Partial<Parameters<typeof createApplier>[0]> = {},
 ) =>
   createApplier({
-    ...{ node: name, caddy, haproxy, settings: { internalCa: true }, asides: asidesIn(run, AT_ONCE) },
+    node: name,
+    caddy,
+    haproxy,
+    settings: { internalCa: true },
+    asides: asidesIn(run, AT_ONCE),
     goodParts: goodPartsIn(join(state, name), createLogger({ level: 'silent' })),
     ...more,
   });

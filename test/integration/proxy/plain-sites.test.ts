@@ -21,7 +21,9 @@ beforeAll(async () => {
     ${at === 2 ? '}\n' : ''}
   }`;
   const apps = hosts.map((host, at) => ({
-    ...{ name: `app${at}`, master: 'n1', maintenance: false },
+    name: `app${at}`,
+    master: 'n1',
+    maintenance: false,
     caddyfile: caddyfile(host, at),
   }));
   await node.caddy.load(renderCaddy({ node: 'n1', apps, settings: { internalCa: true } }), signal);

@@ -81,13 +81,21 @@ beforeAll(async () => {
   started.defer(() => dns.close());
   const haproxySettings = { ...haproxyDefaults, nameserver: `${gateway}:${dns.port}` };
   const routes = createRoutes({
-    ...{ node: 'n1', served, signal, logger: createLogger({ level: 'silent' }) },
+    node: 'n1',
+    served,
+    signal,
+    logger: createLogger({ level: 'silent' }),
     applier: nodeApplier('n1', node, folder, { haproxySettings }),
     lastKnown: { load: async () => undefined, save: async () => undefined },
   });
   const record = {
-    ...{ repo_url: 'https://git.example.com/shop', branch: 'master', master: 'n1', ip: '192.0.2.7' },
-    ...{ domains: [HOST], urls: `http://${HOST}`, ct: { web: `${project}-web-1` } },
+    repo_url: 'https://git.example.com/shop',
+    branch: 'master',
+    master: 'n1',
+    ip: '192.0.2.7',
+    domains: [HOST],
+    urls: `http://${HOST}`,
+    ct: { web: `${project}-web-1` },
     caddyfile: `http://${HOST} {\n\treverse_proxy ${project}-web-1:8000\n}`,
     haproxy: { tcp: port('tcp', 9000), http: port('http', 8000) },
   };

@@ -68,7 +68,10 @@ async function serve(body: string): Promise<void> {
 async function drained(by: 'requests' | 'connections', bound: number, caddyRequests = node.caddy.requests) {
   const said: string[] = [];
   const deps = {
-    ...{ engine, caddyRequests, caddyContainer: node.settings.caddyContainer, proxiesIdle: node.caddy.idle },
+    engine,
+    caddyRequests,
+    caddyContainer: node.settings.caddyContainer,
+    proxiesIdle: node.caddy.idle,
     cutover: { hold: 30_000, drain: bound },
   } as unknown as ActionDeps;
   const report = (_: number, detail: string) => void said.push(detail);

@@ -67,7 +67,11 @@ async function serve(settings: Partial<typeof haproxyDefaults>) {
     members: [{ name: 'n1', address: '192.0.2.7' }],
     apps: [
       {
-        ...{ name: 'direct', master: 'n1', ip: '192.0.2.7', domains: [], maintenance: false },
+        name: 'direct',
+        master: 'n1',
+        ip: '192.0.2.7',
+        domains: [],
+        maintenance: false,
         haproxy: readHaproxy({ 'http-in': { backends: [backend] } }),
       },
     ],
@@ -126,7 +130,9 @@ describe.each(['http', 'https'] as const)('over %s', (scheme) => {
   it('a CDN is believed who the visitor is, and how he came', async () => {
     const headers = { 'x-forwarded-for': VISITOR, 'x-forwarded-proto': other };
     expect(await seen(scheme, { localAddress: cdn, headers })).toEqual({
-      ...{ for: `${VISITOR}, ${cdn}`, proto: other, office: 'yes' },
+      for: `${VISITOR}, ${cdn}`,
+      proto: other,
+      office: 'yes',
     });
   });
 
@@ -141,7 +147,9 @@ describe.each(['http', 'https'] as const)('over %s', (scheme) => {
   it('anybody else is himself, whatever he says', async () => {
     const headers = { 'x-forwarded-for': VISITOR, 'x-forwarded-proto': other };
     expect(await seen(scheme, { localAddress: anybody, headers })).toEqual({
-      ...{ for: anybody, proto: scheme, office: undefined },
+      for: anybody,
+      proto: scheme,
+      office: undefined,
     });
   });
 });
@@ -161,7 +169,9 @@ describe('behind a balancer that speaks the PROXY protocol', () => {
   it.each(['http', 'https'] as const)('the visitor is whom it says, over %s', async (scheme) => {
     await serve({ proxyProtocol: [anybody] });
     expect(await seen(scheme, { localAddress: anybody, begins })).toEqual({
-      ...{ for: VISITOR, proto: scheme, office: 'yes' },
+      for: VISITOR,
+      proto: scheme,
+      office: 'yes',
     });
   });
 

@@ -103,8 +103,15 @@ export function visitTls(port: number, host: string, ca: readonly string[], path
   return new Promise((resolve, reject) => {
     const asked = requestTls(
       {
-        ...{ host: '127.0.0.1', port, servername: host, ca: [...ca], rejectUnauthorized: true },
-        ...{ path, headers: { host }, agent: false, signal: AbortSignal.timeout(20_000) },
+        host: '127.0.0.1',
+        port,
+        servername: host,
+        ca: [...ca],
+        rejectUnauthorized: true,
+        path,
+        headers: { host },
+        agent: false,
+        signal: AbortSignal.timeout(20_000),
       },
       (response) => {
         const { socket } = response;

@@ -150,7 +150,10 @@ describe('a stranger', () => {
     const { port } = await startWithToken({}, { protocols: { raw: taken } });
     const open = async (protocol: string, session?: Buffer) => {
       const socket = connectTls({
-        ...{ port, host: '127.0.0.1', ca: node1.ca, ALPNProtocols: [protocol] },
+        port,
+        host: '127.0.0.1',
+        ca: node1.ca,
+        ALPNProtocols: [protocol],
         ...(session && { session }),
       });
       socket.on('error', () => undefined); // the server cuts it off

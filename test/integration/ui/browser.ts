@@ -55,7 +55,10 @@ export async function opened({
   const base = `http://127.0.0.1:${ui.port}/`;
   await page.goto(`${base}#${KEY}`);
   return {
-    ...{ ...cluster, page, errors, base },
+    ...cluster,
+    page,
+    errors,
+    base,
     go: (place: string) => page.evaluate(`location.hash = ${JSON.stringify(place)}`),
     says: (text: string) => page.locator(`::-p-text(${text})`).wait(),
     named: (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`),

@@ -9,7 +9,10 @@ test('an app shows what its sites were asked, and by keys what that was at any t
   const { page, go, says, errors, told } = await opened();
   const hour = Date.UTC(2026, 2, 1, 12);
   const site = (host: string, requests: number[], errors: number[], slowMs: number[]) => ({
-    ...{ host, requests, errors, slowMs },
+    host,
+    requests,
+    errors,
+    slowMs,
   });
   told.Traffic = () => ({
     since: hour,

@@ -41,7 +41,10 @@ async function drilled(during: (nodes: Awaited<ReturnType<typeof startCluster>>[
   const load = told.findLast((each) => each.load)?.load as Load;
   const sum = (numbers: number[]) => numbers.reduce((all, each) => all + each, 0);
   return {
-    ...{ asked, states: [...last].flat().join(' '), requests: sum(load.requests), failed: sum(load.failed) },
+    asked,
+    states: [...last].flat().join(' '),
+    requests: sum(load.requests),
+    failed: sum(load.failed),
     warnings: told.flatMap(({ warning }) => warning || []),
   };
 }

@@ -47,8 +47,14 @@ async function node({ tells = true, shared = [] as string[] } = {}) {
     clear.run(
       deps,
       {
-        ...{ kind: 'clear', name: 'shop', project: 'shop', folder: '', everything: true },
-        ...{ volumes: [VOLUME], leftTo, past: [] },
+        kind: 'clear',
+        name: 'shop',
+        project: 'shop',
+        folder: '',
+        everything: true,
+        volumes: [VOLUME],
+        leftTo,
+        past: [],
       },
       options,
     );

@@ -39,7 +39,8 @@ async function appWith(...more: string[]) {
   ).stdout.trim();
   const deps = { engine, store, registration: { registered: async () => [] }, deployRoot };
   return {
-    ...{ volume, folder },
+    volume,
+    folder,
     leave: async ({ copies = true } = {}) => {
       const all = { kind: 'clear', name: 'shop', project, folder: '', everything: true } as const;
       const result = await clear.run(

@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { accountIn, describeGroups, personIn } from '../../../src/access/login.ts';
 
 const naming = {
-  ...{ user: 'preferred_username', groups: 'groups' },
+  user: 'preferred_username',
+  groups: 'groups',
   roles: { staff: 'viewer', ops: 'operator', boss: 'admin' } as const,
 };
 

@@ -59,7 +59,10 @@ describe('a token', () => {
 
   test('is its user, and history says which one it was', () => {
     expect(show(made.text)).toMatchObject({
-      ...{ name: `agency (token ${made.id})`, user: 'agency', tokenId: made.id, role: 'tenant' },
+      name: `agency (token ${made.id})`,
+      user: 'agency',
+      tokenId: made.id,
+      role: 'tenant',
       tenant: { name: 'agency' },
     });
     expect(nextEnd(people, now)).toBe(now + 1_000);

@@ -2,8 +2,13 @@ import { expect, test } from 'vitest';
 import { createSight } from '../../../src/access/sight.ts';
 
 const theirs = {
-  ...{ name: 'shop_master.11111', project: 'shopmaster11111', repo: 'https://git.example.com/agency/shop' },
-  ...{ owner: undefined, master: 'n1', slave: undefined, volumes: [] },
+  name: 'shop_master.11111',
+  project: 'shopmaster11111',
+  repo: 'https://git.example.com/agency/shop',
+  owner: undefined,
+  master: 'n1',
+  slave: undefined,
+  volumes: [],
 };
 
 test.each([

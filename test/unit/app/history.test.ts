@@ -13,8 +13,14 @@ import {
 } from '../../../src/app/history.ts';
 
 const done = (id: string, more: Partial<PastOperation> = {}): PastOperation => ({
-  ...{ id, operation: 'deploy', by: 'alice', coordinator: 'n1', begun: 1, ended: 2 },
-  ...{ outcome: 'done', pending: false },
+  id,
+  operation: 'deploy',
+  by: 'alice',
+  coordinator: 'n1',
+  begun: 1,
+  ended: 2,
+  outcome: 'done',
+  pending: false,
   ...more,
 });
 const failed = (id: string, more: Partial<PastOperation> = {}) =>
@@ -95,7 +101,13 @@ describe('the history of an app', () => {
 describe('what another node undid or finished', () => {
   const draft = { operation: 'deploy', by: 'alice', begun: 1, to: { master: 'n2', slave: null } };
   const settled: Settled = {
-    ...{ id: 'r', coordinator: 'n1', committed: false, draft, operation: 'deploy', endedBy: 'n3', at: 9 },
+    id: 'r',
+    coordinator: 'n1',
+    committed: false,
+    draft,
+    operation: 'deploy',
+    endedBy: 'n3',
+    at: 9,
   };
 
   it('is put down with what the journal said, where the coordinator was lost', () => {

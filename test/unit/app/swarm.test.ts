@@ -25,7 +25,7 @@ describe('a swarm key', () => {
     ['both as null', { domains: null, haproxy: null }, { domains: [], haproxy: {} }],
     ['fields of its own', { team: 'x' }, { domains: [], haproxy: {} }],
   ])('may have %s', (_, value, read) => {
-    expect(parseSwarm('k', JSON.stringify(value))).toEqual({ key: 'k', ...{ domains: [], ...read } });
+    expect(parseSwarm('k', JSON.stringify(value))).toEqual({ key: 'k', domains: [], ...read });
   });
 
   it.each<[string, string, string]>([

@@ -15,7 +15,9 @@ const now = 1_000;
 describe('a try-out', () => {
   it('has the hosts of the app behind the name of its branch, or another one', () => {
     expect(trialOf(shop, target, { label: '', until: 2_000 }, now)).toEqual({
-      ...{ of: 'shop_master', label: 'feature-new-cart', until: 2_000 },
+      of: 'shop_master',
+      label: 'feature-new-cart',
+      until: 2_000,
       hosts: { 'shop.example.com': 'feature-new-cart.shop.example.com' },
     });
     expect(trialOf(shop, target, { label: 'cart', until: 0 }, now).hosts).toEqual({
@@ -89,7 +91,8 @@ describe('a try-out', () => {
   it('of a branch that has one stays at its address', () => {
     const again = { ...target, record: recorded({ trial }) };
     expect(trialOf(shop, again, { label: '', until: 5_000 }, now)).toMatchObject({
-      ...{ until: 5_000, hosts: { 'shop.example.com': 'cart.shop.example.com' } },
+      until: 5_000,
+      hosts: { 'shop.example.com': 'cart.shop.example.com' },
     });
   });
 });

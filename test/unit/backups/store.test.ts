@@ -13,8 +13,14 @@ import { plainKv } from '../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
 const CHANGE: StoreChange = {
-  ...{ url: 's3:https://s3.example.com/covey', password: 'correct horse', credentials: {} },
-  ...{ every: '', prove: '', keep: '', limit: undefined, adopt: false },
+  url: 's3:https://s3.example.com/covey',
+  password: 'correct horse',
+  credentials: {},
+  every: '',
+  prove: '',
+  keep: '',
+  limit: undefined,
+  adopt: false,
 };
 let place: string;
 beforeAll(async () => {
@@ -129,12 +135,10 @@ describe('where backups go', () => {
   it('is kept as whoever was first has set it', async () => {
     const { kv, store } = one;
     const early = createBackupStore({
-      ...{
-        node: 'n1',
-        restic: {} as Restic,
-        place,
-        vault: {} as Parameters<typeof createBackupStore>[0]['vault'],
-      },
+      node: 'n1',
+      restic: {} as Restic,
+      place,
+      vault: {} as Parameters<typeof createBackupStore>[0]['vault'],
       kv: { get: kv.get, cas: async () => undefined },
     });
     await one.set();

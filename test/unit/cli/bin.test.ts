@@ -22,7 +22,8 @@ async function startedBy(version: string) {
   const as = join(folder, `${version}.cjs`);
   await writeFile(as, `Object.defineProperty(process, 'versions', { value: ${versions} });`);
   const { exitCode, all } = await execa(process.execPath, ['--require', as, join(folder, 'bin/covey')], {
-    ...{ all: true, reject: false },
+    all: true,
+    reject: false,
   });
   return { exitCode, all };
 }

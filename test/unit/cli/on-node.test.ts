@@ -68,11 +68,9 @@ it.each([
   await mkdir(folder);
   await writeFile(join(bin, 'docker'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 });
   const shell = spawn('sh', [resolve('node/covey'), verb, '--name', 'a b'], {
-    ...{
-      cwd: folder,
-      env: { PATH: `${bin}:/usr/bin:/bin`, PWD: folder },
-      stdio: ['ignore', 'pipe', 'inherit'],
-    },
+    cwd: folder,
+    env: { PATH: `${bin}:/usr/bin:/bin`, PWD: folder },
+    stdio: ['ignore', 'pipe', 'inherit'],
   });
   const words = (await text(shell.stdout)).split('\n');
   expect(words).toContain(`${folder}:${place}`);

@@ -14,8 +14,10 @@ const record = (revision: number, master: string) =>
 function cluster() {
   const kv = plainKv();
   const read = async (): Promise<Sources> => ({
-    ...{ apps: await kv.list('app/'), known: await kv.list('covey/known/') },
-    ...{ maintenance: [], members: [] },
+    apps: await kv.list('app/'),
+    known: await kv.list('covey/known/'),
+    maintenance: [],
+    members: [],
   });
   const node = (remembered?: Sources) => {
     const gate = createGate({ kv, logger, signal }, remembered);
@@ -135,7 +137,11 @@ it('lets an app go that a peer of version 0.1.0 has destroyed, which leaves no m
   const history = (begun: number, ...after: object[]) =>
     JSON.stringify({
       operations: [{ ...destroy, begun }, ...after].map((each) => ({
-        ...{ id: 'r', coordinator: 'n1', ended: 9, outcome: 'done', pending: false },
+        id: 'r',
+        coordinator: 'n1',
+        ended: 9,
+        outcome: 'done',
+        pending: false,
         ...each,
       })),
     });

@@ -69,8 +69,12 @@ describe('loadConfig', () => {
       metrics: { enabled: true, host: '127.0.0.1', port: 7702 },
       events: true,
       login: {
-        ...{ sites: [], scopes: 'openid profile email', user: 'preferred_username' },
-        ...{ groups: 'groups', roles: {}, session: 43_200_000 },
+        sites: [],
+        scopes: 'openid profile email',
+        user: 'preferred_username',
+        groups: 'groups',
+        roles: {},
+        session: 43_200_000,
       },
       webhooks: [],
       log: { level: 'info' },
@@ -167,14 +171,18 @@ describe('loadConfig', () => {
 
   test('reads where people sign in, from the file or from the environment', () => {
     const login = {
-      ...{ issuer: 'https://id.example.com/realms/a', client: 'covey', sites: ['https://covey.example.com'] },
+      issuer: 'https://id.example.com/realms/a',
+      client: 'covey',
+      sites: ['https://covey.example.com'],
       roles: { admins: 'admin' },
     };
     const file = 'issuer: https://id.example.com/realms/a, client: covey, roles: {admins: admin}';
     expect(load(`login: {${file}, sites: ["https://covey.example.com/"]}`).login).toMatchObject(login);
     const env = {
-      ...{ COVEY_LOGIN_ISSUER: login.issuer, COVEY_LOGIN_CLIENT: 'covey' },
-      ...{ COVEY_LOGIN_SITES: 'https://covey.example.com', COVEY_LOGIN_ROLES: '{"admins": "admin"}' },
+      COVEY_LOGIN_ISSUER: login.issuer,
+      COVEY_LOGIN_CLIENT: 'covey',
+      COVEY_LOGIN_SITES: 'https://covey.example.com',
+      COVEY_LOGIN_ROLES: '{"admins": "admin"}',
     };
     expect(load(undefined, env).login).toMatchObject(login);
   });

@@ -249,7 +249,8 @@ describe('readContainer', () => {
   ])('knows what Docker does when it has ended, by the policy "%s"', (Name, restartable, alwaysRestarted) => {
     const HostConfig = { RestartPolicy: { Name } };
     expect(readContainer({ ...info, HostConfig } as Docker.ContainerInspectInfo)).toMatchObject({
-      ...{ restartable, alwaysRestarted },
+      restartable,
+      alwaysRestarted,
     });
   });
 

@@ -15,7 +15,9 @@ function docker(pools: number, left: Record<string, number> = {}) {
   const fake = {
     listNetworks: async () =>
       Object.entries(left).map(([Id, seconds]) => ({
-        ...{ Id, Name: Id, Created: new Date(Date.now() - seconds * 1_000).toISOString() },
+        Id,
+        Name: Id,
+        Created: new Date(Date.now() - seconds * 1_000).toISOString(),
       })),
     createNetwork: async ({ IPAM }: { IPAM?: { Config: unknown } }) => {
       if (made === pools) throw new CoveyError('failed', 'no pool is left');

@@ -96,7 +96,9 @@ describe('docker', () => {
 
 const container = (project: string, service: string, more: object = {}) =>
   ({
-    ...{ project, service, workingDir: `/deploy/${project}_master.12345-0b2c-7a52` },
+    project,
+    service,
+    workingDir: `/deploy/${project}_master.12345-0b2c-7a52`,
     aliases: { net: [`${project}-${service}-1`, service], [project]: [service] },
     ...more,
   }) as unknown as Container;

@@ -97,7 +97,10 @@ export async function startSite(): Promise<{
   const plain = await listen(createServer(handle('http')));
   const secure = await listen(createSecureServer({ ...tls, allowHTTP1: true }, handle('https')));
   const target = (scheme: 'http' | 'https', port: number): Target => ({
-    ...{ node: 'node1', address: '127.0.0.1', port, site: { scheme, host: 'shop.lab', path: '/page' } },
+    node: 'node1',
+    address: '127.0.0.1',
+    port,
+    site: { scheme, host: 'shop.lab', path: '/page' },
   });
   return {
     targets: [target('http', plain.port), target('https', secure.port)],

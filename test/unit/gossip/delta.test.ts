@@ -11,7 +11,11 @@ import {
 } from '../../../src/gossip/node-state.ts';
 
 const stamp = (version: number, floor = 0, more: Partial<Stamp> = {}): Stamp => ({
-  ...{ node: 'n', incarnation: 7, version, floor, goneAt: 0 },
+  node: 'n',
+  incarnation: 7,
+  version,
+  floor,
+  goneAt: 0,
   ...more,
 });
 const live = (key: string, version: number): Entry => ({ key, version, value: `"${key}${version}"` });
@@ -86,7 +90,10 @@ describe('a delta', () => {
 
 describe('merging', () => {
   const delta = (of: Stamp, from: number, to: number, ...entries: Entry[]): NodeDelta => ({
-    ...{ stamp: of, from, to, entries },
+    stamp: of,
+    from,
+    to,
+    entries,
   });
 
   it('replaces keys by their later versions', () => {

@@ -6,7 +6,9 @@ import { replyBytes, requestBytes } from '../../support/gossip-bytes.ts';
 
 const stamp = { node: 'node1', incarnation: 1_790_000_000_000, version: 300, floor: 3, goneAt: 0 };
 const delta = {
-  ...{ stamp, from: 4, to: 300 },
+  stamp,
+  from: 4,
+  to: 300,
   entries: [
     { key: 'container/shop_master.ddb14/web', version: 9, value: '{"health":"gesund ✓"}' },
     { key: 'volume/x', version: 300, value: undefined },

@@ -108,7 +108,8 @@ describe('a deploy is refused', () => {
 
 describe('where an app is deployed again', () => {
   const existing = (slave: string | null) => ({
-    ...{ name: 'shop', index: 1 },
+    name: 'shop',
+    index: 1,
     record: parseRecord('shop', JSON.stringify({ repo_url: repo, branch: 'main', master: 'node1', slave })),
   });
   it.each<[string, [string, string], string | null, [string, string]]>([

@@ -12,8 +12,15 @@ import { decide, hindrance, type Situation } from '../../../src/lease/decision.t
 
 const lease = { covers: true, guarded: true, silentFor: 10_000, hasChanged: true, seenAfter: 500 };
 const lost: Situation = {
-  ...{ master: 'node1', after: 10_000, maxAge: 3_600_000, consulAnswers: true, state: 'failed' },
-  ...{ reachedBy: [], lease, unfinishedOn: undefined, volumes: [{ volume: 'db', age: 60_000 }] },
+  master: 'node1',
+  after: 10_000,
+  maxAge: 3_600_000,
+  consulAnswers: true,
+  state: 'failed',
+  reachedBy: [],
+  lease,
+  unfinishedOn: undefined,
+  volumes: [{ volume: 'db', age: 60_000 }],
 };
 
 describe('the slave takes over', () => {
@@ -147,7 +154,12 @@ it('takes over where all conditions hold, and nowhere else', () => {
                     for (const age of [null, 0, 3_600_000, 3_600_001]) {
                       const its = { covers, guarded, hasChanged, silentFor, seenAfter };
                       const { verdict } = decide({
-                        ...{ ...lost, consulAnswers, state, reachedBy, unfinishedOn, lease: its },
+                        ...lost,
+                        consulAnswers,
+                        state,
+                        reachedBy,
+                        unfinishedOn,
+                        lease: its,
                         volumes: [{ volume: 'db', age }],
                       });
                       const may =

@@ -40,7 +40,10 @@ function live(apps: readonly string[] | undefined, boot = 'boot 1'): Keeper {
   const life = lives;
   const isOver = () => life !== lives;
   const keeper = createKeeper({
-    ...{ node: 'node1', kv: consul.from(() => isCut || isOver()), boot, time },
+    node: 'node1',
+    kv: consul.from(() => isCut || isOver()),
+    boot,
+    time,
     logger: { info: () => undefined, warn: () => undefined, error: () => undefined },
     file: {
       value: () => stored,

@@ -41,7 +41,10 @@ function restoredOf(seed: number): Mishap[] {
 }
 
 const lost = (kind: Mishap['kind'], at: number, more: Partial<Mishap> = {}): Mishap => ({
-  ...{ kind, node: 'node1', at, for: 600_000 },
+  kind,
+  node: 'node1',
+  at,
+  for: 600_000,
   ...more,
 });
 

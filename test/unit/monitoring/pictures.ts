@@ -6,8 +6,14 @@ import { toldBy } from '../../../src/observed/told.ts';
 const NOW = 1_700_000_000_000;
 
 const web = {
-  ...{ app: 'shop', service: 'web', name: 'shop_web_1', state: 'running', health: 'healthy' },
-  ...{ restarts: 0, down: false, oneOff: false },
+  app: 'shop',
+  service: 'web',
+  name: 'shop_web_1',
+  state: 'running',
+  health: 'healthy',
+  restarts: 0,
+  down: false,
+  oneOff: false,
 };
 
 /** A node that is well, with one of everything. */

@@ -18,8 +18,14 @@ function makeTeller() {
 }
 
 const container = (name: string, state = 'running') => ({
-  ...{ app: 'shop', service: 'web', name, state, health: '', restarts: 0 },
-  ...{ down: false, oneOff: false },
+  app: 'shop',
+  service: 'web',
+  name,
+  state,
+  health: '',
+  restarts: 0,
+  down: false,
+  oneOff: false,
 });
 const byName = <T extends { name: string }>(...facts: T[]) => new Map(facts.map((fact) => [fact.name, fact]));
 
@@ -62,18 +68,21 @@ it('long texts and many names are cut, so that an entry has room', () => {
   expect(read().quarantines[0]?.error).toMatch(/…$/);
   const diverged = Array.from({ length: 100 }, (_, index) => `db@${index}`);
   const volume = {
-    ...{
-      volume: 'db',
-      app: 'shop',
-      live: true,
-      snapshots: 1,
-      newest: '',
-      newestAt: 0,
-      diverged,
-      kept: diverged,
-    },
-    ...{ replicatedTo: '', replicatedAt: 0, intervalMs: 0, replicationError: '', clockDoubt: '' },
-    ...{ subvolumes: diverged, trouble: 'x'.repeat(20_000) },
+    volume: 'db',
+    app: 'shop',
+    live: true,
+    snapshots: 1,
+    newest: '',
+    newestAt: 0,
+    diverged,
+    kept: diverged,
+    replicatedTo: '',
+    replicatedAt: 0,
+    intervalMs: 0,
+    replicationError: '',
+    clockDoubt: '',
+    subvolumes: diverged,
+    trouble: 'x'.repeat(20_000),
   };
   tell('volume', new Map([['db', volume]]));
   expect(read().volumes[0]?.diverged).toHaveLength(20);
@@ -87,7 +96,9 @@ it('what another version of covey tells is passed over where it is not understoo
     stateOf({
       // What an older one does not tell is not so.
       'container/a': JSON.stringify({
-        ...{ ...container('a'), down: undefined, oneOff: undefined },
+        ...container('a'),
+        down: undefined,
+        oneOff: undefined,
         colour: 'red',
       }),
       'container/b': JSON.stringify({ name: 'b' }),

@@ -30,7 +30,9 @@ describe('what waits', () => {
     backlog.end();
     const items = backlog.items();
     expect((await items.next()).value).toEqual({
-      ...{ kind: 'watch.missed', at: NOW, details: { count: '10000' } },
+      kind: 'watch.missed',
+      at: NOW,
+      details: { count: '10000' },
       text: 'Dropped 10000 events because the client read too slowly.',
     });
     expect(await texts(items)).toEqual(['10001', '10002', '10003']);

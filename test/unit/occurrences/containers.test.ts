@@ -74,7 +74,9 @@ describe('a container', () => {
   it('is told with its names', () => {
     expect(diff(on2(container()), on2(container({ state: 'exited' })))).toMatchObject([
       {
-        ...{ kind: 'container.died', app: APP, node: 'node2' },
+        kind: 'container.died',
+        app: APP,
+        node: 'node2',
         text: `Container shop-web-1 of ${APP} is no longer running on node2 (exited).`,
         details: { container: 'shop-web-1', service: 'web', state: 'exited' },
       },

@@ -29,7 +29,10 @@ describe('members', () => {
   it('tell the address of who has come', () => {
     const [joined] = diff(picture({ members: all.slice(0, 2) }), picture({ members: all }));
     expect(joined).toEqual({
-      ...{ kind: 'node.joined', at: NOW, node: 'node3', details: { address: '10.0.0.3' } },
+      kind: 'node.joined',
+      at: NOW,
+      node: 'node3',
+      details: { address: '10.0.0.3' },
       text: 'node3 (10.0.0.3) joined the cluster.',
     });
   });

@@ -8,13 +8,24 @@ const draft = { operation: 'deploy', by: 'alice', begun: NOW - 9_000 };
 const journal = (more: object = {}, app = APP) => ({
   key: `${JOURNAL_PREFIX}${app}`,
   value: JSON.stringify({
-    ...{ operation: 'deploy', requestId: 'r1', coordinator: 'node2', steps: [], begun: [], draft },
+    operation: 'deploy',
+    requestId: 'r1',
+    coordinator: 'node2',
+    steps: [],
+    begun: [],
+    draft,
     ...more,
   }),
 });
 const past = (more: Partial<PastOperation> = {}): PastOperation => ({
-  ...{ operation: 'deploy', by: 'alice', begun: NOW - 9_000, id: 'r1', coordinator: 'node2' },
-  ...{ ended: NOW - 1_000, outcome: 'done', pending: false },
+  operation: 'deploy',
+  by: 'alice',
+  begun: NOW - 9_000,
+  id: 'r1',
+  coordinator: 'node2',
+  ended: NOW - 1_000,
+  outcome: 'done',
+  pending: false,
   ...more,
 });
 const history = (...operations: PastOperation[]) => ({
@@ -27,7 +38,10 @@ describe('an operation begins', () => {
     const rollback = journal({ draft: { ...draft, operation: 'rollback' } });
     expect(beginnings([], [rollback], NOW)).toEqual([
       {
-        ...{ kind: 'operation.started', at: NOW - 9_000, app: APP, node: 'node2' },
+        kind: 'operation.started',
+        at: NOW - 9_000,
+        app: APP,
+        node: 'node2',
         text: `Operation "rollback" of ${APP} started on node2, requested by alice.`,
         details: { operation: 'rollback', id: 'r1', by: 'alice' },
       },
@@ -55,7 +69,10 @@ describe('an operation ends', () => {
   it('well', () => {
     expect(told([], [past()])).toEqual([
       {
-        ...{ kind: 'operation.done', at: NOW - 1_000, app: APP, node: 'node2' },
+        kind: 'operation.done',
+        at: NOW - 1_000,
+        app: APP,
+        node: 'node2',
         text: `Operation "deploy" of ${APP} succeeded.`,
         details: { operation: 'deploy', id: 'r1', by: 'alice', elapsedMs: '8000' },
       },

@@ -9,13 +9,18 @@ export const NOW = Date.UTC(2026, 2, 1, 10);
 export const APP = 'shop_master.ddb14';
 
 export const member = (name: string, state: Member['state'] = 'alive'): Member => ({
-  ...{ name, state, server: true },
+  name,
+  state,
+  server: true,
   address: `10.0.0.${name.at(-1)}`,
 });
 
 /** A node that reaches all others of the picture, with what else it tells. */
 export const node = (name: string, more: NodeStatus = {}): NodeStatus => ({
-  ...{ name, reachable: true, version: '1.0.0', generation: 7 },
+  name,
+  reachable: true,
+  version: '1.0.0',
+  generation: 7,
   reach: ['node1', 'node2', 'node3']
     .filter((other) => other !== name)
     .map((other) => ({ node: other, reached: true, since: NOW - 3_600_000 })),
@@ -30,7 +35,12 @@ export const reachOf = (unreached: Record<string, number>, all = ['node1', 'node
   });
 
 export const container = (more: ContainerStatus = {}): ContainerStatus => ({
-  ...{ app: APP, service: 'web', name: 'shop-web-1', state: 'running', health: '', restarts: 0 },
+  app: APP,
+  service: 'web',
+  name: 'shop-web-1',
+  state: 'running',
+  health: '',
+  restarts: 0,
   ...more,
 });
 
@@ -48,7 +58,11 @@ export const viewOf = (
 
 /** Three nodes, as node1 sees them, of which all is well. */
 export const picture = (more: Partial<Seen> = {}): Seen => ({
-  ...{ at: NOW, self: 'node1', consulAnswers: true, replicas: [], view: viewOf({}) },
+  at: NOW,
+  self: 'node1',
+  consulAnswers: true,
+  replicas: [],
+  view: viewOf({}),
   members: [member('node1'), member('node2'), member('node3')],
   nodes: [node('node1'), node('node2'), node('node3')],
   ...more,

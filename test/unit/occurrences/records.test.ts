@@ -28,8 +28,13 @@ describe('a record', () => {
       {
         text: `${APP} was deployed on node2, with node1 as its slave. It previously ran on node1.`,
         details: {
-          ...{ generation: '6', master: 'node2', slave: 'node1', commit: 'abc', deployId: 'd2' },
-          ...{ fromMaster: 'node1', fromSlave: 'node2' },
+          generation: '6',
+          master: 'node2',
+          slave: 'node1',
+          commit: 'abc',
+          deployId: 'd2',
+          fromMaster: 'node1',
+          fromSlave: 'node2',
         },
       },
     ]);

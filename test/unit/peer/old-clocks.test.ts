@@ -18,14 +18,12 @@ function startWith(told: () => number) {
   const call = async () => ({ want: [], deltas: [], timeMs: told() });
   const channels = { to: () => ({ call }), keep: () => undefined } as unknown as Channels;
   const gossip = createNodeGossip({
-    ...{
-      node: 'node1',
-      members: { watch },
-      channels,
-      port: 1,
-      changed: createWatched<void>(undefined),
-      round: 10,
-    },
+    node: 'node1',
+    members: { watch },
+    channels,
+    port: 1,
+    changed: createWatched<void>(undefined),
+    round: 10,
     logger: createLogger({ level: 'silent' }),
   });
   const stopping = new AbortController();

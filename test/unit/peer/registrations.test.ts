@@ -26,8 +26,12 @@ it('an app whose checks the agent refuses hinders no other', async () => {
   const stop = new AbortController();
   const tending = tendRegistrations(
     {
-      ...{ node: 'node1', registration, internalCertificates: false, every: 10 },
-      ...{ locks: { holder: async () => undefined }, view: () => view },
+      node: 'node1',
+      registration,
+      internalCertificates: false,
+      every: 10,
+      locks: { holder: async () => undefined },
+      view: () => view,
       logger: createLogger({ level: 'silent', name: 'test' }),
     },
     stop.signal,

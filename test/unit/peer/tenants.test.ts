@@ -103,7 +103,8 @@ it('volumes of all drivers count that his containers write to, each once', async
         { project, mounts: [mount, { ...mount, volume: false, source: '/proc' }] },
         { project, mounts: [mount] },
       ],
-      ...{ engine: { imageSizes: async () => new Map(), writtenBytes: async () => written }, logger },
+      engine: { imageSizes: async () => new Map(), writtenBytes: async () => written },
+      logger,
     });
   const [signal, more] = [AbortSignal.timeout(10_000), randomBytes(50_000)];
   await disks('shop').assertRoom('alice', signal);
@@ -116,7 +117,10 @@ it('volumes of all drivers count that his containers write to, each once', async
 
 it('an alias that is the name of another app’s container goes, and all others stay', () => {
   const on = (name: string, project: string, network: string, aliases: string[]) => ({
-    ...{ id: name, name, project, links: [] },
+    id: name,
+    name,
+    project,
+    links: [],
     aliases: { [network]: aliases },
   });
   const ours = on('shop-wordpress-1', 'shop', 'covey-tenant-alice', ['shop-wordpress-1', 'WordPress', 'web']);

@@ -11,7 +11,10 @@ it('what others have written stays text in Slack', () => {
   expect([method, Object.keys(headers)]).toEqual(['POST', ['Content-Type']]);
   expect(JSON.parse(body)).toEqual({
     text: 'deploy of shop has failed: &lt;!channel&gt; *no* `disk` &amp; &lt;https://evil.example|log in&gt; @room',
-    ...{ mrkdwn: false, link_names: false, unfurl_links: false, unfurl_media: false },
+    mrkdwn: false,
+    link_names: false,
+    unfurl_links: false,
+    unfurl_media: false,
   });
 });
 

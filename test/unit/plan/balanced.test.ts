@@ -7,15 +7,13 @@ import { planDeploy } from '../../../src/plan/planner.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 const survey = (more: Partial<Survey> = {}): Survey => ({
-  ...{
-    volumes: [],
-    images: { web: 'sha256:old' },
-    running: true,
-    replicas: {},
-    holds: true,
-    containers: [],
-    creates: false,
-  },
+  volumes: [],
+  images: { web: 'sha256:old' },
+  running: true,
+  replicas: {},
+  holds: true,
+  containers: [],
+  creates: false,
   answers: { http: true, https: true },
   ...more,
 });
@@ -33,7 +31,12 @@ function record(deployId: string, { master = 'n1', slave = null, nodes, domains,
   return parseRecord(
     'shop',
     JSON.stringify({
-      ...{ repo_url: 'u', branch: 'b', master, slave, deploy_id: deployId, commit: 'c' },
+      repo_url: 'u',
+      branch: 'b',
+      master,
+      slave,
+      deploy_id: deployId,
+      commit: 'c',
       domains: domains ?? ['a.example.com'],
       caddyfile: 'http://a.example.com {\n\treverse_proxy shop-web-1:80\n}\n',
       ct: { web: 'shop-web-1', db: 'shop-db-1' },
@@ -59,14 +62,12 @@ function plan(before: Place | undefined, after: Place, more: Partial<DeployInput
     existing: old && { name: 'shop', record: old, index: 5 },
     record: record('new', after),
     release: {
-      ...{
-        commit: 'new123456789',
-        containers: {},
-        checkUrls: [],
-        serviceJson: '',
-        beside: false,
-        hasUpdateScript: false,
-      },
+      commit: 'new123456789',
+      containers: {},
+      checkUrls: [],
+      serviceJson: '',
+      beside: false,
+      hasUpdateScript: false,
       volumes: [volume('shop_cache', false), volume('shop_data', true)],
       warnings: [] as string[],
     } as unknown as Release,

@@ -4,8 +4,13 @@ import { planDeploy } from '../../../src/plan/planner.ts';
 import { actionOf, identity, ids, input, record } from './cases.ts';
 
 const survey: Survey = {
-  ...{ volumes: [], images: { web: 'sha256:2' }, running: true, replicas: {} },
-  ...{ containers: [], holds: false, creates: false },
+  volumes: [],
+  images: { web: 'sha256:2' },
+  running: true,
+  replicas: {},
+  containers: [],
+  holds: false,
+  creates: false,
 };
 const releases = ['sha256:0', 'sha256:1'].map((id, index) => ({
   record: record({ master: 'n1' }, `r${index}`),
@@ -35,7 +40,9 @@ describe('the nodes besides the master', () => {
       ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2'],
     ]);
     expect(actionOf(plan, 'build@n2')).toMatchObject({
-      ...{ from: 'build@n1', giver: 'n1', services: ['web'] },
+      from: 'build@n1',
+      giver: 'n1',
+      services: ['web'],
       // what runs there keeps its images until then
       images: survey.images,
     });

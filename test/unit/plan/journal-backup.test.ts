@@ -6,7 +6,10 @@ import { plainKv } from '../../support/plain-kv.ts';
 const LOCK = 'lock/app/shop';
 const place = { folder: '/deploy/x', project: 'x' };
 const stop: Step = {
-  ...{ id: 'stop@n1', node: 'n1', title: 'stop', afterCommit: false },
+  id: 'stop@n1',
+  node: 'n1',
+  title: 'stop',
+  afterCommit: false,
   action: { kind: 'stop', ...place, images: {}, running: true },
 };
 

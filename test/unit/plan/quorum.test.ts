@@ -10,7 +10,12 @@ type Role = 'leader' | 'replica' | undefined;
 
 /** Of a node whose member says that; undefined: it is not well. */
 const survey = (role: Role): Survey => ({
-  ...{ volumes: ['db_data'], images: {}, running: true, replicas: {}, holds: true, creates: false },
+  volumes: ['db_data'],
+  images: {},
+  running: true,
+  replicas: {},
+  holds: true,
+  creates: false,
   answers: { http: true, https: true },
   containers: [{ id: 'c', service: 'db', name: 'db-db-1', image: 'i', spare: false, lasting: false, role }],
 });
@@ -19,11 +24,19 @@ const record = (deployId: string, master = 'n1') =>
   parseRecord(
     'db',
     JSON.stringify({
-      ...{ repo_url: 'u', branch: 'b', master, slave: null, deploy_id: deployId, commit: 'c' },
+      repo_url: 'u',
+      branch: 'b',
+      master,
+      slave: null,
+      deploy_id: deployId,
+      commit: 'c',
       ct: { db: 'db-db-1' },
       balanced: {
-        ...{ nodes: [...new Set([master, 'n1', 'n2', 'n3'])], services: ['db'], hosts: [] },
-        ...{ quorum: ['db'], volumes: ['db_data'] },
+        nodes: [...new Set([master, 'n1', 'n2', 'n3'])],
+        services: ['db'],
+        hosts: [],
+        quorum: ['db'],
+        volumes: ['db_data'],
       },
     }),
   );
@@ -32,13 +45,24 @@ const record = (deployId: string, master = 'n1') =>
 function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
   const further = roles.slice(1).map((role, at) => [`n${at + 2}`, survey(role)]);
   return planDeploy({
-    ...{ coordinator: 'n1', folder: '/deploy/db-new', root: '/deploy', record: record('new') },
+    coordinator: 'n1',
+    folder: '/deploy/db-new',
+    root: '/deploy',
+    record: record('new'),
     identity: { name: 'db', project: 'db', repoUrl: 'u', branch: 'b' },
     existing: { name: 'db', record: record('old'), index: 5 },
     release: { commit: 'new', volumes: [], warnings: [], hasUpdateScript: false } as unknown as Release,
-    ...{ survey: survey(roles[0]), oldSurvey: undefined, further: Object.fromEntries(further) },
-    ...{ update: false, insecure: false, inMaintenance: false, releases: [], live: ['n1', 'n2', 'n3'] },
-    ...{ images: null, data: { from: 'volumes' }, now: 0 },
+    survey: survey(roles[0]),
+    oldSurvey: undefined,
+    further: Object.fromEntries(further),
+    update: false,
+    insecure: false,
+    inMaintenance: false,
+    releases: [],
+    live: ['n1', 'n2', 'n3'],
+    images: null,
+    data: { from: 'volumes' },
+    now: 0,
     ...more,
   });
 }
@@ -70,7 +94,8 @@ describe('members that decide by majority', () => {
   it('are never away two at once, also where the app gets another master', () => {
     const { steps, warnings } = plan(['leader', 'replica', 'replica'], {
       record: record('new', 'n2'),
-      ...{ survey: survey('replica'), oldSurvey: survey('leader') },
+      survey: survey('replica'),
+      oldSurvey: survey('leader'),
       further: { n1: survey('leader'), n2: survey('replica'), n3: survey('replica') },
     });
     const away = new Set<string>();

@@ -220,8 +220,14 @@ describe('runPlan', () => {
   it('passes on what a step after the commit has to say, also where it cannot be written down', async () => {
     const place = '/deploy/.written/a-1';
     const action: Action = {
-      ...{ kind: 'clear', folder: '/deploy/a-2', project: 'a', name: 'a', everything: false, volumes: [] },
-      ...{ leftTo: '', past: [] },
+      kind: 'clear',
+      folder: '/deploy/a-2',
+      project: 'a',
+      name: 'a',
+      everything: false,
+      volumes: [],
+      leftTo: '',
+      past: [],
     };
     const late = { id: 'late', node: 'node1', title: 'clear', afterCommit: true, action };
     const { journal } = memory();
@@ -244,8 +250,12 @@ describe('runPlan', () => {
 
   it('passes on what a step before the commit has to say, once all is done', async () => {
     const action: Action = {
-      ...{ kind: 'register', name: 'a', urls: [], definition: '{"name": "a"}' },
-      ...{ before: null, definitionBefore: '' },
+      kind: 'register',
+      name: 'a',
+      urls: [],
+      definition: '{"name": "a"}',
+      before: null,
+      definitionBefore: '',
     };
     const said = await runPlan(
       { ...plan, steps: [{ ...step('one'), title: 'register its checks', action }, step('late', true)] },

@@ -14,7 +14,11 @@ beforeEach(async () => {
 afterEach(() => rm(run, { recursive: true, force: true }));
 
 const app = (name: string, more: Partial<HaproxyApp> = {}): HaproxyApp => ({
-  ...{ name, master: 'n1', ip: '192.0.2.1', domains: [], maintenance: false },
+  name,
+  master: 'n1',
+  ip: '192.0.2.1',
+  domains: [],
+  maintenance: false,
   ...more,
 });
 const names = async () => new Set(await readdir(run));

@@ -11,13 +11,11 @@ const record = (more: object = {}) =>
   parseRecord(
     'shop',
     JSON.stringify({
-      ...{
-        repo_url: 'u',
-        branch: 'b',
-        master: 'n1',
-        ip: '192.0.2.1',
-        domains: ['a.example.com', 'db.example.com'],
-      },
+      repo_url: 'u',
+      branch: 'b',
+      master: 'n1',
+      ip: '192.0.2.1',
+      domains: ['a.example.com', 'db.example.com'],
       urls: 'http://a.example.com,https://a.example.com,http://db.example.com',
       caddyfile:
         'http://a.example.com, https://a.example.com {\n\treverse_proxy shop-web-1:80\n}\n' +
@@ -145,10 +143,16 @@ describe('HAProxy', () => {
   it('knows the nodes, the hosts, and what to ask', () => {
     const hosts = ['a.example.com'];
     expect(haproxyApp('shop', record(), false).balance).toEqual({
-      ...{ nodes: ['n1', 'n2'], hosts, tlsHosts: ['a.example.com'], checks: 1 },
+      nodes: ['n1', 'n2'],
+      hosts,
+      tlsHosts: ['a.example.com'],
+      checks: 1,
     });
     expect(haproxyApp('shop', record({ urls: 'http://a.example.com' }), false).balance).toEqual({
-      ...{ nodes: ['n1', 'n2'], hosts, tlsHosts: [], checks: 1 },
+      nodes: ['n1', 'n2'],
+      hosts,
+      tlsHosts: [],
+      checks: 1,
     });
   });
 
@@ -163,15 +167,22 @@ describe('the port of a service without a site', () => {
       frontend: { mode: 'tcp', bind: ['*:5432'] },
       backends: [
         {
-          ...{ name: 'db', ct: 'shop-db-1', port: 5433, peer_port: 5433 },
-          ...{ options: ['option httpchk GET /primary'], server_option: 'check port 8008' },
+          name: 'db',
+          ct: 'shop-db-1',
+          port: 5433,
+          peer_port: 5433,
+          options: ['option httpchk GET /primary'],
+          server_option: 'check port 8008',
         },
       ],
     },
   };
   const balanced = { nodes: ['n1', 'n2'], services: ['db'], hosts: [], ports: ['db'] };
   const members = ['n1', 'n2', 'n3'].map((name, index) => ({
-    ...{ name, address: `192.0.2.${index + 1}`, state: 'alive' as const, server: true },
+    name,
+    address: `192.0.2.${index + 1}`,
+    state: 'alive' as const,
+    server: true,
   }));
 
   it('leads to each node that has it, from all nodes', () => {

@@ -72,8 +72,13 @@ function atCutover() {
   const entry = (name: string, caddyfile: string, master: string, more: object = {}) => ({
     key: `app/${name}`,
     value: JSON.stringify({
-      ...{ repo_url: `https://h/${name}`, branch: 'm', master, ip: '192.0.2.1' },
-      ...{ domains: [`${name}.example.com`], caddyfile, ...more },
+      repo_url: `https://h/${name}`,
+      branch: 'm',
+      master,
+      ip: '192.0.2.1',
+      domains: [`${name}.example.com`],
+      caddyfile,
+      ...more,
     }),
     modifyIndex: index,
   });

@@ -3,7 +3,11 @@ import { opened, turning } from '../../../src/proxy/cutover/fallback.ts';
 import type { HaproxyApp } from '../../../src/render/haproxy/config.ts';
 
 const app = (more: Partial<HaproxyApp> = {}): HaproxyApp => ({
-  ...{ name: 'a', master: 'n1', ip: '192.0.2.1', domains: ['a.example.com'], maintenance: false },
+  name: 'a',
+  master: 'n1',
+  ip: '192.0.2.1',
+  domains: ['a.example.com'],
+  maintenance: false,
   ...more,
 });
 const wanted = (more: Partial<HaproxyApp>) => new Map([['a', { value: app({ leadsTo: 'n2', ...more }) }]]);

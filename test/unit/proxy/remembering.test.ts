@@ -55,12 +55,17 @@ const port = rarely(REFUSED.port, fc.integer({ min: 2000, max: 2015 }));
 const host = fc.integer({ min: 0, max: 7 }).map((number) => `host${number}.example.com`);
 
 const app = fc.record({
-  ...{ master: nodes, host, port, maintenance: fc.boolean() },
+  master: nodes,
+  host,
+  port,
+  maintenance: fc.boolean(),
   body: rarely(REFUSED.body, fc.constantFrom('one', 'two')),
   hold: fc.option(
     fc.record({
       state: fc.constantFrom('preparing', 'held', 'returning', 'open', 'returned'),
-      ...{ node: nodes, from: nodes, operation: fc.constant('o') },
+      node: nodes,
+      from: nodes,
+      operation: fc.constant('o'),
     }),
   ),
 });
@@ -81,7 +86,10 @@ function sourcesOf({ apps, swarm }: World, at: number): Sources {
   return {
     apps: there.map(({ name, number, master, ...its }) =>
       entry(`app/${name}`, {
-        ...{ repo_url: `https://git.example.com/${name}`, branch: 'main', master, ip: ADDRESSES[master] },
+        repo_url: `https://git.example.com/${name}`,
+        branch: 'main',
+        master,
+        ip: ADDRESSES[master],
         domains: [its.host],
         caddyfile: `https://${its.host} {\n    respond ${its.body}\n}\n`,
         haproxy: {

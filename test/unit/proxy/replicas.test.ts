@@ -10,14 +10,16 @@ const view = (ct: Record<string, string> = { web: 'foo-web-1' }) => ({
   ],
 });
 const replica = (number: number, more: Partial<Replica> = {}): Replica => ({
-  ...{
-    id: `a${number}`.padEnd(64, '0'),
-    name: `foo-web-${number}`,
-    project: 'foo',
-    service: 'web',
-    number,
-  },
-  ...{ workingDir: '/deploy/foo-now', oneOff: false, state: 'running', health: 'none', aliases: {} },
+  id: `a${number}`.padEnd(64, '0'),
+  name: `foo-web-${number}`,
+  project: 'foo',
+  service: 'web',
+  number,
+  workingDir: '/deploy/foo-now',
+  oneOff: false,
+  state: 'running',
+  health: 'none',
+  aliases: {},
   ...more,
 });
 const found = (containers: Replica[], ct?: Record<string, string>) =>

@@ -52,8 +52,16 @@ it('views have them until they are taken back, or the app is not here any more',
 
 it('containers that are made anew keep their places until there is another record', () => {
   const replica = (number: number) => ({
-    ...{ id: `a${number}`, name: `foo-web-${number}`, project: 'foo', service: 'web', number },
-    ...{ workingDir: '/deploy/foo-now', oneOff: false, state: 'running', health: 'none', aliases: {} },
+    id: `a${number}`,
+    name: `foo-web-${number}`,
+    project: 'foo',
+    service: 'web',
+    number,
+    workingDir: '/deploy/foo-now',
+    oneOff: false,
+    state: 'running',
+    health: 'none',
+    aliases: {},
   });
   const recorded = (index: number): View => {
     const record = { master: 'n1', deploy_id: 'now', deploy_date: '', ct: { web: 'foo-web-1' } };

@@ -10,7 +10,11 @@ interface Heard {
 }
 
 const move = (state: HoldState, index: number, [from, node] = ['n1', 'n2']): ViewedHold => ({
-  ...{ node: node ?? '', from: from ?? '', operation: 'r', state, index },
+  node: node ?? '',
+  from: from ?? '',
+  operation: 'r',
+  state,
+  index,
 });
 const ON_N1 = { master: 'n1', index: 5 };
 const ON_N2 = { master: 'n2', index: 9 };
@@ -33,7 +37,8 @@ const opening: Heard[] = [{ ...opened, record: ON_N1 }, { ...opened, hold: move(
 const returning: Heard = { record: ON_N1, hold: move('returning', 8) };
 const returned: Heard = { record: ON_N1, hold: move('returned', 9) };
 const back: Heard[] = (['preparing', 'held'] as const).map((state, at) => ({
-  ...{ record: ON_N2, hold: move(state, 11 + at, ['n2', 'n1']) },
+  record: ON_N2,
+  hold: move(state, 11 + at, ['n2', 'n1']),
 }));
 const backAgain: Heard = { record: BACK_ON_N1, hold: move('open', 14, ['n2', 'n1']) };
 

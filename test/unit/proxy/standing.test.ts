@@ -20,12 +20,19 @@ describe('what a node does for an app', () => {
     const hold = { node: 'n1', from: 'n1', operation: 'r', state: 'held' as const, index: 7 };
     const record = { master: 'n1', index: 5 };
     expect(standingOf('n1', record, hold)).toEqual({
-      ...{ leadsTo: 'n1', hasSite: true, isAside: true, waits: 'closed', ports: 'closed' },
+      leadsTo: 'n1',
+      hasSite: true,
+      isAside: true,
+      waits: 'closed',
+      ports: 'closed',
     });
     expect(standingOf('n2', record, hold)).toEqual({ leadsTo: 'n1', hasSite: false });
     const open = { ...hold, state: 'open' as const };
     expect(standingOf('n1', { ...record, index: 7 }, open)).toEqual({
-      ...{ leadsTo: 'n1', hasSite: true, waits: 'open', ports: 'open' },
+      leadsTo: 'n1',
+      hasSite: true,
+      waits: 'open',
+      ports: 'open',
     });
   });
 

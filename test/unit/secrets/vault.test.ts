@@ -101,7 +101,8 @@ it('two that are set at once leave one whole', async () => {
   const mayGoOn = Promise.withResolvers<void>();
   const hasWritten = Promise.withResolvers<void>();
   const slow = createVault({
-    ...{ node: 'node2', keys },
+    node: 'node2',
+    keys,
     kv: {
       ...kv,
       // Its long part is there, and what names that comes while the other one clears up.
@@ -184,7 +185,8 @@ it('wherever a change of the key breaks off, all is readable, and the next call 
     };
     const { transaction, cas } = kv;
     const mortal = createVault({
-      ...{ node: 'node1', keys },
+      node: 'node1',
+      keys,
       kv: { ...kv, transaction: dying(transaction), cas: dying(cas) },
     });
     const isDone = await mortal.rotate(signal).then(

@@ -3,13 +3,23 @@ import { describe, expect, it } from 'vitest';
 import { planDrain } from '../../../src/ui/drain-plan.ts';
 
 const app = (name: string, master: string, slave = '', error = '', on: string[] = []) => ({
-  ...{ name, repo: `https://git.example.com/${name}`, branch: 'master', master, slave, error },
+  name,
+  repo: `https://git.example.com/${name}`,
+  branch: 'master',
+  master,
+  slave,
+  error,
   balanced: on.map((node) => ({ node, members: [] as { service: string }[] })),
-  ...{ quorum: [] as { service: string; members: number; well: number; needed: number }[], even: false },
+  quorum: [] as { service: string; members: number; well: number; needed: number }[],
+  even: false,
 });
 type AnApp = ReturnType<typeof app>;
 const node = (name: string, masters = 0, slaves = 0, state = 'alive', version = '1') => ({
-  ...{ name, masters, slaves, state, version },
+  name,
+  masters,
+  slaves,
+  state,
+  version,
 });
 const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
@@ -111,7 +121,10 @@ describe('a service whose members decide by majority', () => {
 
 it('an app whose record cannot be read is named', () => {
   expect(plan([app('a', '', '', 'not JSON')])).toEqual({
-    ...{ moves: [], replicas: [], services: [], unreadable: [{ app: 'a', error: 'not JSON' }] },
+    moves: [],
+    replicas: [],
+    services: [],
+    unreadable: [{ app: 'a', error: 'not JSON' }],
   });
 });
 

@@ -8,14 +8,25 @@ const { signal } = new AbortController();
 /** A cluster whose deploys move apps, but for those that `fails` names. `wiki` moves meanwhile. */
 function cluster(fails: readonly string[] = [], hint = '') {
   const app = (name: string, master: string, slave: string, error = '') => ({
-    ...{ name, repo: `https://h/${name}`, branch: 'main', master, slave, error, balanced: [], quorum: [] },
+    name,
+    repo: `https://h/${name}`,
+    branch: 'main',
+    master,
+    slave,
+    error,
+    balanced: [],
+    quorum: [],
   });
   const apps = [
     ...[app('blog', 'n1', 'n2'), app('shop', 'n1', ''), app('wiki', 'n1', 'n2')],
     ...[app('mail', 'n2', 'n1'), app('odd', '', '', 'it cannot be read')],
   ];
   const nodes = ['n1', 'n2', 'n3'].map((name, at) => ({
-    ...{ name, state: 'alive', version: '1', masters: 3 - at, slaves: 0 },
+    name,
+    state: 'alive',
+    version: '1',
+    masters: 3 - at,
+    slaves: 0,
   }));
   const requests: Record<string, unknown>[] = [];
   const calls: Calls = {

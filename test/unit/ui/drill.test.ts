@@ -10,7 +10,10 @@ test('requests are counted by the second in which they began, in whatever order 
     { at: 999, wait: 4 },
   ];
   expect(samples.reduce(loaded, nothing)).toEqual({
-    ...{ span: 1_000, requests: [2, 0, 1], failed: [1, 0, 0], longest: [2_500, 0, 30] },
+    span: 1_000,
+    requests: [2, 0, 1],
+    failed: [1, 0, 0],
+    longest: [2_500, 0, 30],
   });
 });
 

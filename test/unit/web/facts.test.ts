@@ -34,7 +34,8 @@ test('the last containers of an unreachable node do not count as running', () =>
 test('a replica is as old as its oldest volume, and another node has no part in it', () => {
   const ages = (...minutes: (number | undefined)[]) =>
     minutes.map((minute) => ({
-      ...{ app: 'shop', replicatedTo: 'node2' },
+      app: 'shop',
+      replicatedTo: 'node2',
       replicatedAt: minute === undefined ? 0 : Date.now() - minute * 60_000,
     }));
   const elsewhere = { app: 'shop', replicatedTo: 'node3', replicatedAt: 1 };
@@ -45,7 +46,11 @@ test('a replica is as old as its oldest volume, and another node has no part in 
 
 test('what a service takes of a processor shows between two looks, unless it was started anew', () => {
   const use = (service: string, cpuMs: number, at: number) => ({
-    ...{ node: 'n1', service, cpuMs, at, memoryBytes: 1 },
+    node: 'n1',
+    service,
+    cpuMs,
+    at,
+    memoryBytes: 1,
   });
   const before = [use('web', 1_000, 10_000), use('db', 9_000, 10_000)];
   const after = [use('web', 4_000, 25_000), use('db', 20, 25_000), use('new', 500, 25_000)];

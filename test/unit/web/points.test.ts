@@ -6,7 +6,11 @@ const MINUTE = 60_000;
 
 const points = (told: object) =>
   pointsOf({
-    ...{ master: 'n1', releases: [], snapshots: [], backups: [], operations: [] },
+    master: 'n1',
+    releases: [],
+    snapshots: [],
+    backups: [],
+    operations: [],
     ...(told as Partial<Told>),
   }).map(said);
 
@@ -20,11 +24,20 @@ function said(point: Point): string {
 const by = (point: object) => ('operation' in point ? ` by ${(point.operation as { id: string }).id}` : '');
 
 const snapshot = (minute: number, more: object = {}) => ({
-  ...{ node: 'n1', volume: 'data', kind: 'plain', at: minute * MINUTE, name: `data@${minute}`, ...more },
+  node: 'n1',
+  volume: 'data',
+  kind: 'plain',
+  at: minute * MINUTE,
+  name: `data@${minute}`,
+  ...more,
 });
 const done = (operation: string, minute: number, more: object = {}) => ({
-  ...{ operation, id: `${operation}${minute}`, begun: minute * MINUTE, ended: (minute + 1) * MINUTE },
-  ...{ outcome: 'done', ...more },
+  operation,
+  id: `${operation}${minute}`,
+  begun: minute * MINUTE,
+  ended: (minute + 1) * MINUTE,
+  outcome: 'done',
+  ...more,
 });
 
 test('what was done and what came of it is one point, and a failure is one of its own', () => {

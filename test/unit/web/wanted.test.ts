@@ -2,18 +2,29 @@ import { expect, test } from 'vitest';
 import { type Act, firstFields, wantedBy } from '../../../web/wanted.ts';
 
 const app = {
-  ...{ name: 'shop_main.11111', repo: 'https://git.example.com/shop.git', branch: 'main' },
-  ...{ master: 'node1', slave: 'node2', deployId: 'd', deployDate: '', urls: [], volumes: [] },
-  ...{
-    maintenance: false,
-    generation: 1,
-    error: '',
-    state: 'live',
-    balanced: [],
-    unreplicated: [],
-    owner: '',
-  },
-  ...{ cpus: 0, memoryBytes: 0, following: null, trial: null, quorum: [], even: false },
+  name: 'shop_main.11111',
+  repo: 'https://git.example.com/shop.git',
+  branch: 'main',
+  master: 'node1',
+  slave: 'node2',
+  deployId: 'd',
+  deployDate: '',
+  urls: [],
+  volumes: [],
+
+  maintenance: false,
+  generation: 1,
+  error: '',
+  state: 'live',
+  balanced: [],
+  unreplicated: [],
+  owner: '',
+  cpus: 0,
+  memoryBytes: 0,
+  following: null,
+  trial: null,
+  quorum: [],
+  even: false,
 };
 const of = { repo: app.repo, branch: app.branch };
 const first = (act: Act) => wantedBy(act, firstFields(act));

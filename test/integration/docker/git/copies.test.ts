@@ -33,7 +33,9 @@ async function commit(text: string): Promise<string> {
 /** What `covey push` sends to who has `has`. */
 const pack = (tip: string, has = '') =>
   outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--quiet'], {
-    ...{ signal, label: 'git', cwd: folder },
+    signal,
+    label: 'git',
+    cwd: folder,
     input: `${tip}\n${has && `^${has}\n`}`,
   });
 

@@ -101,12 +101,11 @@ it('nobody is asked for a commit that is missing, whatever server a container ha
   const { dir } = await ran();
   const sign = path.join(folder, 'ran');
   const settings = {
-    ...{
-      'core.repositoryFormatVersion': '1',
-      'extensions.partialClone': 'any',
-      'protocol.ext.allow': 'always',
-    },
-    ...{ 'remote.any.promisor': 'true', 'remote.any.url': `ext::touch ${sign}` },
+    'core.repositoryFormatVersion': '1',
+    'extensions.partialClone': 'any',
+    'protocol.ext.allow': 'always',
+    'remote.any.promisor': 'true',
+    'remote.any.url': `ext::touch ${sign}`,
   };
   for (const [name, value] of Object.entries(settings))
     await run('git', ['config', name, value], { cwd: dir });

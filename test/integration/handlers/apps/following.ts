@@ -60,10 +60,15 @@ export async function followedApp() {
   const follows = createFollows({ kv, changed: createWatched<void>(undefined), logger });
   void follows.run(stopping.signal);
   const Cluster = guard({ Deploy: deploy(app.deps) } as unknown as Handlers['Cluster'], {
-    ...{ kv, memory: memoryOf({}), methods: clusterMethods },
+    kv,
+    memory: memoryOf({}),
+    methods: clusterMethods,
   });
   const kind = looks({
-    ...{ node: 'n1', kv, follows, logger },
+    node: 'n1',
+    kv,
+    follows,
+    logger,
     git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: config } }),
     engine: { containers: async () => containers as unknown as Container[] },
     recognise: (shown) => recognise(readPeople({ users, tokens: {} }), shown, Date.now()),

@@ -146,7 +146,13 @@ export async function openMachine(
     return { snapshot: sent, bytes: 1 };
   };
   const real = createActions({
-    ...{ engine, compose, store, handOff, deployRoot: root, driver: 'ours', dockerConfig: '' },
+    engine,
+    compose,
+    store,
+    handOff,
+    deployRoot: root,
+    driver: 'ours',
+    dockerConfig: '',
     registration: { registered: async () => [], deregister: async () => undefined },
     mounts: { allow: () => undefined, revoke: () => undefined },
     isShared: () => false,

@@ -170,7 +170,9 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
       acquire,
       members: async () =>
         NODES.map((each) => ({
-          ...{ name: each, address: '10.0.0.1', server: true },
+          name: each,
+          address: '10.0.0.1',
+          server: true,
           state: of(each).isOff ? 'failed' : 'alive',
         })),
       nodes: {

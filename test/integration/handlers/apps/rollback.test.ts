@@ -146,13 +146,16 @@ describe('a rollback', () => {
     expect((await releasesOf()).at(-1)).toMatchObject({ record: { commit: runs }, ended: null });
     const told = await kv.get(`${OPERATIONS_PREFIX}${name}`);
     expect(parseOperations('', told?.value ?? '').at(-1)).toMatchObject({
-      ...{ operation: 'rollback', by: 'alice', coordinator: 'n3', endedBy: 'n3', pending: false },
-      ...{
-        outcome: runs === 'a' ? 'done' : 'failed',
-        from: { master: 'n1' },
-        to: { master: 'n1' },
-        commit: 'a',
-      },
+      operation: 'rollback',
+      by: 'alice',
+      coordinator: 'n3',
+      endedBy: 'n3',
+      pending: false,
+
+      outcome: runs === 'a' ? 'done' : 'failed',
+      from: { master: 'n1' },
+      to: { master: 'n1' },
+      commit: 'a',
     });
   });
 });

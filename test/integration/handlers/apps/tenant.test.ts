@@ -95,7 +95,12 @@ function openNode(gitConfig: string) {
   const containers = createWatched<readonly Container[]>([]);
   const done: string[] = [];
   const actions = createActions({
-    ...{ engine, store, deployRoot: store.root, driver: 'ours', dockerConfig, caddyContainer: caddy },
+    engine,
+    store,
+    deployRoot: store.root,
+    driver: 'ours',
+    dockerConfig,
+    caddyContainer: caddy,
     git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: gitConfig } }),
     compose: makeCompose({ dockerConfig, join: networks.join, buildx: builder }),
     tenants: createTenants({ kv, view, containers, engine, networks, logger }),
@@ -113,7 +118,8 @@ function openNode(gitConfig: string) {
     proxiesIdle: async () => undefined,
   } as unknown as ActionDeps);
   const how = (until: AbortSignal) => ({
-    ...{ signal: until, report: () => undefined },
+    signal: until,
+    report: () => undefined,
     mandate: { app: name, fence: 1, operation: 'o' },
   });
   const performer: Performer = {
@@ -124,7 +130,11 @@ function openNode(gitConfig: string) {
     undo: async ({ action }, result, options) => actions.undo(action, result, how(options.signal)),
   };
   const deps = {
-    ...{ node: 'n1', kv, logger, deployRoot: store.root, observer: joinObservers([], logger) },
+    node: 'n1',
+    kv,
+    logger,
+    deployRoot: store.root,
+    observer: joinObservers([], logger),
     vault: { list: async () => new Map() },
     acquire: async () => {
       const guard = { op: 'check-not-exists', key: 'x' };
@@ -141,8 +151,16 @@ function openNode(gitConfig: string) {
     deploy: async (tenant: Tenant | undefined, update: boolean): Promise<string[]> => {
       done.length = 0;
       const request = {
-        ...{ repo: REPO, branch: 'master', master: 'n1', slave: '', requestId: '', update },
-        ...{ fromReplica: false, sameCommit: false, wait: false, planOnly: false },
+        repo: REPO,
+        branch: 'master',
+        master: 'n1',
+        slave: '',
+        requestId: '',
+        update,
+        fromReplica: false,
+        sameCommit: false,
+        wait: false,
+        planOnly: false,
       } as DeployRequest__Output;
       const caller = {
         name: tenant?.name ?? 'operator',
@@ -193,7 +211,9 @@ it('an app of a tenant is deployed, and again by him and by an operator, and sta
     expect.arrayContaining(['admit', 'build', 'start', 'inside']),
   );
   expect(await node.record()).toMatchObject({
-    ...{ owner: anna.name, commit: first, takes: { cpus: 2, memory: 2 ** 30 } },
+    owner: anna.name,
+    commit: first,
+    takes: { cpus: 2, memory: 2 ** 30 },
   });
   expect(await made()).toBe(`update.sh of ${REPO}`);
   await expectBounds();

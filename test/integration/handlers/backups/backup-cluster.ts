@@ -103,10 +103,16 @@ export async function backupCluster({ memory = MEMORY } = {}) {
       of(node).perform({ action, undo: { result }, by: 'n1', fence: own, signal: until }),
   });
   const deps = {
-    ...{ node: 'n1', logger: createLogger({ level: 'silent' }), kv, acquire, vault },
+    node: 'n1',
+    logger: createLogger({ level: 'silent' }),
+    kv,
+    acquire,
+    vault,
     members: async () =>
       NODES.map((node) => ({
-        ...{ name: node, address: '10.0.0.1', server: true },
+        name: node,
+        address: '10.0.0.1',
+        server: true,
         state: of(node).isOff ? 'failed' : 'alive',
       })),
     nodes: {
@@ -151,7 +157,17 @@ export async function backupCluster({ memory = MEMORY } = {}) {
 
   const row = (node = 'n1') => join(of(node).store.volumePath(VOLUME), 'row');
   return {
-    ...{ kv, vault, contents, world, did, sent, of, url, deps, restic, where },
+    kv,
+    vault,
+    contents,
+    world,
+    did,
+    sent,
+    of,
+    url,
+    deps,
+    restic,
+    where,
     record: () => {
       const value = kv.entries.get(`app/${name}`)?.value;
       return value === undefined ? undefined : parseRecord(name, value);
@@ -161,16 +177,14 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     set: (more: object = {}) =>
       where.set(
         {
-          ...{
-            url,
-            password: PASSWORD,
-            credentials: {},
-            every: '',
-            prove: '',
-            keep: '',
-            limit: undefined,
-            adopt: false,
-          },
+          url,
+          password: PASSWORD,
+          credentials: {},
+          every: '',
+          prove: '',
+          keep: '',
+          limit: undefined,
+          adopt: false,
           ...more,
         },
         'alice',

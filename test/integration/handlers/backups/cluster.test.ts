@@ -62,7 +62,10 @@ async function cluster(url: string, more: object = {}) {
   const deps = { kv, vault, backups, logger: createLogger({ level: 'silent' }) } as unknown as Deps;
   const asked = { at: '', id: '', overwrite: false, planOnly: false };
   return {
-    ...{ kv, vault, own, clock },
+    kv,
+    vault,
+    own,
+    clock,
     backup: () => backupCluster(deps)({}, call),
     restore: async (about: Partial<typeof asked> = {}) => restoreCluster(deps)({ ...asked, ...about }, call),
     value: async (at: typeof KEY) => {

@@ -86,11 +86,23 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
   };
   const run = `/dev/shm/covey-test-secrets-${port}`;
   const secrets = createSecretFiles({
-    ...{ node, run, state: join(root, '..', 'state'), vault, view: () => undefined, logger },
+    node,
+    run,
+    state: join(root, '..', 'state'),
+    vault,
+    view: () => undefined,
+    logger,
     hasContainers: async () => false,
   });
   const proofs = createProofs({
-    ...{ node, deployRoot: root, engine, store, restic, where, secrets, logger },
+    node,
+    deployRoot: root,
+    engine,
+    store,
+    restic,
+    where,
+    secrets,
+    logger,
     compose: { up } as unknown as Parameters<typeof createProofs>[0]['compose'],
     regainImage: async () => false,
     health: { timeout: 10_000, steady: 0 },

@@ -155,7 +155,9 @@ describe('an app whose master is dead', () => {
       acquire: createLocks(consul.client).acquire,
       members: async () =>
         ['n1', 'n2'].map((node) => ({
-          ...{ name: node, address: '', state: live.includes(node) ? 'alive' : 'failed' },
+          name: node,
+          address: '',
+          state: live.includes(node) ? 'alive' : 'failed',
         })),
       nodes: { performer: () => ({ run: async () => ({}) }), awaitGeneration: async () => '' },
       bounds: { acknowledge: 1_000, undo: 1_000 },

@@ -49,7 +49,10 @@ function cluster() {
   };
   const depsOf = (node: string) =>
     ({
-      ...{ node, logger, kv: itsKv, acquire: createLocks(consul.client).acquire },
+      node,
+      logger,
+      kv: itsKv,
+      acquire: createLocks(consul.client).acquire,
       members: async () => [{ name: 'n1', address: '', state: 'alive' }],
       nodes: { performer: () => performer },
       bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
@@ -60,8 +63,12 @@ function cluster() {
     operate(
       depsOf(node),
       {
-        ...{ app: APP, kind: 'deploy', requestId: 'r', by: 'alice' },
-        ...{ signal, emit: () => undefined },
+        app: APP,
+        kind: 'deploy',
+        requestId: 'r',
+        by: 'alice',
+        signal,
+        emit: () => undefined,
         ...more,
       },
       body,
@@ -94,8 +101,13 @@ describe('an operation', () => {
     const [entry, ...others] = await history();
     const generation = (await kv.get(`${APP_PREFIX}${APP}`))?.modifyIndex;
     expect(entry).toEqual({
-      ...{ ...common, ...moved, generation, outcome: 'done', pending: false },
-      ...{ begun: expect.any(Number), ended: expect.any(Number) },
+      ...common,
+      ...moved,
+      generation,
+      outcome: 'done',
+      pending: false,
+      begun: expect.any(Number),
+      ended: expect.any(Number),
     });
     expect(entry?.begun).toBeGreaterThanOrEqual(before);
     expect(entry?.ended).toBeGreaterThanOrEqual(Number(entry?.begun));
@@ -114,7 +126,9 @@ describe('an operation', () => {
     await expect(cluster().deploy({}, refused)).rejects.toThrow('The address is taken.');
     expect(await history()).toMatchObject([
       {
-        ...{ ...common, outcome: 'failed', pending: false },
+        ...common,
+        outcome: 'failed',
+        pending: false,
         error: { code: 'conflict', message: 'The address is taken.' },
       },
     ]);

@@ -71,8 +71,15 @@ describe('what a peer tells of it', () => {
     const one = await ask(APP);
     expect(one.operations).toMatchObject([
       {
-        ...{ app: APP, id: 'a', fromMaster: 'n1', fromSlave: '', toMaster: 'n2', toSlave: 'n1' },
-        ...{ commit: 'c-n2', generation: 7, errorCode: '' },
+        app: APP,
+        id: 'a',
+        fromMaster: 'n1',
+        fromSlave: '',
+        toMaster: 'n2',
+        toSlave: 'n1',
+        commit: 'c-n2',
+        generation: 7,
+        errorCode: '',
       },
       { app: APP, id: 'c', outcome: 'failed', errorCode: 'failed', errorMessage: 'no', toMaster: '' },
     ]);

@@ -28,13 +28,22 @@ export const record = (master: string, slave: string | null) =>
 export const given = () => kv.put(`${APP_PREFIX}${APP}`, JSON.stringify({ ...record('n1', null) }));
 /** What is put down of its move to n2. */
 export const moved = {
-  ...{ from: { master: 'n1', slave: null }, to: { master: 'n2', slave: 'n1' }, commit: 'c-n2' },
+  from: { master: 'n1', slave: null },
+  to: { master: 'n2', slave: 'n1' },
+  commit: 'c-n2',
 };
 
 /** A deploy that is done. */
 export const ended = (id: string, at = 2, more: Partial<PastOperation> = {}): PastOperation => ({
-  ...{ id, operation: 'deploy', by: 'alice', coordinator: 'n1', begun: 1, ended: at },
-  ...{ outcome: 'done', pending: false, ...more },
+  id,
+  operation: 'deploy',
+  by: 'alice',
+  coordinator: 'n1',
+  begun: 1,
+  ended: at,
+  outcome: 'done',
+  pending: false,
+  ...more,
 });
 
 /** For a file of tests: a Consul for all, in which nothing of one stays for the next. */

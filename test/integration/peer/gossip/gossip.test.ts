@@ -42,7 +42,10 @@ function createConsul() {
     watch,
     set: (states: Record<string, Member['state']>) => {
       members = Object.entries(states).map(([name, state]) => ({
-        ...{ name, state, address: addressOf(name), server: true },
+        name,
+        state,
+        address: addressOf(name),
+        server: true,
       }));
       changed.resolve();
       changed = Promise.withResolvers();
@@ -61,14 +64,12 @@ async function startNode(name: string, consul: Consul, port: number, round?: num
     { config: { listen: { host: addressOf(name), port }, insecure: false } },
   );
   const gossip = createNodeGossip({
-    ...{
-      node: name,
-      members: consul,
-      channels,
-      port: server.port,
-      logger,
-      changed: createWatched<void>(undefined),
-    },
+    node: name,
+    members: consul,
+    channels,
+    port: server.port,
+    logger,
+    changed: createWatched<void>(undefined),
     ...(round !== undefined && { round }),
   });
   hear = gossip.hear;

@@ -148,12 +148,14 @@ it('nothing is written to a disk', async () => {
   const onDisk = await mkdtemp(join(tmpdir(), 'covey-run-'));
   cleanup.add(() => Promise.all([onDisk, `${onDisk}-secrets`].map((each) => rm(each, { recursive: true }))));
   const files = createSecretFiles({
-    ...{ node: 'node2', run: onDisk, state: node.state, vault: node.vault },
-    ...{
-      view: () => undefined,
-      hasContainers: async () => false,
-      logger: { warn() {}, error() {}, info() {} } as never,
-    },
+    node: 'node2',
+    run: onDisk,
+    state: node.state,
+    vault: node.vault,
+
+    view: () => undefined,
+    hasContainers: async () => false,
+    logger: { warn() {}, error() {}, info() {} } as never,
   });
   const message = `${onDisk}-secrets is on a disk, but decrypted secrets may only be stored in memory.`;
   // Before there is an app that asks for one, and a slave has to start it.

@@ -76,7 +76,8 @@ export async function startNode(name: string, more: { kv?: typeof kv } = {}): Pr
     engine: {
       containers: async ({ project = '' } = {}) => (running.has(project) ? [{ project } as Container] : []),
     },
-    ...{ changes, logger },
+    changes,
+    logger,
   });
   const served = await startServer(tls, { Peer: { SecretKey: secretKey(secrets.here) } }, { logger });
   const member = { name, address: '127.0.0.1', state: 'alive' } as Member;

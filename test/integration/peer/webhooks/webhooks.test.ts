@@ -63,7 +63,10 @@ describe('a receiver', () => {
     await until(() => expect(received).toHaveLength(1));
     const [{ headers, body, message } = { headers: {}, body: '', message: {} }] = received;
     expect(message).toEqual({
-      ...{ id: expect.any(String), from: 'node1', kind: 'operation.failed', at: expect.any(Number) },
+      id: expect.any(String),
+      from: 'node1',
+      kind: 'operation.failed',
+      at: expect.any(Number),
       app: APP,
       node: 'node1',
       text: `Operation "deploy" of ${APP} failed: no disk`,

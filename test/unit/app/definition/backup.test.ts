@@ -23,7 +23,10 @@ it('takes schedule, retention, what is left out, and commands', () => {
   const { backup, problems } = read(wanted);
   expect(problems).toEqual([]);
   expect(backup).toEqual({
-    ...{ every: '6h', keep: '1d:1w', exclude: ['shop_cache', 'shop_db/logs/**/*.old'], before },
+    every: '6h',
+    keep: '1d:1w',
+    exclude: ['shop_cache', 'shop_db/logs/**/*.old'],
+    before,
     after: { service: 'db', command: ['sh', '-c', dump.command] },
   });
   const record = { volumes: ['shop_db', 'shop_cache'], backup };

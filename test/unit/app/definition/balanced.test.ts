@@ -97,8 +97,11 @@ describe('covey.nodes', () => {
     Object.assign(given.config.volumes.data, { labels: { 'covey.replicate': 'off' } });
     const { balanced, volumes, warnings } = describeRelease(given);
     expect(balanced).toEqual({
-      ...{ nodes: 'all', services: ['db'], hosts: [] },
-      ...{ volumes: ['shop_data'], ports: ['db'] },
+      nodes: 'all',
+      services: ['db'],
+      hosts: [],
+      volumes: ['shop_data'],
+      ports: ['db'],
     });
     expect(volumes.find(({ short }) => short === 'data')).toMatchObject({ replicated: false });
     expect(schedulesOf(volumes)).toEqual([{ volume: 'shop_data', replicate: 'off' }]);
@@ -196,7 +199,10 @@ describe('the nodes of a record', () => {
     const record = parseRecord(
       'shop',
       JSON.stringify({
-        ...{ repo_url: 'u', branch: 'b', master: 'n1', domains: ['A.example.com:8443'] },
+        repo_url: 'u',
+        branch: 'b',
+        master: 'n1',
+        domains: ['A.example.com:8443'],
         balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: ['a.example.com'], later: 1 },
       }),
     );

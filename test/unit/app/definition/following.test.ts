@@ -54,6 +54,7 @@ it('a try-out has none of its own, though it has the compose file of the app', (
   const record = { follow: { ...hours, trials: '7d' }, deployed_by: { name: 'alice', role: 'operator' } };
   expect(declaredFollow(undefined, record)?.trials).toBe('7d');
   expect(declaredFollow(undefined, { ...record, trial: { of: 'shop' } })).toMatchObject({
-    ...{ by: 'alice', trials: undefined },
+    by: 'alice',
+    trials: undefined,
   });
 });

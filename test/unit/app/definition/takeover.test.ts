@@ -78,7 +78,11 @@ describe('a record', () => {
 
 describe('what is said before', () => {
   const volume = (full: string, more: { replicated?: boolean; labels?: Record<string, string> } = {}) => ({
-    ...{ short: full, full, replicated: true, labels: {}, driver: 'd' },
+    short: full,
+    full,
+    replicated: true,
+    labels: {},
+    driver: 'd',
     ...more,
   });
   const takeover = { after: '10s', max_age: '1h' };

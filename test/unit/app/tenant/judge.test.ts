@@ -5,8 +5,12 @@ import { judge } from '../../../../src/app/tenant/judge.ts';
 import { readPlaces } from '../../../../src/app/tenant/places.ts';
 
 const about = {
-  ...{ limits: limitsSchema.parse({}), project: 'own', folder: '/deploy/own', driver: 'ours' },
-  ...{ leaving: new Set<string>(), taken: [] },
+  limits: limitsSchema.parse({}),
+  project: 'own',
+  folder: '/deploy/own',
+  driver: 'ours',
+  leaving: new Set<string>(),
+  taken: [],
 };
 const judged = (config: object, source = '') =>
   judge(config, about, source === '' ? [] : [{ file: 'compose.yaml', documents: readPlaces(source) }]);

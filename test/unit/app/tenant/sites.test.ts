@@ -4,8 +4,12 @@ import { judge } from '../../../../src/app/tenant/judge.ts';
 
 const project = 'shopmaster11111';
 const about = {
-  ...{ limits: limitsSchema.parse({ domains: ['shop.example.com'] }), project, folder: '/deploy/shop' },
-  ...{ driver: 'ours', leaving: new Set<string>(), taken: [] },
+  limits: limitsSchema.parse({ domains: ['shop.example.com'] }),
+  project,
+  folder: '/deploy/shop',
+  driver: 'ours',
+  leaving: new Set<string>(),
+  taken: [],
 };
 
 /** What is said of the lines of a tenant's site. @param api what its service `api` says besides */

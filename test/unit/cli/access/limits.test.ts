@@ -4,13 +4,23 @@ import type { Limits__Output as Limits } from '../../../../src/generated/covey/v
 
 const GIB = 1024 ** 3;
 const limits: Limits = {
-  ...{ repositories: [], domains: [], nodes: [], runtime: '', firstPort: 0, lastPort: 0 },
-  ...{ apps: 5, cpus: 4, memoryBytes: 8 * GIB, diskBytes: 50 * GIB, imageBytes: 20 * GIB },
+  repositories: [],
+  domains: [],
+  nodes: [],
+  runtime: '',
+  firstPort: 0,
+  lastPort: 0,
+  apps: 5,
+  cpus: 4,
+  memoryBytes: 8 * GIB,
+  diskBytes: 50 * GIB,
+  imageBytes: 20 * GIB,
 };
 const unlimited = { ...limits, apps: 0, cpus: 0, memoryBytes: 0, diskBytes: 0, imageBytes: 0 };
 const disk = { node: 'n1', tenant: 'agency', diskBytes: 3.2 * GIB, imageBytes: GIB };
 const use = {
-  ...{ cpus: 1.5, memoryBytes: 0.75 * GIB },
+  cpus: 1.5,
+  memoryBytes: 0.75 * GIB,
   disks: [disk, { ...disk, node: 'n2', diskBytes: GIB, imageBytes: 0 }],
 };
 

@@ -23,18 +23,37 @@ listens=22 sshd
 `;
 const fresh = parseFacts('root@server1', FRESH);
 const wanted: Wanted = {
-  ...{ name: undefined, address: undefined, storeSize: undefined, authority: 'ours' },
-  ...{ nodes: [{ name: 'server0', address: '10.0.0.9' }], asked: 999.2, answered: 1001.5 },
+  name: undefined,
+  address: undefined,
+  storeSize: undefined,
+  authority: 'ours',
+  nodes: [{ name: 'server0', address: '10.0.0.9' }],
+  asked: 999.2,
+  answered: 1001.5,
 };
 const node = { name: 'server1', address: '10.0.0.1' };
 
 it('reads what a machine tells of itself', () => {
   expect(fresh).toEqual({
-    ...{ clock: 1000, isRoot: true, systems: ['debian'], title: 'Debian GNU/Linux 13 (trixie)' },
-    ...{ arch: 'x86_64', host: 'server1', asked: '10.0.0.1', addresses: ['10.0.0.1', '192.0.2.1'] },
-    ...{ free: 40 * GIB, hasBtrfs: true, hasStore: false, node: { name: '', address: '' } },
-    ...{ authority: '', files: '', docker: '', containers: [], unreached: [] },
-    ...{ consul: 'open', closes: false },
+    clock: 1000,
+    isRoot: true,
+    systems: ['debian'],
+    title: 'Debian GNU/Linux 13 (trixie)',
+    arch: 'x86_64',
+    host: 'server1',
+    asked: '10.0.0.1',
+    addresses: ['10.0.0.1', '192.0.2.1'],
+    free: 40 * GIB,
+    hasBtrfs: true,
+    hasStore: false,
+    node: { name: '', address: '' },
+    authority: '',
+    files: '',
+    docker: '',
+    containers: [],
+    unreached: [],
+    consul: 'open',
+    closes: false,
     dockerVariant: '',
     listening: [{ port: 22, program: 'sshd' }],
   });
@@ -46,7 +65,10 @@ it('reads what a machine tells of itself', () => {
 it('takes a fresh machine by its own name, and the address by which SSH came', () => {
   expect(judge(fresh, wanted)).toEqual({ ...node, isNode: false, problems: [] });
   expect(judge(fresh, { ...wanted, name: 'a', address: '192.0.2.1' })).toEqual({
-    ...{ name: 'a', address: '192.0.2.1', isNode: false, problems: [] },
+    name: 'a',
+    address: '192.0.2.1',
+    isNode: false,
+    problems: [],
   });
 });
 
@@ -67,7 +89,9 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
   [
     'The machine belongs to another cluster as old',
     {
-      ...{ authority: 'theirs', node: { name: 'old', address: '' }, free: GIB },
+      authority: 'theirs',
+      node: { name: 'old', address: '' },
+      free: GIB,
       listening: [{ port: 80, program: 'haproxy' }],
     },
     {},

@@ -7,7 +7,10 @@ import { stepsOf, type Work } from '../../../../src/cli/cluster/steps.ts';
 const services = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 const running = {
   ...parseFacts('root@a', 'clock=1000\nfree=0\n'),
-  ...{ authority: 'ours', files: 'new', containers: services, docker: 'Docker version 29' },
+  authority: 'ours',
+  files: 'new',
+  containers: services,
+  docker: 'Docker version 29',
 };
 const node = { name: 'a', address: '10.0.0.1' };
 const authority = { bundle: async () => 'the bundle' } as unknown as Authority;
@@ -16,15 +19,13 @@ const authority = { bundle: async () => 'the bundle' } as unknown as Authority;
 async function planned(work: Partial<Work>) {
   const calls: unknown[] = [];
   const steps = stepsOf({
-    ...{
-      cluster: 'office',
-      facts: running,
-      node,
-      reached: node.address,
-      others: [],
-      peers: [],
-      upgrades: false,
-    },
+    cluster: 'office',
+    facts: running,
+    node,
+    reached: node.address,
+    others: [],
+    peers: [],
+    upgrades: false,
     files: { archive: new Uint8Array(), digest: 'new' },
     machine: {
       target: 'root@a',
@@ -33,7 +34,8 @@ async function planned(work: Partial<Work>) {
         return '';
       },
     },
-    ...{ storeSize: undefined, signal: new AbortController().signal },
+    storeSize: undefined,
+    signal: new AbortController().signal,
     ...work,
   });
   await steps.find(({ name }) => name === 'node')?.run(authority, () => undefined);

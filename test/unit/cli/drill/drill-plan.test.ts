@@ -3,7 +3,10 @@ import { planText, reportText } from '../../../../src/cli/drill/plan.ts';
 import { planDrill } from '../../../../src/ui/drill-plan.ts';
 
 const node = (name: string, masters = 0, state = 'alive', version = '1') => ({
-  ...{ name, masters, state, version },
+  name,
+  masters,
+  state,
+  version,
 });
 const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
@@ -49,7 +52,10 @@ describe('an app', () => {
 
 describe('the text', () => {
   const drill = {
-    ...{ app: 'shop', sites: ['http://shop.lab/', 'https://shop.lab/'], rate: 50, failures: [] },
+    app: 'shop',
+    sites: ['http://shop.lab/', 'https://shop.lab/'],
+    rate: 50,
+    failures: [],
     ...plan('n2'),
   };
 

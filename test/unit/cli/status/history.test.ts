@@ -4,10 +4,28 @@ import type { PastOperation__Output as PastOperation } from '../../../../src/gen
 
 const ended = Date.UTC(2026, 2, 1, 9, 0, 0);
 const row: PastOperation = {
-  ...{ app: 'shop', operation: 'deploy', id: 'r', by: 'alice', coordinator: 'node1' },
-  ...{ begun: ended - 12_000, ended, outcome: 'done', pending: false, endedBy: '' },
-  ...{ errorCode: '', errorMessage: '', fromMaster: '', fromSlave: '', toMaster: 'node1', toSlave: '' },
-  ...{ commit: '0123456789abcdef', generation: 7, source: '', takeover: false, output: '', held: 0 },
+  app: 'shop',
+  operation: 'deploy',
+  id: 'r',
+  by: 'alice',
+  coordinator: 'node1',
+  begun: ended - 12_000,
+  ended,
+  outcome: 'done',
+  pending: false,
+  endedBy: '',
+  errorCode: '',
+  errorMessage: '',
+  fromMaster: '',
+  fromSlave: '',
+  toMaster: 'node1',
+  toSlave: '',
+  commit: '0123456789abcdef',
+  generation: 7,
+  source: '',
+  takeover: false,
+  output: '',
+  held: 0,
 };
 const move = { ...row, fromMaster: 'node1', fromSlave: 'node2', toMaster: 'node2', toSlave: 'node1' };
 const unchanged = { ...row, toMaster: '', commit: '' };

@@ -3,15 +3,16 @@ import { outdatedText } from '../../../../src/cli/status/outdated.ts';
 
 const digest = (of: string) => `sha256:${of.repeat(64)}`;
 const image = {
-  ...{
-    app: 'shop',
-    service: 'web',
-    image: 'node:24',
-    base: false,
-    running: digest('a'),
-    newest: digest('a'),
-  },
-  ...{ outdated: false, pinned: false, error: '', askedAt: 1 },
+  app: 'shop',
+  service: 'web',
+  image: 'node:24',
+  base: false,
+  running: digest('a'),
+  newest: digest('a'),
+  outdated: false,
+  pinned: false,
+  error: '',
+  askedAt: 1,
 };
 
 it('shows what runs beside what registries have, and how to take what is newer', () => {

@@ -6,21 +6,29 @@ import type { App__Output as App } from '../../../../src/generated/covey/v1/App.
 import type { ContainerStatus__Output as Container } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 
 const app = (more: Partial<App>): App => ({
-  ...{ name: 'shop', repo: 'https://h/shop', branch: 'master', master: 'n1', slave: '', deployId: 'id-1' },
-  ...{ deployDate: '2026-03-01T090000.000000', urls: [], volumes: [], maintenance: false, generation: 7 },
-  ...{
-    error: '',
-    state: 'live',
-    balanced: [],
-    quorum: [],
-    even: false,
-    unreplicated: [],
-    owner: '',
-    cpus: 0,
-    memoryBytes: 0,
-    following: null,
-    trial: null,
-  },
+  name: 'shop',
+  repo: 'https://h/shop',
+  branch: 'master',
+  master: 'n1',
+  slave: '',
+  deployId: 'id-1',
+  deployDate: '2026-03-01T090000.000000',
+  urls: [],
+  volumes: [],
+  maintenance: false,
+  generation: 7,
+
+  error: '',
+  state: 'live',
+  balanced: [],
+  quorum: [],
+  even: false,
+  unreplicated: [],
+  owner: '',
+  cpus: 0,
+  memoryBytes: 0,
+  following: null,
+  trial: null,
   ...more,
 });
 const shop = app({ owner: 'agency', cpus: 1.5, memoryBytes: 768 * 1024 ** 2 });
@@ -64,7 +72,12 @@ test.each([
 
 test('in the status, where tenants have any', () => {
   const container = (of: string): Container => ({
-    ...{ app: of, service: 'web', name: `${of}-web-1`, state: 'running', health: '', restarts: 0 },
+    app: of,
+    service: 'web',
+    name: `${of}-web-1`,
+    state: 'running',
+    health: '',
+    restarts: 0,
     down: false,
     completed: false,
     oneOff: false,

@@ -5,7 +5,11 @@ const summary = (master: string) => ({ master, slave: '', commit: '', deployDate
 const volume = (name: string, live: boolean, newest = '') => ({ volume: name, live, newest, newestAt: 0 });
 const accept = (volumes: ReturnType<typeof volume>[], volumesProblem = '') =>
   consequence('accept', {
-    ...{ app: 'shop', known: summary('n2'), consul: summary('n1'), volumes, volumesProblem },
+    app: 'shop',
+    known: summary('n2'),
+    consul: summary('n1'),
+    volumes,
+    volumesProblem,
   });
 
 it('says what the node that Consul names has of the data, and what to do about it', () => {

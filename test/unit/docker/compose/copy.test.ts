@@ -27,13 +27,22 @@ function copied(web: object, rest: object = {}) {
 
 it('is all of a service that runs, in a project and on a network of its own that leads nowhere', () => {
   const { web, config, images } = copied({
-    ...{ image: `covey-kept/shopmaster:${ID}`, pull_policy: 'never', command: ['serve'], user: '1000' },
-    ...{ environment: { DB: 'db' }, restart: 'unless-stopped', container_name: 'shop' },
+    image: `covey-kept/shopmaster:${ID}`,
+    pull_policy: 'never',
+    command: ['serve'],
+    user: '1000',
+    environment: { DB: 'db' },
+    restart: 'unless-stopped',
+    container_name: 'shop',
     networks: { cluster_default: { aliases: ['www'], ipv4_address: '10.0.0.7' }, default: null },
   });
   expect(web).toMatchObject({
-    ...{ image: `covey-kept/covey-proof:${ID}`, pull_policy: 'never', command: ['serve'], user: '1000' },
-    ...{ environment: { DB: 'db' }, restart: 'on-failure' },
+    image: `covey-kept/covey-proof:${ID}`,
+    pull_policy: 'never',
+    command: ['serve'],
+    user: '1000',
+    environment: { DB: 'db' },
+    restart: 'on-failure',
     networks: { default: { aliases: ['shopmaster-web-1', 'shopmaster_web_1', 'shop', 'www'] } },
   });
   expect([...images]).toEqual([[`covey-kept/covey-proof:${ID}`, `covey-kept/shopmaster:${ID}`]]);

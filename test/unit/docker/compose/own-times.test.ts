@@ -14,7 +14,10 @@ it.each<[string, object, number]>([
     'all of its own',
     {
       Healthcheck: {
-        ...{ Test: ['CMD', 'true'], StartPeriod: 600 * second, Interval: 5 * second, Timeout: 2 * second },
+        Test: ['CMD', 'true'],
+        StartPeriod: 600 * second,
+        Interval: 5 * second,
+        Timeout: 2 * second,
         Retries: 10,
       },
     },

@@ -39,7 +39,10 @@ const config = {
 it('external secrets are mounted from memory, each by its owner and mode', () => {
   const made = withSecretFiles(config, about) as typeof config;
   const mount = (source: string, target: string) => ({
-    ...{ type: 'bind', source, target, read_only: true },
+    type: 'bind',
+    source,
+    target,
+    read_only: true,
     bind: { create_host_path: false },
   });
   expect(made.services).toEqual({

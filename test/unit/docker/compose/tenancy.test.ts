@@ -40,7 +40,10 @@ describe('a service of a tenant', () => {
       'its own, wherever they stand',
       { mem_limit: '1000', deploy: { replicas: 2, resources: { limits: { cpus: 0.25, pids: 5 } } } },
       {
-        ...{ mem_limit: '1000', memswap_limit: '1000', cpus: 0.25, pids_limit: 5 },
+        mem_limit: '1000',
+        memswap_limit: '1000',
+        cpus: 0.25,
+        pids_limit: 5,
         deploy: { replicas: 2, resources: {} },
       },
     ],

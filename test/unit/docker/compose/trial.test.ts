@@ -38,12 +38,10 @@ describe('a copy of an app that is there to be tried', () => {
 
   it('leaves the app what both can’t have, and what acts in its name', () => {
     const web = {
-      ...{
-        image: 'shop',
-        container_name: 'shop',
-        ports: [{ published: '2222' }],
-        labels: { 'covey.nodes': 'all', a: 'b' },
-      },
+      image: 'shop',
+      container_name: 'shop',
+      ports: [{ published: '2222' }],
+      labels: { 'covey.nodes': 'all', a: 'b' },
       environment: { HAPROXY: 'ssh: {}', A: 'b' },
     };
     const found = tried(web, { 'x-covey': { cron: {}, takeover: {} } });

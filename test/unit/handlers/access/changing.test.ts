@@ -11,7 +11,8 @@ const owned = (owner: string) => ({ [own]: JSON.stringify({ ...records[own], own
 const call: CallContext = {
   signal: new AbortController().signal,
   caller: {
-    ...{ name: 'agency', role: 'tenant' as const },
+    name: 'agency',
+    role: 'tenant' as const,
     tenant: { name: 'agency', limits },
   },
 };

@@ -52,7 +52,12 @@ describe('a user', () => {
     const { generation } = await set(tenant({ domains: ['*.Agency.example'], apps: 3, memoryBytes: 1024 }));
     expect(await list()).toMatchObject([
       {
-        ...{ name: 'agency', role: 'tenant', by: 'alice', apps: [own], tokens: 0, generation },
+        name: 'agency',
+        role: 'tenant',
+        by: 'alice',
+        apps: [own],
+        tokens: 0,
+        generation,
         limits: { domains: ['*.agency.example'], apps: 3, memoryBytes: 1024, cpus: 0, firstPort: 0 },
       },
     ]);

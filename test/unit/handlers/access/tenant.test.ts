@@ -31,15 +31,13 @@ describe('a tenant sees', () => {
     const reply = {
       nodes: [
         {
-          ...{
-            name: 'n1',
-            reachable: true,
-            version: '1',
-            generation: 7,
-            error: 'x',
-            findings: [{}],
-            reach: [{}],
-          },
+          name: 'n1',
+          reachable: true,
+          version: '1',
+          generation: 7,
+          error: 'x',
+          findings: [{}],
+          reach: [{}],
           containers: each({ name: 'web' }),
           quarantines: each({ part: 'caddy' }),
           volumes: each({ live: true }),
@@ -54,7 +52,8 @@ describe('a tenant sees', () => {
       {
         nodes: [
           {
-            ...{ name: 'n1', reachable: true },
+            name: 'n1',
+            reachable: true,
             containers: one({ name: 'web' }),
             quarantines: one({ part: 'caddy' }),
             volumes: one({ live: true }),
@@ -123,8 +122,12 @@ describe('a tenant sees', () => {
 });
 
 const deploy = (more: object = {}) => ({
-  ...{ repo: 'https://git.example.com/agency/blog', branch: 'master', master: 'n1', slave: '' },
-  ...{ fromReplica: false, sameCommit: false },
+  repo: 'https://git.example.com/agency/blog',
+  branch: 'master',
+  master: 'n1',
+  slave: '',
+  fromReplica: false,
+  sameCommit: false,
   ...more,
 });
 
@@ -237,10 +240,8 @@ test('what somebody else has deployed is taken, and no more is told', async () =
   const peer = guarded();
   const request = deploy({ repo: 'https://git.example.com/rival/bank' });
   await expect(callBy('agency', peer, 'Deploy', request)).rejects.toMatchObject({
-    ...{
-      code: 'conflict',
-      message: 'https://git.example.com/rival/bank (master) is already deployed by another user.',
-    },
+    code: 'conflict',
+    message: 'https://git.example.com/rival/bank (master) is already deployed by another user.',
   });
   await expect(callBy('agency', peer, 'App', { app: '' })).rejects.toThrow('No app was specified.');
 });
@@ -264,7 +265,9 @@ test('an app of somebody else is like one that does not exist', async () => {
   const answers = await Promise.all(
     [bank, 'nothing_master.22222'].map((app) =>
       callBy('agency', guarded(), 'App', { app }).catch((thrown: CoveyError) => ({
-        ...{ code: thrown.code, message: thrown.message.replace(app, 'APP'), hint: thrown.hint },
+        code: thrown.code,
+        message: thrown.message.replace(app, 'APP'),
+        hint: thrown.hint,
       })),
     ),
   );

@@ -6,7 +6,11 @@ import { createLogger } from '../../../../src/logger.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object) => ({
-  ...{ repo_url: 'https://h/a', branch: 'm', master: 'node1', slave: 'node2', takeover },
+  repo_url: 'https://h/a',
+  branch: 'm',
+  master: 'node1',
+  slave: 'node2',
+  takeover,
   ...more,
 });
 
@@ -23,7 +27,9 @@ it.each<[string, object, string]>([
   let released = 0;
   const told: string[] = [];
   const lock = {
-    ...{ key: 'lock/app/a', fence: 1, signal: new AbortController().signal },
+    key: 'lock/app/a',
+    fence: 1,
+    signal: new AbortController().signal,
     guard: { op: 'check-session', key: 'lock/app/a', session: 's' },
     release: async () => {
       released += 1;

@@ -41,7 +41,8 @@ async function deployed(
   const entries = Object.entries(records).map(([app, record]) => ({
     key: `app/${identify(repoOf(app), 'master').name}`,
     value: JSON.stringify({ repo_url: repoOf(app), branch: 'master', deploy_id: app, ...record }),
-    ...{ modifyIndex: 7, createIndex: 1 },
+    modifyIndex: 7,
+    createIndex: 1,
   }));
   const { name: app } = identify(repoOf('bakery'), 'master');
   const project = projectOf(app);
@@ -49,14 +50,22 @@ async function deployed(
     fetch: { commit: 'c' },
     build: { images: {}, services: {}, added: [] },
     survey: {
-      ...{ volumes: ['street-data'], images: {}, running: true, others },
-      ...{ containers: [], holds: false, creates: false },
+      volumes: ['street-data'],
+      images: {},
+      running: true,
+      others,
+      containers: [],
+      holds: false,
+      creates: false,
       replicas: { 'street-data': { snapshot: SNAPSHOT, at: 1 } },
     },
   };
   const logger = createLogger({ level: 'silent' });
   const deps = {
-    ...{ node: 'n3', logger, deployRoot: '/deploy', observer: joinObservers([], logger) },
+    node: 'n3',
+    logger,
+    deployRoot: '/deploy',
+    observer: joinObservers([], logger),
     vault: { list: async () => new Map() },
     kv: {
       list: async (prefix: string) => entries.filter(({ key }) => key.startsWith(prefix)),
@@ -103,7 +112,7 @@ async function deployed(
   const said: Progress[] = [];
   const run = async () => {
     const how = { update: false, wait: false, fromReplica: false, sameCommit: false, planOnly: true };
-    const back = { ...{ app, to: '', from: '', codeOnly: false, dataOnly: false }, ...how, requestId: '' };
+    const back = { app, to: '', from: '', codeOnly: false, dataOnly: false, ...how, requestId: '' };
     const progress =
       releases.length > 0
         ? rollback(deps)(back as RollbackRequest__Output, call)
@@ -136,15 +145,14 @@ describe('where another app wants its volume while the images are built', () => 
   const action = { kind: 'check', name, record: JSON.stringify(record) };
   const journal = (begun: string[]) => ({
     [`covey/journal/${name}`]: {
-      ...{
-        operation: 'deploy',
-        requestId: 'r',
-        coordinator: 'n2',
-        results: {},
-        committed: false,
-        revision: 1,
-      },
-      ...{ steps: [{ id: 'check@n1', node: 'n1', title: 'check', afterCommit: false, action }], begun },
+      operation: 'deploy',
+      requestId: 'r',
+      coordinator: 'n2',
+      results: {},
+      committed: false,
+      revision: 1,
+      steps: [{ id: 'check@n1', node: 'n1', title: 'check', afterCommit: false, action }],
+      begun,
     },
   });
   const beside = (keys: Record<string, object>) =>
@@ -376,7 +384,8 @@ describe('what a site may not say any more', () => {
 
   const past = (deploy_id: string, commit: string) => ({
     record: { repo_url: repoOf('bakery'), branch: 'master', master: 'n1', deploy_id, commit },
-    ...{ images: { node: 'n1', ids: {} }, ended: null },
+    images: { node: 'n1', ids: {} },
+    ended: null,
   });
   it.each<[string, object, object[]?]>([
     ['again', { commit: 'c' }],

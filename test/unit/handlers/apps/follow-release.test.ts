@@ -98,8 +98,11 @@ it('takes the images of the release from the master, and lets go of those before
   const { done, follow } = node({}, { releases });
   await follow();
   expect(done[1]).toMatchObject({
-    ...{ kind: 'build', giver: 'n1', services: ['web'] },
-    ...{ reuse: { 'shop-web': 'sha256:2' }, ids: { web: 'sha256:2' } },
+    kind: 'build',
+    giver: 'n1',
+    services: ['web'],
+    reuse: { 'shop-web': 'sha256:2' },
+    ids: { web: 'sha256:2' },
   });
   expect(done.at(-1)).toEqual({ kind: 'prune', project: 'shop', keep: ['sha256:1', 'sha256:3', 'sha256:2'] });
 });
@@ -140,13 +143,22 @@ it('a slave takes the images that run on the master, or none, and runs nothing',
   const here = { folder: '/deploy/shop-id', project: 'shop' };
   expect(done).toEqual([
     {
-      ...{ kind: 'fetch', ...here, repo: 'https://git.example.com/shop', branch: 'master' },
-      ...{ commit: 'c', from: 'n1' },
+      kind: 'fetch',
+      ...here,
+      repo: 'https://git.example.com/shop',
+      branch: 'master',
+      commit: 'c',
+      from: 'n1',
     },
     {
-      ...{ kind: 'build', ...here, images: {}, giver: 'n1', giverOnly: true },
+      kind: 'build',
+      ...here,
+      images: {},
+      giver: 'n1',
+      giverOnly: true,
       sourceArchitecture: 'arm64',
-      ...{ reuse: image.ids, ids: image.services },
+      reuse: image.ids,
+      ids: image.services,
     },
     // an image that was pulled by its digest is in no list
     { kind: 'prune', project: 'shop', keep: ['sha256:2', 'sha256:9'] },

@@ -33,7 +33,7 @@ function cluster() {
   const key = newKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
-  const deps = { ...{ node: 'n1', port: 7700, kv, vault, logger } } as unknown as Deps;
+  const deps = { node: 'n1', port: 7700, kv, vault, logger } as unknown as Deps;
   const asked = {
     app: 'shop',
     off: false,

@@ -26,7 +26,9 @@ it.each<[string, object, string[] | undefined]>([
 ])('a node that an app has left %s', async (_what, more, keep) => {
   const record = { repo_url: 'u', branch: 'b', master: 'n1', deploy_id: 'id' };
   const releases = Object.entries({ n2: 'old', n1: 'new' }).map(([node, id]) => ({
-    ...{ record, images: { node, ids: { web: id } }, ended: null },
+    record,
+    images: { node, ids: { web: id } },
+    ended: null,
   }));
   const { deps, done } = loneNode(more, { releases: JSON.stringify({ releases }) });
   await leave(deps, 'shop', new AbortController().signal);

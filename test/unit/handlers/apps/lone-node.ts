@@ -6,8 +6,12 @@ import { createLogger } from '../../../../src/logger.ts';
 import type { Action } from '../../../../src/plan/steps.ts';
 
 const NOTHING = {
-  ...{ images: {}, running: false, replicas: {} },
-  ...{ containers: [], holds: false, creates: false },
+  images: {},
+  running: false,
+  replicas: {},
+  containers: [],
+  holds: false,
+  creates: false,
 };
 
 /** Node n2 with this record of the app `shop` in Consul; what it does by itself, in order. */
@@ -36,13 +40,11 @@ export function loneNode(
   const written: string[] = [];
   const logger = createLogger({ level: 'silent' });
   const record = {
-    ...{
-      repo_url: 'https://git.example.com/shop',
-      branch: 'master',
-      master: 'n1',
-      commit: 'c',
-      deploy_id: 'id',
-    },
+    repo_url: 'https://git.example.com/shop',
+    branch: 'master',
+    master: 'n1',
+    commit: 'c',
+    deploy_id: 'id',
     balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] },
     ...more,
   };
@@ -51,7 +53,8 @@ export function loneNode(
     entry,
     ...Object.entries(others).map(([name, more]) => ({
       ...entry,
-      ...{ key: `app/${name}`, value: JSON.stringify({ ...record, ...more }) },
+      key: `app/${name}`,
+      value: JSON.stringify({ ...record, ...more }),
     })),
   ];
   const entries: Record<string, object | undefined> = {
@@ -74,12 +77,10 @@ export function loneNode(
     },
     fenceOfNobody: async () => (signal.aborted ? undefined : 5),
     acquire: async () => ({
-      ...{
-        signal,
-        fence: 1,
-        guard: { op: 'check-session', key: 'lock/app/shop' },
-        release: async () => undefined,
-      },
+      signal,
+      fence: 1,
+      guard: { op: 'check-session', key: 'lock/app/shop' },
+      release: async () => undefined,
     }),
     members: async () => [],
     memory: { nodes: () => told },

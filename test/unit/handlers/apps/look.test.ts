@@ -7,13 +7,20 @@ const record = (master: string, nodes: string[]) =>
   parseRecord(
     'shop',
     JSON.stringify({
-      ...{ repo_url: 'u', branch: 'b', master },
+      repo_url: 'u',
+      branch: 'b',
+      master,
       balanced: { nodes, services: ['web'], hosts: [] },
     }),
   );
 const found = {
-  ...{ volumes: [], images: {}, running: true, replicas: {} },
-  ...{ containers: [], holds: true, creates: false },
+  volumes: [],
+  images: {},
+  running: true,
+  replicas: {},
+  containers: [],
+  holds: true,
+  creates: false,
 };
 
 /** The nodes that were looked at; these do not answer, or fail otherwise. */

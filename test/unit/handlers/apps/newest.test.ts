@@ -16,7 +16,9 @@ async function found(outdated: () => Promise<object[]>, requestId = 'r1') {
     nodes: { outdated },
   } as unknown as Deps;
   const operation = {
-    ...{ app: 'shop', requestId, signal },
+    app: 'shop',
+    requestId,
+    signal,
     emit: ({ warning }: { warning: string }) => void said.push(warning),
     repeated: (...release: unknown[]) => void said.push(release),
   } as unknown as Operation;

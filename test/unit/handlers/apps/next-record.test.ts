@@ -7,7 +7,11 @@ import { plan } from '../../plan/cases.ts';
 
 const driver = 'ours';
 const volume = (name: string, target: string, writable = true) => ({
-  ...{ volume: true, source: '/var/lib/docker/volumes/x', name, target, writable },
+  volume: true,
+  source: '/var/lib/docker/volumes/x',
+  name,
+  target,
+  writable,
 });
 const unnamed = (target: string, writable = true) => volume('0af1'.repeat(16), target, writable);
 

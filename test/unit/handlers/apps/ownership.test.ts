@@ -81,12 +81,11 @@ async function deployed(world: World) {
   const warnings: string[] = [];
   const logger = createLogger({ level: 'silent' });
   const release = describeRelease({
-    ...{
-      config: { services: { web: world.web ?? {} } },
-      project: projectOf(nameOf('bakery')),
-      commit: 'new',
-    },
-    ...{ driver: 'ours', hasUpdateScript: false },
+    config: { services: { web: world.web ?? {} } },
+    project: projectOf(nameOf('bakery')),
+    commit: 'new',
+    driver: 'ours',
+    hasUpdateScript: false,
   });
   const survey = { volumes: [], images: {}, running: true, containers: [], replicas: {} };
   const call = {
@@ -94,7 +93,10 @@ async function deployed(world: World) {
     caller: { name: 'x', role: 'operator' as const, tenant },
   };
   const deps = {
-    ...{ node: 'n1', logger, deployRoot: '/deploy', observer: joinObservers([], logger) },
+    node: 'n1',
+    logger,
+    deployRoot: '/deploy',
+    observer: joinObservers([], logger),
     vault: { list: async () => new Map() },
     kv,
     acquire: async () => {
@@ -129,8 +131,16 @@ async function deployed(world: World) {
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   } as unknown as Deps;
   const request = {
-    ...{ repo: repoOf('bakery'), branch: 'master', master: 'n1', slave: '', requestId: 'r1' },
-    ...{ update: false, fromReplica: false, sameCommit: false, wait: false, planOnly: false },
+    repo: repoOf('bakery'),
+    branch: 'master',
+    master: 'n1',
+    slave: '',
+    requestId: 'r1',
+    update: false,
+    fromReplica: false,
+    sameCommit: false,
+    wait: false,
+    planOnly: false,
     ...world.request,
   } as DeployRequest__Output;
   const progress: Progress[] = [];

@@ -5,7 +5,11 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 const backup = (app: string, day: number) => ({
-  ...{ app, id: `${app}${day}`, node: 'n1', bytes: 1, volumes: [] },
+  app,
+  id: `${app}${day}`,
+  node: 'n1',
+  bytes: 1,
+  volumes: [],
   at: Date.UTC(2026, 2, day, 9),
 });
 const all = [backup('shop', 1), backup('blog', 2), backup('shop', 3), backup('blog', 4)];

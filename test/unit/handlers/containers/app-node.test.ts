@@ -3,18 +3,24 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import { nodeMeant } from '../../../../src/handlers/containers/app-containers.ts';
 
 const existing = {
-  ...{ name: 'shop', index: 1 },
+  name: 'shop',
+  index: 1,
   record: parseRecord(
     'shop',
     JSON.stringify({
-      ...{ repo_url: 'u', branch: 'b', master: 'n1', slave: 'n4' },
+      repo_url: 'u',
+      branch: 'b',
+      master: 'n1',
+      slave: 'n4',
       balanced: { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [] },
     }),
   ),
 };
 const members = (...failed: string[]) =>
   ['n1', 'n2', 'n3', 'n4'].map((name) => ({
-    ...{ name, address: '10.0.0.1', server: true },
+    name,
+    address: '10.0.0.1',
+    server: true,
     state: failed.includes(name) ? ('failed' as const) : ('alive' as const),
   }));
 

@@ -7,7 +7,8 @@ const call = { signal: new AbortController().signal, caller: { name: 'alice', ro
 const request = { app: 'shop', service: 'web', container: '', since: '1h', follow: true, node: '' };
 
 const about = {
-  ...{ repo_url: 'https://h/shop', branch: 'master' },
+  repo_url: 'https://h/shop',
+  branch: 'master',
   balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] },
 };
 

@@ -40,7 +40,10 @@ function setUp({ enabled = true, known = [] as ClaimRecord[] } = {}) {
 }
 
 const record = (more: Partial<ClaimRecord> = {}): ClaimRecord => ({
-  ...{ id: 'e-1', state: 'queued', node: 'n2', since: '2026-01-01T00:00:00.000Z' },
+  id: 'e-1',
+  state: 'queued',
+  node: 'n2',
+  since: '2026-01-01T00:00:00.000Z',
   event: { id: 'e-1', name: 'destroy', payload, ltime: 1 },
   ...more,
 });
@@ -50,7 +53,11 @@ describe('an event', () => {
     const { fire, fired, log } = setUp();
     const changes = fire({ wait: false });
     expect((await changes.next()).value).toMatchObject({
-      ...{ id: 'e-1', name: 'destroy', payload, state: 'fired', node: 'n1' },
+      id: 'e-1',
+      name: 'destroy',
+      payload,
+      state: 'fired',
+      node: 'n1',
       apps: [expect.stringMatching(/^foo_m\./)],
     });
     expect(await changes.next()).toEqual({ done: true, value: undefined });

@@ -45,7 +45,10 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
     logger: Object.assign(createLogger({ level: 'silent' }), { warn }),
     members: async () =>
       Object.entries(now).map(([name, state]) => ({
-        ...{ name, address: '', server: state !== 'client', state: state === 'client' ? 'alive' : state },
+        name,
+        address: '',
+        server: state !== 'client',
+        state: state === 'client' ? 'alive' : state,
       })),
     kv: {
       list: async (prefix: string) =>

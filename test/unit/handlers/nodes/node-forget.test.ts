@@ -9,7 +9,10 @@ import type { CallContext } from '../../../../src/rpc/handler.ts';
 const caller = { name: 'alice', role: 'operator' } as const;
 const call: CallContext = { signal: new AbortController().signal, caller };
 const member = (name: string, state: Member['state'] = 'alive'): Member => ({
-  ...{ name, state, address: '', server: true },
+  name,
+  state,
+  address: '',
+  server: true,
 });
 
 /** What a peer answers that is asked to forget node4, one after the other; the last goes on. */

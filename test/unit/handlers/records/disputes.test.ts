@@ -67,7 +67,9 @@ async function contradicted({
     release: async () => undefined,
   };
   const deps = {
-    ...{ node: 'n1', logger, kv: withKnown(said) },
+    node: 'n1',
+    logger,
+    kv: withKnown(said),
     deployRoot: '/deploy',
     members: async () => [
       { name: 'n1', address: '', state: isThere ? 'alive' : 'failed' },
@@ -106,7 +108,9 @@ async function contradicted({
             images: { 'shop:1': 'sha256:2' },
             running: true,
             replicas: Object.fromEntries(replicas),
-            ...{ containers: [container], holds: false, creates: false },
+            containers: [container],
+            holds: false,
+            creates: false,
           };
         },
       }),
@@ -118,8 +122,13 @@ async function contradicted({
 }
 
 const container = {
-  ...{ id: 'c', service: 'web', name: 'shop-web-1', image: 'shop:1', imageId: 'sha256:2' },
-  ...{ spare: false, lasting: false },
+  id: 'c',
+  service: 'web',
+  name: 'shop-web-1',
+  image: 'shop:1',
+  imageId: 'sha256:2',
+  spare: false,
+  lasting: false,
 };
 
 const textOf = async (kv: ReturnType<typeof plainKv>, key: string) => (await kv.get(key))?.value;
@@ -160,7 +169,11 @@ it('writes the last known records back, word for word', async () => {
 describe('the release of a record that came after the backup', () => {
   const more = { deploy_id: 'new', commit: 'c2', deploy_date: '2026-01-02T000000.000000' };
   const of = (id: string, commit: string, master: string) => ({
-    ...{ repo_url: 'r', branch: 'b', master, deploy_id: id, commit },
+    repo_url: 'r',
+    branch: 'b',
+    master,
+    deploy_id: id,
+    commit,
   });
   const images = { node: 'n1', ids: { 'shop:1': 'sha256:1' } };
   const kept = formatReleases([{ record: recordSchema.parse(of('old', 'c1', 'n1')), images, ended: null }]);
@@ -315,7 +328,10 @@ it('drops the journal of an older backup that no node has told of yet', async ()
     undo: async ({ id }) => void undone.push(id),
   };
   const deps = {
-    ...{ node: 'n1', logger, kv: withKnown(said, () => remembered), bounds: { undo: 1_000 } },
+    node: 'n1',
+    logger,
+    kv: withKnown(said, () => remembered),
+    bounds: { undo: 1_000 },
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   } as unknown as Deps;
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;

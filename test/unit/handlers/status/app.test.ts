@@ -17,16 +17,19 @@ import { identities } from '../../../support/status.ts';
 const NAME = 'shop_master.ddb14';
 const VOLUME = 'shopmasterddb14_data';
 const record = {
-  ...{ repo_url: 'https://h/shop', branch: 'master', master: 'n1', slave: 'n2', deploy_id: 'id-1' },
-  ...{ deploy_date: '2026-03-01T090000.000000', volumes: [VOLUME] },
+  repo_url: 'https://h/shop',
+  branch: 'master',
+  master: 'n1',
+  slave: 'n2',
+  deploy_id: 'id-1',
+  deploy_date: '2026-03-01T090000.000000',
+  volumes: [VOLUME],
 };
 const entry = (key: string, value: unknown, session?: string) => ({
-  ...{
-    key,
-    value: typeof value === 'string' ? value : JSON.stringify(value),
-    modifyIndex: 7,
-    createIndex: 1,
-  },
+  key,
+  value: typeof value === 'string' ? value : JSON.stringify(value),
+  modifyIndex: 7,
+  createIndex: 1,
   ...(session !== undefined && { session }),
 });
 const web = { app: NAME, service: 'web', name: 'web-1', state: 'running', health: '' };
@@ -34,8 +37,14 @@ const volume = { app: NAME, volume: VOLUME, live: true, replicatedTo: 'n2', repl
 const n1: NodeStatus = { name: 'n1', reachable: true, containers: [web], volumes: [volume] };
 const n2: NodeStatus = { name: 'n2', reachable: true };
 const ended = {
-  ...{ id: 'id-1', operation: 'deploy', by: 'alice', coordinator: 'n2', begun: 1, ended: 2 },
-  ...{ outcome: 'done', pending: false },
+  id: 'id-1',
+  operation: 'deploy',
+  by: 'alice',
+  coordinator: 'n2',
+  begun: 1,
+  ended: 2,
+  outcome: 'done',
+  pending: false,
 };
 
 interface Told {
@@ -176,7 +185,11 @@ describe('an app', () => {
     const reply = await asked({ entries: [entry(`app/${NAME}`, '{')] });
     const error = expect.stringContaining(`The record app/${NAME} is not valid JSON`);
     expect(reply).toMatchObject({
-      ...{ app: { name: NAME, error }, nodes: [], volumes: [], releases: [], releasesKnown: false },
+      app: { name: NAME, error },
+      nodes: [],
+      volumes: [],
+      releases: [],
+      releasesKnown: false,
       containers: [{ node: 'n1', name: 'web-1' }],
       problems: [error],
     });

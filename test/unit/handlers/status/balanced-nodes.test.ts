@@ -14,7 +14,10 @@ import { identities, statusFrom } from '../../../support/status.ts';
 
 const record = (nodes: string[], services = ['web']) =>
   JSON.stringify({
-    ...{ repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2' },
+    repo_url: 'r',
+    branch: 'b',
+    master: 'n1',
+    slave: 'n2',
     ct: { web: 'shop-web-1' },
     balanced: { nodes, services, hosts: ['shop.lab'] },
   });
@@ -27,7 +30,9 @@ const web: ContainerStatus = {
 };
 const db = { ...web, service: 'db', name: 'shop-db-1' };
 const node = (name: string, containers: ContainerStatus[] = [web]): NodeStatus => ({
-  ...{ name, reachable: true, containers },
+  name,
+  reachable: true,
+  containers,
 });
 const away: NodeStatus = {
   ...node('n3'),
@@ -160,7 +165,11 @@ describe('an app on several nodes', () => {
 
 describe('a database whose members decide by majority', () => {
   const postgres = JSON.stringify({
-    ...{ repo_url: 'r', branch: 'b', master: 'n1', slave: null, ct: { db: 'shop-db-1' } },
+    repo_url: 'r',
+    branch: 'b',
+    master: 'n1',
+    slave: null,
+    ct: { db: 'shop-db-1' },
     balanced: { nodes: ['n1', 'n2', 'n3'], services: ['db'], hosts: [], quorum: ['db'] },
   });
   const member = (role: string, health = 'healthy', lagBytes = 0) => [

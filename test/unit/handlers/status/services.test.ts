@@ -6,14 +6,22 @@ import { memoryOf } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const fields = {
-  ...{ repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2' },
+  repo_url: 'r',
+  branch: 'b',
+  master: 'n1',
+  slave: 'n2',
   ct: { web: 'shop-web-1', db: 'shop-db-1' },
   caddyfile: 'https://shop.lab {\n  reverse_proxy shop-web-1:80\n}',
 };
 const balanced = { nodes: ['n1', 'n3'], services: ['web'], hosts: ['shop.lab'] };
 const web: ContainerStatus = {
-  ...{ app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: '' },
-  ...{ down: false, oneOff: false },
+  app: 'shop',
+  service: 'web',
+  name: 'shop-web-1',
+  state: 'running',
+  health: '',
+  down: false,
+  oneOff: false,
 };
 const db = { ...web, service: 'db', name: 'shop-db-1' };
 /** With the exit status 0, and nothing by which Docker would start it again. */
@@ -23,7 +31,9 @@ const killed = { state: 'exited', down: true };
 /** What is wrong where the app's master has these containers. */
 async function problems(containers: ContainerStatus[], more: object = {}) {
   const nodes = ['n1', 'n2'].map((name) => ({
-    ...{ name, reachable: true, containers: name === 'n1' ? containers : [] },
+    name,
+    reachable: true,
+    containers: name === 'n1' ? containers : [],
   }));
   const records = { shop: JSON.stringify({ ...fields, ...more }) };
   return identities((await statusFrom(memoryOf({ nodes, records }))).details);

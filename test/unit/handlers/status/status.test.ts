@@ -134,7 +134,10 @@ it('nodes are shown with what they told, those that left too', async () => {
     records: {
       shop: record,
       blog: JSON.stringify({
-        ...{ repo_url: 'r', branch: 'b', master: 'n2', slave: 'n1' },
+        repo_url: 'r',
+        branch: 'b',
+        master: 'n2',
+        slave: 'n1',
         balanced: { nodes: ['n2', 'n1'], services: ['web', 'api'], hosts: [] },
       }),
     },
@@ -146,7 +149,11 @@ it('nodes are shown with what they told, those that left too', async () => {
       state: 'alive',
       version: '1.2.3',
       commit: '0123abcd',
-      ...{ masters: 1, slaves: 1, servicesOf: 1, silent: false, load },
+      masters: 1,
+      slaves: 1,
+      servicesOf: 1,
+      silent: false,
+      load,
     },
     {
       name: 'n2',
@@ -154,7 +161,11 @@ it('nodes are shown with what they told, those that left too', async () => {
       state: 'left',
       version: '',
       commit: '',
-      ...{ masters: 1, slaves: 0, servicesOf: 0, silent: true, load: null },
+      masters: 1,
+      slaves: 0,
+      servicesOf: 0,
+      silent: true,
+      load: null,
     },
   ]);
 });

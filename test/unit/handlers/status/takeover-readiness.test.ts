@@ -8,7 +8,12 @@ import { statusFrom } from '../../../support/status.ts';
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object = {}) =>
   JSON.stringify({
-    ...{ repo_url: 'https://h/a', branch: 'm', master: 'node1', slave: 'node2', volumes: ['a_db'], takeover },
+    repo_url: 'https://h/a',
+    branch: 'm',
+    master: 'node1',
+    slave: 'node2',
+    volumes: ['a_db'],
+    takeover,
     ...more,
   });
 const now = Date.now();
@@ -20,7 +25,9 @@ const volume = (at: number, more: object = {}) => ({
 });
 const container = { app: 'a', service: 'web', name: 'a-web-1', state: 'running', health: '' };
 const seen: SeenLease = {
-  ...{ silentFor: 1_000, hasChanged: true, seenAfter: 0 },
+  silentFor: 1_000,
+  hasChanged: true,
+  seenAfter: 0,
   lease: { incarnation: 'x', counter: 1, apps: ['a'], guarded: true },
 };
 const node = (name: string, more: object = {}) => ({ name, reachable: true, ...more });
@@ -97,7 +104,9 @@ describe('the status', () => {
       'why it does not happen',
       {
         members: ['node1', 'node2', 'node3'].map((name) => ({
-          ...{ name, address: '', server: true },
+          name,
+          address: '',
+          server: true,
           state: name === 'node1' ? ('failed' as const) : ('alive' as const),
         })),
         leases: { node1: { ...seen, lease: { ...seen.lease, guarded: false } } },

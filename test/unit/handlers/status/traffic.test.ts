@@ -13,7 +13,9 @@ const context = {
   caller: { name: 'alice', role: 'operator' },
 } as const;
 const site = (host: string, requests: number[], slow = 5) => ({
-  ...{ host, requests, errors: requests.map((each) => Math.min(each, 1)) },
+  host,
+  requests,
+  errors: requests.map((each) => Math.min(each, 1)),
   slowMs: requests.map((each) => (each < 0 ? -1 : slow)),
 });
 
@@ -27,7 +29,9 @@ async function asked(byNode: Record<string, Partial<Told> | CoveyError>, app = A
     memory: memoryOf({
       nodes: Object.keys(byNode).map((name) => ({ name })),
       members: [...Object.keys(byNode), 'dead'].map((name) => ({
-        ...{ name, address: '10.0.0.1', server: true },
+        name,
+        address: '10.0.0.1',
+        server: true,
         state: name === 'dead' ? ('failed' as const) : ('alive' as const),
       })),
       records: { [APP]: record },

@@ -32,7 +32,11 @@ afterAll(() => rm(root, { recursive: true }));
 function cluster(state = 'alive') {
   const log: string[] = [];
   const record = {
-    ...{ repo_url: 'https://h/shop', branch: 'master', master: 'n1', volumes: [VOLUME], deploy_id: 'id-1' },
+    repo_url: 'https://h/shop',
+    branch: 'master',
+    master: 'n1',
+    volumes: [VOLUME],
+    deploy_id: 'id-1',
   };
   const here = filesHere({
     lookAt,
@@ -62,7 +66,13 @@ function cluster(state = 'alive') {
     Array.fromAsync(
       files(deps)(
         {
-          ...{ app: APP, volume: 'db', snapshot: '', path: '', release: false, fromBackup: false, at: '' },
+          app: APP,
+          volume: 'db',
+          snapshot: '',
+          path: '',
+          release: false,
+          fromBackup: false,
+          at: '',
           ...more,
         },
         call,
@@ -80,7 +90,11 @@ test('a volume and its snapshots are read on the master, and it is known by whom
     { data: Buffer.from('old') },
   ]);
   expect(JSON.parse(log.at(-1) ?? '')).toMatchObject({
-    ...{ app: APP, volume: VOLUME, snapshot: SNAPSHOT, path: 'orders', caller: 'anna' },
+    app: APP,
+    volume: VOLUME,
+    snapshot: SNAPSHOT,
+    path: 'orders',
+    caller: 'anna',
   });
 });
 

@@ -14,7 +14,11 @@ import { startSchedule } from '../../../support/schedule.ts';
 
 const repo = 'ssh://git@git.example.com/shop.git';
 const shop = recordSchema.parse({
-  ...{ repo_url: repo, branch: 'main', master: 'n1', slave: 'n2', volumes: ['shop_data'] },
+  repo_url: repo,
+  branch: 'main',
+  master: 'n1',
+  slave: 'n2',
+  volumes: ['shop_data'],
 });
 const { name: copy } = identify(repo, 'cart');
 const opened: MergeRequest = { number: 7, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
@@ -43,7 +47,8 @@ function start(
     const apps = [...kv.entries.values()].filter(({ key }) => key.startsWith('app/'));
     return {
       apps: apps.map(({ key, value, modifyIndex }) => readApp(key.slice(4), value, modifyIndex)),
-      ...{ maintenance: new Set(), members: [] },
+      maintenance: new Set(),
+      members: [],
     };
   };
   const change = (next: Partial<MergeRequest>) => {
@@ -83,7 +88,11 @@ function start(
   if (there) record(there);
   follows.set(new Map([['shop', kept()]]));
   const kind = mergeRequests({
-    ...{ node: 'n1', kv, follows, cluster, logger: createLogger({ level: 'silent' }) },
+    node: 'n1',
+    kv,
+    follows,
+    cluster,
+    logger: createLogger({ level: 'silent' }),
     git: {
       resolve: async (_, branch) => {
         if (branches.includes(branch)) return 'newest';

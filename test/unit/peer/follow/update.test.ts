@@ -50,7 +50,8 @@ async function update(
   }
   const asked: unknown[] = [];
   const run = updateByClock({
-    ...{ kv, logger: createLogger({ level: 'silent' }) },
+    kv,
+    logger: createLogger({ level: 'silent' }),
     engine: { containers: async () => containers },
     outdated: async ({ now }) => (now ? [] : images),
     recognise: (shown) => {

@@ -15,7 +15,11 @@ it('a node that has nothing new to tell does nothing until the next exchange', a
   const channels = { to: () => ({ call }), keep: () => undefined } as unknown as Channels;
   let rounds = 0;
   const gossip = createNodeGossip({
-    ...{ node: 'node1', members: { watch }, channels, port: 1, round: 600_000 },
+    node: 'node1',
+    members: { watch },
+    channels,
+    port: 1,
+    round: 600_000,
     changed: createWatched<void>(undefined),
     counter: { heard: () => undefined, conversations: () => void rounds++ },
     logger: createLogger({ level: 'silent' }),

@@ -108,7 +108,9 @@ it('a purge by a clock that is a year ahead removes nothing, and one by the righ
     doubt: (_, snapshots) =>
       clockDoubt({
         standing: { ...clocks.standing(), hasOthers: true },
-        ...{ snapshots, dueAt: NOW, now: Date.now() },
+        snapshots,
+        dueAt: NOW,
+        now: Date.now(),
       }),
   });
   const removed: string[] = [];

@@ -4,7 +4,10 @@ import type { NodeState } from '../../../../src/gossip/node-state.ts';
 import { createGossipPeers } from '../../../../src/peer/gossip/peers.ts';
 
 const member = (name: string, state: Member['state']): Member => ({
-  ...{ name, state, address: `10.0.0.${name.slice(4)}`, server: true },
+  name,
+  state,
+  address: `10.0.0.${name.slice(4)}`,
+  server: true,
 });
 
 const known = (node: string, value?: string, goneAt = 0): [string, NodeState] => [

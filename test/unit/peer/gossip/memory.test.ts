@@ -23,7 +23,10 @@ const state = (node: string, facts: Facts): [string, NodeState] => [
 ];
 
 const member = (name: string, itsState: Member['state'] = 'alive'): Member => ({
-  ...{ name, address: '10.0.0.1', state: itsState, server: true },
+  name,
+  address: '10.0.0.1',
+  state: itsState,
+  server: true,
 });
 const serving = { serving: { generation: 7 } };
 const reached: Contact = { reached: true, since: 1, failures: 0 };
@@ -159,25 +162,22 @@ it('uses the stored members if Consul has listed none since the boot', () => {
 
 it('has the times of volumes by this node’s clock, those of snapshots by the clock of the master that made them', () => {
   const volume: Fact<'volume'> = {
-    ...{
-      volume: 'db',
-      app: 'shop',
-      live: true,
-      snapshots: 1,
-      newest: 'db@x',
-      newestAt: 100_000,
-      diverged: [],
-    },
-    ...{
-      replicatedTo: '',
-      replicatedAt: 200_000,
-      intervalMs: 0,
-      replicationError: '',
-      clockDoubt: '',
-      kept: [],
-      subvolumes: [],
-      trouble: '',
-    },
+    volume: 'db',
+    app: 'shop',
+    live: true,
+    snapshots: 1,
+    newest: 'db@x',
+    newestAt: 100_000,
+    diverged: [],
+
+    replicatedTo: '',
+    replicatedAt: 200_000,
+    intervalMs: 0,
+    replicationError: '',
+    clockDoubt: '',
+    kept: [],
+    subvolumes: [],
+    trouble: '',
   };
   const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n2', slave: 'n3', volumes: ['db'] });
   const memory = make({

@@ -72,7 +72,9 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
         looks += 1;
         return live;
       },
-      ...{ root, provisional: async () => provisional, snapshots: async () => [] },
+      root,
+      provisional: async () => provisional,
+      snapshots: async () => [],
       volumePath: (volume) => `${root}/volumes/${volume}`,
     },
     replicas: { of: () => ({ equalAt: replicated.at, snapshot: null, failure: null, pending: null }) },
@@ -105,8 +107,14 @@ it('containers of apps are told as soon as both are known, and no others', async
   observing.records(view);
   expect(told().containers).toEqual([
     {
-      ...{ app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: '', restarts: 2 },
-      ...{ down: false, oneOff: false },
+      app: 'shop',
+      service: 'web',
+      name: 'shop-web-1',
+      state: 'running',
+      health: '',
+      restarts: 2,
+      down: false,
+      oneOff: false,
     },
   ]);
   observing.containers([container('shop', { state: 'exited', health: 'unhealthy' })]);

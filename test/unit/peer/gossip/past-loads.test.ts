@@ -14,8 +14,13 @@ function heard() {
       {
         key: 'load',
         value: JSON.stringify({
-          ...{ load: now.load, cpus: 4, memoryBytes: 8 * GIB, memoryAvailableBytes: 2 * GIB },
-          ...{ storeBytes: 100 * GIB, storeFreeBytes: 90 * GIB, networkBytes: 2_000_000 },
+          load: now.load,
+          cpus: 4,
+          memoryBytes: 8 * GIB,
+          memoryAvailableBytes: 2 * GIB,
+          storeBytes: 100 * GIB,
+          storeFreeBytes: 90 * GIB,
+          networkBytes: 2_000_000,
         }),
         version: 1,
       },

@@ -37,7 +37,9 @@ async function told(about: {
   );
   const releases = [{ record: { ...record, master }, images: { node: 'n1', ids: {}, origins }, ended: null }];
   const outdated = outdatedOn({
-    ...{ node: 'n1', deployRoot: root, newest },
+    node: 'n1',
+    deployRoot: root,
+    newest,
     isSameImage: about.isSameImage,
     view: () => viewOfRecords(new Map([['shop', { ...record, master }]])),
     kv: {

@@ -15,7 +15,10 @@ afterEach(() => stop.abort());
 function peer(value: string, { journal = false, locked = false, fails = 0, after = 0 } = {}) {
   stop = new AbortController();
   let entry: { key: string; value: string; modifyIndex: number; createIndex: number } | undefined = {
-    ...{ key: KEY, value, modifyIndex: 3, createIndex: 3 },
+    key: KEY,
+    value,
+    modifyIndex: 3,
+    createIndex: 3,
   };
   let failures = fails;
   const states: string[] = [];

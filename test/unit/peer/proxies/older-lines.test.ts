@@ -7,7 +7,10 @@ const app = (name: string, master: string, options: string[], caddyfile = '') =>
   key: `app/${name}`,
   modifyIndex: 1,
   value: JSON.stringify({
-    ...{ repo_url: 'https://git.example.com/a', branch: 'm', master, ip: '192.0.2.1' },
+    repo_url: 'https://git.example.com/a',
+    branch: 'm',
+    master,
+    ip: '192.0.2.1',
     caddyfile,
     haproxy: {
       [name]: {
@@ -27,7 +30,8 @@ const sources: Sources = {
     { key: 'app/broken', modifyIndex: 1, value: '{' },
     app('unreadable', 'n1', ['backend x']),
   ],
-  ...{ maintenance: [], members: [{ name: 'n1', address: '192.0.2.7' }] },
+  maintenance: [],
+  members: [{ name: 'n1', address: '192.0.2.7' }],
 };
 
 it('tells once of each record here what a new commit could not have', async () => {

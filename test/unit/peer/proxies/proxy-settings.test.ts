@@ -26,7 +26,10 @@ it('it binds IPv6 where the host has it, and its old processes live as it is set
     interfaces: {},
   });
   expect(haproxySettings(config, true)).toMatchObject({
-    ...{ ipv6: true, linger: { time: '91s', processes: 7 }, trusted: ['192.0.2.7'], proxyProtocol: [] },
+    ipv6: true,
+    linger: { time: '91s', processes: 7 },
+    trusted: ['192.0.2.7'],
+    proxyProtocol: [],
   });
   expect(haproxySettings(config, false).ipv6).toBe(false);
 });

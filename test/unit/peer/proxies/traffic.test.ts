@@ -41,19 +41,26 @@ function counting() {
     () => now.time,
   );
   return {
-    ...{ now, traffic, write, asked },
+    now,
+    traffic,
+    write,
+    asked,
     visit: ({ host = 'shop.example.com', status = 200, duration = 0.01, logger = APP, type }: Written = {}) =>
       write(
         JSON.stringify({
           logger: `http.log.access.${logger}`,
           request: { host, headers: { Cookie: ['"status":500'] } },
-          ...{ duration, status, resp_headers: type ? { 'Content-Type': [type] } : {} },
+          duration,
+          status,
+          resp_headers: type ? { 'Content-Type': [type] } : {},
         }),
       ),
     last: (count = 1) =>
       traffic.of(APP).sites.map(({ host, requests, errors, slowMs }) => ({
         host,
-        ...{ requests: requests.slice(-count), errors: errors.slice(-count), slowMs: slowMs.slice(-count) },
+        requests: requests.slice(-count),
+        errors: errors.slice(-count),
+        slowMs: slowMs.slice(-count),
       })),
   };
 }

@@ -14,7 +14,11 @@ const view = (more: object = {}, rest: Partial<View> = {}): View => ({
       record: parseRecord(
         'a_m.1',
         JSON.stringify({
-          ...{ repo_url: 'u', branch: 'm', master: 'n2', commit: 'c', deploy_id: 'now' },
+          repo_url: 'u',
+          branch: 'm',
+          master: 'n2',
+          commit: 'c',
+          deploy_id: 'now',
           balanced: { nodes: ['n2', 'n1'], services: ['web'], hosts: [] },
           ...more,
         }),

@@ -9,7 +9,12 @@ import { loopDeps, view } from './boot-node.ts';
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object = {}) =>
   JSON.stringify({
-    ...{ repo_url: 'https://h/a', branch: 'm', master: 'n1', slave: 'n2', deploy_id: 'id', takeover },
+    repo_url: 'https://h/a',
+    branch: 'm',
+    master: 'n1',
+    slave: 'n2',
+    deploy_id: 'id',
+    takeover,
     ...more,
   });
 

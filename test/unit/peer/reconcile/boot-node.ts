@@ -81,14 +81,19 @@ export interface Node {
  */
 export function loopDeps(has: { [K in keyof LoopDeps]?: unknown }): LoopDeps {
   return {
-    ...{ node: 'n1', deployRoot: '/deploy' },
+    node: 'n1',
+    deployRoot: '/deploy',
     engine: { containers: async () => [] },
     store: { list: async () => [], provisional: async () => [] },
     kv: { get: async () => undefined },
     locks: { holder: async () => undefined },
     lease: { covers: () => false, forbids: () => false },
-    ...{ deployments: async () => () => [], regainImage: async () => false, remembered: undefined },
-    ...{ isCurrent: () => true, isUnrecorded: () => false, changes: createWatched<void>(undefined) },
+    deployments: async () => () => [],
+    regainImage: async () => false,
+    remembered: undefined,
+    isCurrent: () => true,
+    isUnrecorded: () => false,
+    changes: createWatched<void>(undefined),
     releases: {
       begin: () => undefined,
       isHere: async () => true,
@@ -151,7 +156,9 @@ export async function did(wanted: View, node: Node) {
         return locked.includes(key) ? { node: 'n2' } : undefined;
       },
     },
-    ...{ remembered, view: () => wanted, isCurrent: () => false },
+    remembered,
+    view: () => wanted,
+    isCurrent: () => false,
     logger: createLogger(
       { level: 'error' },
       { write: (line) => errors.push(JSON.parse(line) as { app: string; msg: string }) },

@@ -12,9 +12,20 @@ const after = new Date('2026-01-02T00:01:00Z');
 
 /** Of the app `shop` on n1, of which nothing is here and with which nothing is to be done. */
 const base: Situation = {
-  ...{ node: 'n1', deployRoot: '/deploy', app: app('shop', 'n2', { commit: 'c' }) },
-  ...{ isCurrent: true, isBoot: false, isDestroyed: false, isDue: false, bootedAt: BOOT.getTime() },
-  ...{ containers: [], volumes: [], folders: [], isOut: false, hasRelease: true, isForbidden: false },
+  node: 'n1',
+  deployRoot: '/deploy',
+  app: app('shop', 'n2', { commit: 'c' }),
+  isCurrent: true,
+  isBoot: false,
+  isDestroyed: false,
+  isDue: false,
+  bootedAt: BOOT.getTime(),
+  containers: [],
+  volumes: [],
+  folders: [],
+  isOut: false,
+  hasRelease: true,
+  isForbidden: false,
   later: new Set(),
 };
 const own = { app: app('shop', 'n1', { commit: 'c' }), isDue: true };

@@ -53,7 +53,8 @@ async function slave(
   const told: Record<string, string>[] = [];
   const warnings: string[] = [];
   const releases = createReleases({
-    ...{ node: 'n2', deployRoot: root },
+    node: 'n2',
+    deployRoot: root,
     engine: {
       image: async (id) => ({
         id,
@@ -80,7 +81,9 @@ async function slave(
   /** Looks at these views, one after the other. */
   const look = (views: readonly View[]) =>
     looks(views, {
-      ...{ node: 'n2', deployRoot: root, releases },
+      node: 'n2',
+      deployRoot: root,
+      releases,
       // As the master it has nothing to start.
       engine: { containers: async () => (isMaster(views) ? [container('web', 'shop')] : []) },
       logger: createLogger({ level: 'warn' }, { write: (line) => warnings.push(JSON.parse(line).msg) }),

@@ -12,7 +12,13 @@ const place = { folder: '/deploy/shop', project: 'shopm1', newVolumes: [] };
 const start: Action = { kind: 'start', ...place };
 const script: Action = { kind: 'script', ...place, script: 'update.sh', args: [] };
 const clear: Action = {
-  ...{ kind: 'clear', folder: '', project: 'shopm1', name: APP, everything: true, volumes: [], leftTo: 'n1' },
+  kind: 'clear',
+  folder: '',
+  project: 'shopm1',
+  name: APP,
+  everything: true,
+  volumes: [],
+  leftTo: 'n1',
 };
 
 let time: VirtualTime;

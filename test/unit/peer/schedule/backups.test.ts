@@ -94,7 +94,9 @@ it('begins only in the hours that are set, and goes by them when they come', () 
 it("Consul's data goes where it has changed, and once a day, from one node", async () => {
   const members = async () =>
     ['node2', 'node1', 'node0'].map((name) => ({
-      ...{ name, address: '', server: true },
+      name,
+      address: '',
+      server: true,
       state: name === 'node0' ? ('failed' as const) : ('alive' as const),
     }));
   const outcome = async (good: LastBackups['good'], node = 'node1') => {

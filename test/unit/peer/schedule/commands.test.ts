@@ -46,7 +46,10 @@ function cluster(
   const containers = [container as Container];
   const on = (node: string) =>
     commands({
-      ...{ node, kv, update, logger: createLogger({ level: 'silent' }) },
+      node,
+      kv,
+      update,
+      logger: createLogger({ level: 'silent' }),
       engine: {
         containers: async () => containers,
         exec: async (id, argv) => {

@@ -26,7 +26,10 @@ const failed = (days: number): Proofs => ({
 function start(tried: Record<string, Proofs>, fails?: CoveyError) {
   const made: string[] = [];
   const known: KnownBackups = {
-    ...{ every: 0, prove: 7 * DAY, since: 0, last },
+    every: 0,
+    prove: 7 * DAY,
+    since: 0,
+    last,
     proofs: new Map(Object.entries(tried)),
   };
   const prove = async (name: string) => {

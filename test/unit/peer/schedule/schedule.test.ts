@@ -59,7 +59,10 @@ describe('jobs', () => {
     const begun = performance.now();
     const times: number[] = [];
     const task: Job = {
-      ...{ key: 'a', about: {}, retry, due: Date.now() + 50 },
+      key: 'a',
+      about: {},
+      retry,
+      due: Date.now() + 50,
       run: async () => {
         times.push(performance.now() - begun);
         task.due = Date.now() + 50;
@@ -182,7 +185,11 @@ describe('jobs', () => {
     const { change, volumes, said } = setUp();
     let tries = 0;
     const job: Job = {
-      ...{ key: 'a', about: { volume: 'db' }, due: 0, version: 1, retry: { first: 60_000, longest: 60_000 } },
+      key: 'a',
+      about: { volume: 'db' },
+      due: 0,
+      version: 1,
+      retry: { first: 60_000, longest: 60_000 },
       run: async () => {
         tries += 1;
         if (tries < 4) throw new CoveyError('not-found', 'db is not there');

@@ -43,7 +43,11 @@ function start(branches: readonly string[], doubt: string | null = null, every =
     },
   } as unknown as TrialDeps['store'];
   const kind = trials({
-    ...{ node: 'node1', follows, store, doubt: () => doubt, logger: createLogger({ level: 'silent' }) },
+    node: 'node1',
+    follows,
+    store,
+    doubt: () => doubt,
+    logger: createLogger({ level: 'silent' }),
     git: {
       resolve: async (_, branch) => {
         asked.push(branch);

@@ -34,8 +34,12 @@ async function node() {
   const vault = createVault({ node: 'node1', kv: { ...kv, get }, keys });
   const run = join(memory, 'covey');
   const files = createSecretFiles({
-    ...{ node: 'node1', run, state, vault },
-    ...{ view: () => undefined, hasContainers: async () => false },
+    node: 'node1',
+    run,
+    state,
+    vault,
+    view: () => undefined,
+    hasContainers: async () => false,
     logger: createLogger({ level: 'trace' }, { write: () => undefined }),
   });
   const path = join(files.folder, project, 'key');

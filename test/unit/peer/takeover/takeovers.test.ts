@@ -19,19 +19,29 @@ import { createVirtualTime, type VirtualTime } from '../../../support/virtual-ti
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object = {}) =>
   JSON.stringify({
-    ...{ repo_url: 'https://h/a', branch: 'm', master: 'node1', slave: 'node2', volumes: ['a_db'], takeover },
+    repo_url: 'https://h/a',
+    branch: 'm',
+    master: 'node1',
+    slave: 'node2',
+    volumes: ['a_db'],
+    takeover,
     ...more,
   });
 const lease = { incarnation: 'x', counter: 1, apps: ['a'], guarded: true };
 const member = (name: string, state: 'alive' | 'failed' = 'alive') => ({
-  ...{ name, address: '10.0.0.1', server: true, state },
+  name,
+  address: '10.0.0.1',
+  server: true,
+  state,
 });
 const nodes = (): NodeStatus[] => [
   { name: 'node1', reachable: false },
   { name: 'node2', reachable: true, volumes: [{ volume: 'a_db', newest: 'a_db@1', newestAt: Date.now() }] },
 ];
 const cluster = (state: 'alive' | 'failed', more: Remembered = {}): Remembered => ({
-  ...{ nodes: nodes(), members: [member('node1', state), member('node2')], records: { a: record() } },
+  nodes: nodes(),
+  members: [member('node1', state), member('node2')],
+  records: { a: record() },
   ...more,
 });
 
@@ -165,7 +175,10 @@ describe('a slave', () => {
 
   it('leaves alone what a lost node may have begun to start', async () => {
     const step = {
-      ...{ id: 'start@node3', node: 'node3', title: 'start', afterCommit: false },
+      id: 'start@node3',
+      node: 'node3',
+      title: 'start',
+      afterCommit: false,
       action: { kind: 'start', folder: '/f', project: 'a', newVolumes: [] },
     };
     const plan = { app: 'a', operation: 'deploy', steps: [step], warnings: [] } as unknown as Plan;

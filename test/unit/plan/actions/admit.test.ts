@@ -43,7 +43,8 @@ it.each([
   ],
 ])('one that lacks %s refuses it', async (_, lacking, message) => {
   await expect(admit(lacking)).rejects.toMatchObject({
-    ...{ code: 'refused', message: expect.stringMatching(message) },
+    code: 'refused',
+    message: expect.stringMatching(message),
     hint: expect.stringContaining('/etc/docker/daemon.json'),
   });
 });

@@ -56,7 +56,11 @@ it('takes volumes that nobody has named only where the app is destroyed, and non
     string,
   ];
   const mounting = (id: string, project: string, ...names: string[]) => ({
-    ...{ id, project, dependsOn: [], service: 'web', oneOff: false },
+    id,
+    project,
+    dependsOn: [],
+    service: 'web',
+    oneOff: false,
     mounts: names.map((name) => ({ volume: true, name })),
   });
   const containers = [mounting('1', 'shop', own, shared), mounting('2', 'blog', shared, others)];

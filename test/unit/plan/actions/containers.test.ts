@@ -21,13 +21,11 @@ async function release(containers: Partial<Container>[], isSealed = false) {
   onTestFinished(() => rm(folder, { recursive: true }));
   if (isSealed) await writeFile(join(folder, SEALED_FILE), '{}');
   const all = containers.map((each) => ({
-    ...{
-      id: `${each.service}`,
-      name: `shop-${each.service}-1`,
-      number: 1,
-      workingDir: folder,
-      oneOff: false,
-    },
+    id: `${each.service}`,
+    name: `shop-${each.service}-1`,
+    number: 1,
+    workingDir: folder,
+    oneOff: false,
     ...each,
   }));
   const did: string[] = [];

@@ -110,12 +110,21 @@ writeFileSync(join(place.folder, SEALED_FILE), '{}');
 afterAll(() => rmSync(place.folder, { recursive: true }));
 
 const create: Action = {
-  ...{ kind: 'create', ...place, from: 'send-first@n1', scripted: false },
-  ...{ volumes: ['foo_db'], snapshots: { foo_db: 'foo_db@first' }, newVolumes: ['foo_cache'] },
+  kind: 'create',
+  ...place,
+  from: 'send-first@n1',
+  scripted: false,
+  volumes: ['foo_db'],
+  snapshots: { foo_db: 'foo_db@first' },
+  newVolumes: ['foo_cache'],
 };
 const adopt: Action = {
-  ...{ kind: 'adopt', project: 'foo', from: 'send@n1', present: [] },
-  ...{ volumes: ['foo_db'], snapshots: { foo_db: 'foo_db@last' } },
+  kind: 'adopt',
+  project: 'foo',
+  from: 'send@n1',
+  present: [],
+  volumes: ['foo_db'],
+  snapshots: { foo_db: 'foo_db@last' },
 };
 const script: Action = { kind: 'script', ...place, script: 'update.sh', args: [], newVolumes: ['foo_cache'] };
 const start: Action = { kind: 'start', ...place, newVolumes: ['foo_cache'] };

@@ -172,7 +172,9 @@ it.each<[string, Record<string, number>, number]>([
   ['but none of others', { 'shop-web-10:80': 1, 'unix//run/x.sock': 1 }, 0],
 ])('requests for an app are counted %s', (_, counts, expected) => {
   const container = {
-    ...{ id: '0123456789abcdef', name: 'shop-web-1', service: 'web' },
+    id: '0123456789abcdef',
+    name: 'shop-web-1',
+    service: 'web',
     networks: { cluster_default: '172.18.0.3', other: '172.19.0.3' },
     aliases: { cluster_default: ['shop'], other: ['hidden'] },
   };

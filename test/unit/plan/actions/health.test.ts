@@ -10,7 +10,11 @@ import { health, untilUp } from '../../../../src/plan/actions/health.ts';
 const { signal } = new AbortController();
 const sites = [{ container: 'foo-web-1', port: 80, http: true }];
 const ended = (name: string, exitCode: number): Partial<Container> => ({
-  ...{ id: name, name, number: 1, state: 'exited', exitCode },
+  id: name,
+  name,
+  number: 1,
+  state: 'exited',
+  exitCode,
 });
 
 /** Waits for an app that has these containers. */
@@ -63,7 +67,12 @@ it('a container of a tenant is asked where the proxies reach it: on the network 
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
   const web = {
-    ...{ id: 'w', name: 'foo-web-1', number: 1, state: 'running', health: 'none', startedAt: new Date(0) },
+    id: 'w',
+    name: 'foo-web-1',
+    number: 1,
+    state: 'running',
+    health: 'none',
+    startedAt: new Date(0),
     networks: { foo_default: '127.0.0.2', 'covey-tenant-alice': '127.0.0.1' },
   };
   const deps = {
@@ -85,7 +94,7 @@ describe('a healthcheck that allows more time than the settings of the node', ()
   ): Promise<number> {
     const startedAt = new Date();
     const since = () => Date.now() - startedAt.getTime();
-    const db = { ...{ id: 'db', name: 'db', state: 'running', startedAt, healthWithin: 900 }, restarts: 0 };
+    const db = { id: 'db', name: 'db', state: 'running', startedAt, healthWithin: 900, restarts: 0 };
     const web = { ...db, id: 'web', name: 'web', healthWithin: 0 };
     const containers = async () => [
       { ...db, health: since() < healthyAfter ? 'starting' : 'healthy' },
@@ -131,7 +140,13 @@ describe('a release that does not answer while requests wait', () => {
   });
 
   const running = (more: Partial<Container> = {}): Partial<Container> => ({
-    ...{ id: 'web', name: 'foo-web-1', number: 1, state: 'running', health: 'none', restarts: 0, ...more },
+    id: 'web',
+    name: 'foo-web-1',
+    number: 1,
+    state: 'running',
+    health: 'none',
+    restarts: 0,
+    ...more,
   });
 
   /**

@@ -54,7 +54,9 @@ async function look(needs: Partial<HostNeeds>, node: Node = {}, more: object = {
       dockerDisk: async () => ({ root: '/var/lib/docker', free, files }),
     },
     store: {
-      ...{ list: async () => [], provisional: async () => [], subvolumes: async () => new Map() },
+      list: async () => [],
+      provisional: async () => [],
+      subvolumes: async () => new Map(),
       troubles: async () => [],
     },
     cutover: { hold: 0, drain: 0 },

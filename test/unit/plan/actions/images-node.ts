@@ -191,11 +191,20 @@ export async function node(given: Node = {}) {
   };
   type Build = Extract<Action, { kind: 'build' }>;
   const action = (more: Partial<Build>): Build => ({
-    ...{ kind: 'build', folder, project: 'shop', images: {}, reuse: {} },
+    kind: 'build',
+    folder,
+    project: 'shop',
+    images: {},
+    reuse: {},
     ...more,
   });
   return {
-    ...{ folder, names, here, said, did, seals },
+    folder,
+    names,
+    here,
+    said,
+    did,
+    seals,
     run: (each: Action) => actions.run(each, options),
     build: (more: Partial<Build> = {}) => actions.run(action(more), options),
     undoBuild: (result: unknown, more: Partial<Build> = {}) => actions.undo(action(more), result, options),

@@ -325,7 +325,10 @@ describe('a node that has no part in an app any more', () => {
 
   it('lets go of them all where the app is destroyed, as every live node does: it may have been away before', () => {
     const plan = planDestroy({
-      ...{ coordinator: 'n4', root: '/deploy', project: identity.project, live: ['n1', 'n2', 'n3', 'n4'] },
+      coordinator: 'n4',
+      root: '/deploy',
+      project: identity.project,
+      live: ['n1', 'n2', 'n3', 'n4'],
       existing: { name: identity.name, record: record({ master: 'n1', slave: 'n2' }, 'b'), index: 5 },
       survey: null,
     });

@@ -69,8 +69,16 @@ it('asks nobody otherwise', async () => {
 
 it('says which images the services run: not what has ended, nor what somebody tries out', async () => {
   const container = (service: string, more: Partial<Container> = {}): Partial<Container> => ({
-    ...{ id: service, name: service, service, image: 'foo:1', imageId: `sha256:${service}`, mounts: [] },
-    ...{ state: 'running', oneOff: false, dependsOn: [], ...more },
+    id: service,
+    name: service,
+    service,
+    image: 'foo:1',
+    imageId: `sha256:${service}`,
+    mounts: [],
+    state: 'running',
+    oneOff: false,
+    dependsOn: [],
+    ...more,
   });
   const ended = container('task', { state: 'exited' });
   const looping = container('loop', { state: 'restarting' });
@@ -102,11 +110,21 @@ it.each<[string, boolean, Container['aliases'], boolean?]>([
 it('says which names others have, and what of its own has none', async () => {
   const unnamed = 'a'.repeat(64);
   const mount = (name: string, target: string, writable = true) => ({
-    ...{ volume: true, source: '/v', name, target, writable },
+    volume: true,
+    source: '/v',
+    name,
+    target,
+    writable,
   });
   const container = (name: string, project: string, mounts: Container['mounts']) => ({
-    ...{ id: name, service: name, image: 'x:1', imageId: 'sha256:1', oneOff: false },
-    ...{ name, project, mounts },
+    id: name,
+    service: name,
+    image: 'x:1',
+    imageId: 'sha256:1',
+    oneOff: false,
+    name,
+    project,
+    mounts,
   });
   const all = [
     container('db', 'shop', [mount('data', '/data'), mount(unnamed, '/box')]),
@@ -125,21 +143,23 @@ it('says which names others have, and what of its own has none', async () => {
 
 it('names who else may write to a volume now, by its name or its path: not who reads, has ended, or is of the app', async () => {
   const container = (name: string, project: string, by: 'name' | 'path', more: object = {}) => ({
-    ...{
-      id: name,
-      name,
-      project,
-      service: '',
-      image: 'x:1',
-      imageId: 'sha256:1',
-      oneOff: false,
-      state: 'running',
-      dependsOn: [],
-    },
+    id: name,
+    name,
+    project,
+    service: '',
+    image: 'x:1',
+    imageId: 'sha256:1',
+    oneOff: false,
+    state: 'running',
+    dependsOn: [],
     mounts: [
       {
-        ...{ volume: by === 'name', name: by === 'name' ? 'shop_db' : '', source: '/store/shop_db' },
-        ...{ target: '/data', writable: true, ...more },
+        volume: by === 'name',
+        name: by === 'name' ? 'shop_db' : '',
+        source: '/store/shop_db',
+        target: '/data',
+        writable: true,
+        ...more,
       },
     ],
   });
@@ -160,8 +180,13 @@ it('names who else may write to a volume now, by its name or its path: not who r
 
 it('warns of volumes with subvolumes inside, and of what is in the way of one', () => {
   const found = {
-    ...{ volumes: ['db'], images: {}, running: true, replicas: {} },
-    ...{ containers: [], holds: false, creates: false },
+    volumes: ['db'],
+    images: {},
+    running: true,
+    replicas: {},
+    containers: [],
+    holds: false,
+    creates: false,
   };
   expect(survey.warnings?.(found, 'n1')).toEqual([]);
   expect(survey.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([

@@ -12,8 +12,12 @@ import { keptServerState } from '../../../../src/render/haproxy/state.ts';
 
 const balance = { nodes: ['n1', 'n2'], hosts: ['a.example.com'], tlsHosts: ['a.example.com'], checks: 1 };
 const app = {
-  ...{ name: 'shop_m.1', master: 'n1', ip: '192.0.2.1', domains: ['a.example.com', 'b.example.com'] },
-  ...{ maintenance: false, balance },
+  name: 'shop_m.1',
+  master: 'n1',
+  ip: '192.0.2.1',
+  domains: ['a.example.com', 'b.example.com'],
+  maintenance: false,
+  balance,
 };
 const members = [
   { name: 'n1', address: '192.0.2.1' },
