@@ -4,7 +4,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'rolldown';
-import { checkoutCommit } from './src/commit.ts';
+import { checkoutCommit } from './src/lib/commit.ts';
 
 const root = import.meta.dirname;
 const modules = join(root, 'node_modules') + sep;

@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { run } from '../lab/run.ts';
 import { makeEngine } from '../src/docker/engine.ts';
-import { createLogger } from '../src/logger.ts';
+import { createLogger } from '../src/lib/logger.ts';
 import { createTraffic } from '../src/peer/proxies/traffic.ts';
 import { markdown } from './markdown.ts';
 

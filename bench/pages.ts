@@ -1,7 +1,7 @@
 // Whether the pages of a large cluster stay smooth: `npm run bench:pages`, after `npm run build`.
 // Needs Chromium. Prints a table; docs/design/benchmarks.md says what stands in it.
 import puppeteer from 'puppeteer-core';
-import { sleep } from '../src/sleep.ts';
+import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';
 import { deskOf, madeUpCluster } from '../test/support/made-up-desk.ts';
 import { markdown } from './markdown.ts';

@@ -3,7 +3,7 @@
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { asCoveyError } from '../src/errors.ts';
+import { asCoveyError } from '../src/lib/errors.ts';
 import { inBrowser } from './demo/browser.ts';
 import { deploys, type GuestBook } from './demo/deploys.ts';
 import { moves } from './demo/moves.ts';

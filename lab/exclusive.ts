@@ -1,5 +1,5 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { unlessAborted } from '../src/unless-aborted.ts';
+import { unlessAborted } from '../src/lib/unless-aborted.ts';
 import type { Log } from './run.ts';
 
 const waiters = new Set<Socket>();

@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 import { mustExec, status } from './containers.ts';
 import { docker, inspect } from './docker.ts';
 import { pipe, until } from './run.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 import { ensureNetwork, execIn } from './containers.ts';
 import { disk, ensureTemplate, ready, syncImages } from './disk.ts';
 import { addressOf, containersLabelled, docker, inspect } from './docker.ts';

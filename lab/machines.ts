@@ -1,4 +1,4 @@
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 import { copyInto, diskOptions, mustExec, status } from './containers.ts';
 import { disk, ready } from './disk.ts';
 import { docker, inspect } from './docker.ts';

@@ -1,7 +1,7 @@
 // `npm run lab -- COMMAND`: several whole machines on this one.
 import { spawn } from 'node:child_process';
 import { Command, InvalidArgumentError } from 'commander';
-import { asCoveyError, CoveyError } from '../src/errors.ts';
+import { asCoveyError, CoveyError } from '../src/lib/errors.ts';
 import { down, heal, kill, machineNames, partition, publish, reload, remove, start, up } from './lab.ts';
 import { mustExist } from './machines.ts';
 import { onceArguments } from './once.ts';

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 import { addressOf, docker } from './docker.ts';
 import { publishFolder } from './git-server.ts';
 import { capture, pipe } from './run.ts';

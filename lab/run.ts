@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { execa } from 'execa';
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 
 /** Where progress goes, one line a call. */
 export type Log = (line: string) => void;

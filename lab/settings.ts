@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { load } from 'js-yaml';
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 
 /** The top folder of the project, with a trailing slash. */
 export const root = fileURLToPath(new URL('..', import.meta.url));

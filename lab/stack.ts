@@ -1,4 +1,4 @@
-import { CoveyError } from '../src/errors.ts';
+import { CoveyError } from '../src/lib/errors.ts';
 import { execIn, mustExec } from './containers.ts';
 import { until } from './run.ts';
 import { names } from './settings.ts';

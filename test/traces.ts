@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { capture } from '../lab/run.ts';
-import { hasCode } from '../src/files.ts';
+import { hasCode } from '../src/lib/files.ts';
 
 /** Everything that our tests make on a machine has this in its name, or in its command line. */
 const OURS = /covey-/;

@@ -1,5 +1,5 @@
 import type { Problem__Output as Problem } from '../src/generated/covey/v1/Problem.ts';
-import type { Severity } from '../src/problem.ts';
+import type { Severity } from '../src/lib/problem.ts';
 
 /** An entry of a reply's `problems` or `notices`. */
 export interface ListedProblem {

@@ -1,4 +1,4 @@
-import type { Problem } from '../src/problem.ts';
+import type { Problem } from '../src/lib/problem.ts';
 import { InlineCode } from './inline-code.tsx';
 
 type Warning = Pick<Problem, 'reason' | 'message' | 'fix'>;

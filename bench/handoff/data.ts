@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 import { initCa, issue } from '../../src/rpc/ca.ts';
 import { openStore } from '../../src/volumes/store.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 import { initCa, issue } from '../../src/rpc/ca.ts';
 import { type OwnEngine, startOwnEngine } from '../../test/support/engines.ts';
 import { startSshd } from '../../test/support/sshd.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createLogger } from '../../src/logger.ts';
+import { createLogger } from '../../src/lib/logger.ts';
 import { listen } from '../../src/rpc/listener.ts';
 import { acceptStreams, openStream, volumeProtocol } from '../../src/rpc/streams.ts';
 import { loadTls, type TlsMaterial } from '../../src/rpc/tls.ts';

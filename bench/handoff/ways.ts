@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 import { startSshd } from '../../test/support/sshd.ts';
 import type { Stage } from './data.ts';
 import { processorTime, type SideReport } from './sides.ts';

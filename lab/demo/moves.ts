@@ -1,4 +1,4 @@
-import type { Problem } from '../../src/problem.ts';
+import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
 import { deploy, expectNotes, type GuestBook, sign } from './deploys.ts';
 import { act, ask, covey, expect, SITE, until, watchGap } from './stage.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { CoveyError } from '../../src/errors.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import { address, exec } from '../lab.ts';
 import { type Page, visit } from '../visitor.ts';
 

@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CoveyError } from '../../src/errors.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import { exclusive } from '../exclusive.ts';
 import { capture, run } from '../run.ts';
 

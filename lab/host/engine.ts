@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, rm } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
-import { CoveyError } from '../../src/errors.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import { capture, type Log, step, until } from '../run.ts';
 import { host } from '../settings.ts';
 import { aptInstall } from './apt.ts';

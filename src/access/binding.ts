@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { readJson } from '../json.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
 import { foldCase, STAFF } from './people.ts';
 
 /** An account at an OpenID Connect provider: the claims `iss` and `sub`, which never change. */

@@ -10,7 +10,7 @@ import type { ReleasesReply } from '../generated/covey/v1/ReleasesReply.ts';
 import type { RenderReply } from '../generated/covey/v1/RenderReply.ts';
 import type { StatusReply } from '../generated/covey/v1/StatusReply.ts';
 import type { VolumesReply } from '../generated/covey/v1/VolumesReply.ts';
-import { statusTexts } from '../problem.ts';
+import { statusTexts } from '../lib/problem.ts';
 import type { Sight } from './sight.ts';
 
 // What a tenant gets of each answer that is about more than its own apps. Each names what stays, so

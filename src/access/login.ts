@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import type { Account } from './binding.ts';
 import { foldCase, isUserName, STAFF, type StaffRole } from './people.ts';
 

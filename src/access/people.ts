@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 
 /**
  * What somebody may do: everything; everything but deciding who may do what; look at everything;

@@ -1,4 +1,4 @@
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { matchUserName } from './binding.ts';
 import {
   foldCase,

@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /**
  * Where a repository is, as patterns are held against it: without user, default port and `.git`.

@@ -1,10 +1,10 @@
-import { CoveyError } from '../errors.ts';
 import type { AppRef__Output as AppRef } from '../generated/covey/v1/AppRef.ts';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
 import type { PlanRequest__Output as PlanRequest } from '../generated/covey/v1/PlanRequest.ts';
 import type { PushInput__Output as PushInput } from '../generated/covey/v1/PushInput.ts';
+import { CoveyError } from '../lib/errors.ts';
 import {
   cutApps,
   cutEvents,

@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 const UNITS = ['', 'K', 'M', 'G', 'T', 'P'];
 

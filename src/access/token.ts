@@ -1,5 +1,5 @@
 import { createHash, randomBytes, timingSafeEqual, X509Certificate } from 'node:crypto';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /**
  * A token is one word: `covey_ID_SECRET_PIN_SUM`, all in hex. Whoever holds it gets in by the

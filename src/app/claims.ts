@@ -1,5 +1,5 @@
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import { furtherNodes } from './definition/balanced.ts';
 import { projectOf } from './identity.ts';
 import type { AppRecord } from './record.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 
 const cronRunSchema = z.looseObject({
   /** The schedule at the time of the run. A new schedule applies from its deploy on. */

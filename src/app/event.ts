@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { identify } from './identity.ts';
 
 const repo = z.string().trim().min(1);

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { ROLES } from '../access/people.ts';
 import { repositoryAt } from '../access/repositories.ts';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { hoursSchema } from './hours.ts';
 import { FOLLOW_PREFIX, readKey } from './keys.ts';
 import { mergeRequestSchema } from './merge-requests.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { joinSentences, shortenOutput } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences, shortenOutput } from '../lib/output-block.ts';
 
 const place = z.object({ master: z.string(), slave: z.string().nullable() });
 

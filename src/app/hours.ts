@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { nextRun } from './definition/cron.ts';
 
 export const hoursSchema = z.looseObject({ from: z.string(), to: z.string(), zone: z.string() });

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** Who an application is: a (repo URL, branch) pair and the names that follow from it. */
 export interface Identity {

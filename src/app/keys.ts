@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** Where Consul has the records, by the app's name. */
 export const APP_PREFIX = 'app/';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 import { MAINTENANCE_MARK } from './keys.ts';
 
 interface Entry {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { parseInterval } from '../durations.ts';
-import { CoveyError } from '../errors.ts';
+import { parseInterval } from '../lib/durations.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** A merge request of an app's repository, as the git server has told of it last. */
 export const mergeRequestSchema = z.looseObject({

@@ -1,5 +1,5 @@
-import { parseInterval } from '../durations.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { parseInterval } from '../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?$/;
 

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { z } from 'zod';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import { type ComposeConfig, composeSchema, replicas } from './definition/compose.ts';
 
 const names = z.array(z.string()).default([]);

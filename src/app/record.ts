@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { backupSchema } from './definition/backup.ts';
 import { balancedSchema } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';

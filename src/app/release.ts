@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { warningDetailsSchema } from '../warning-schema.ts';
+import { warningDetailsSchema } from '../lib/warning-schema.ts';
 import { backupSchema } from './definition/backup.ts';
 import { askedBalance } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { type Origins, originsSchema } from './origins.ts';
 import { type AppRecord, recordSchema } from './record.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { readHaproxy, refusedIn } from '../render/haproxy/definition.ts';
 import { hostsOf } from '../render/haproxy/domains.ts';
 import type { HaproxyDefinition } from '../render/haproxy/sections.ts';

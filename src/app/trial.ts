@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { normaliseRepo } from './identity.ts';
 
 /** What a record says of an app that is there to try a branch: a copy of another app. */

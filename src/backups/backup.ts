@@ -1,7 +1,7 @@
 import { parseMoment } from '../app/moment.ts';
-import { parseRetention } from '../durations.ts';
-import { CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { parseRetention } from '../lib/durations.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { surplus } from '../volumes/retention.ts';
 import { FROM_BACKUP, formatSnapshotName } from '../volumes/snapshot-name.ts';
 import type { Kept } from './restic.ts';

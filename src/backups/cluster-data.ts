@@ -16,9 +16,9 @@ import {
   USER_PREFIX,
 } from '../app/keys.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
-import { asCoveyError } from '../errors.ts';
-import { readJson } from '../json.ts';
-import { problemText } from '../problem.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
+import { problemText } from '../lib/problem.ts';
 import { type Place, pathOf } from '../secrets/cipher.ts';
 import { placeOf } from '../secrets/kept.ts';
 import type { Vault } from '../secrets/vault.ts';

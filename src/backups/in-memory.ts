@@ -1,6 +1,6 @@
 import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** The numbers of filesystems that are in memory, `tmpfs` and `ramfs`. */
 const IN_MEMORY = [0x01021994, 0x858458f6];

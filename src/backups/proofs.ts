@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { PROOF_PREFIX, readKey } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
-import { asCoveyError } from '../errors.ts';
-import { warningDetailsSchema } from '../warning-schema.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { warningDetailsSchema } from '../lib/warning-schema.ts';
 
 /** What a node says of a copy that has answered. */
 export const answeredSchema = z.object({

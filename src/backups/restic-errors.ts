@@ -1,5 +1,5 @@
-import { CoveyError } from '../errors.ts';
-import { SINGLE_LINE_OUTPUT, withOutput } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { SINGLE_LINE_OUTPUT, withOutput } from '../lib/output-block.ts';
 
 /** Why a restic command failed. */
 export type FailureKind =

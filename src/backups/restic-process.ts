@@ -8,8 +8,8 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { execa } from 'execa';
 import { z } from 'zod';
-import { abortError, streamSettings } from '../command.ts';
-import { readJson } from '../json.ts';
+import { abortError, streamSettings } from '../lib/command.ts';
+import { readJson } from '../lib/json.ts';
 import { hostOf, type Repository, withAccount } from './place.ts';
 import { classifyFailure, isLockFailure, isPermanent, resticError } from './restic-errors.ts';
 

@@ -1,8 +1,8 @@
 import { access } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { readJson } from '../json.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
 import { type Entry, orNone } from '../volumes/look.ts';
 import type { Repository } from './place.ts';
 import { isStoreFull, resticFailureOf } from './restic-errors.ts';

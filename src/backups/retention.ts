@@ -1,11 +1,11 @@
 import { APP_PREFIX } from '../app/keys.ts';
 import { parseRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
-import { parseRetention } from '../durations.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import { parseRetention } from '../lib/durations.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import { backupsOf, type Doubt, tooOld } from './backup.ts';
 import { unusedImages } from './images.ts';
 import { provenAt } from './proofs.ts';

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { glob, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../command.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { ifThere } from '../files.ts';
+import { run } from '../lib/command.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { ifThere } from '../lib/files.ts';
 import { type Repository, sftpTarget } from './place.ts';
 import { redactSecrets } from './restic-process.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { BACKUP_UPKEEP_PREFIX } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 
 /** The periodic tasks on the backup repository: `restic check`, and retention with `prune`. */
 export const UPKEEP_TASKS = ['check', 'prune'] as const;

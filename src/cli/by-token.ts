@@ -1,5 +1,5 @@
 import { pinOf, readToken } from '../access/token.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { authorityOf } from '../rpc/authority.ts';
 import type { Target } from '../rpc/dial.ts';
 import type { Keys } from '../rpc/tls.ts';

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { loadCaller } from '../config/caller.ts';
-import { CoveyError } from '../errors.ts';
-import { hasCode, readIfThere, writeNew } from '../files.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { hasCode, readIfThere, writeNew } from '../lib/files.ts';
 import { formatTarget, parseTarget } from '../rpc/dial.ts';
 import { type Keys, loadTls } from '../rpc/tls.ts';
 

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { loadCaller } from '../config/caller.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { formatTarget, parseTarget } from '../rpc/dial.ts';
 import { clusterMethods } from '../rpc/proto.ts';
 import { keysByToken } from './by-token.ts';

@@ -1,5 +1,5 @@
 import { CommanderError } from 'commander';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { exitCodes, usage } from './exit.ts';
 import { printError, printUsageError } from './output.ts';
 import { loadProgram, selectedCommand } from './program.ts';

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
-import type { CoveyError } from '../errors.ts';
-import { singleLine } from '../output-block.ts';
-import { redactText } from '../redact.ts';
+import type { CoveyError } from '../lib/errors.ts';
+import { singleLine } from '../lib/output-block.ts';
+import { redactText } from '../lib/redact.ts';
 
 export function print(line: string): void {
   process.stdout.write(`${line}\n`);

@@ -1,5 +1,5 @@
 import { Command, Help, type HelpConfiguration } from 'commander';
-import { version } from '../version.ts';
+import { version } from '../lib/version.ts';
 import { exitHelp, exitsOfVerbs } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { USAGE_HINT, writeError } from './output.ts';

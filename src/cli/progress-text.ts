@@ -1,10 +1,10 @@
-import { formatTook } from '../durations.ts';
 import type { Expected__Output as Expected } from '../generated/covey/v1/Expected.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { readProgressWarning, readWarnings } from '../warnings.ts';
+import { formatTook } from '../lib/durations.ts';
+import { readProgressWarning, readWarnings } from '../lib/warnings.ts';
 import { plain } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 

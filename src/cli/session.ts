@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import type { Problem } from '../problem.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
 import { type Connection, connect } from '../rpc/connection.ts';
 import { formatTarget, type Target } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** A line that the terminal does not show while it is typed. Errors: `cancelled`. */
 export async function readUnseen(question: string, signal: AbortSignal): Promise<string> {

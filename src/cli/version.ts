@@ -1,8 +1,8 @@
 import { Command } from 'commander';
-import { programCommit } from '../commit.ts';
-import { asCoveyError } from '../errors.ts';
+import { programCommit } from '../lib/commit.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { version as own } from '../lib/version.ts';
 import { clusterMethods } from '../rpc/proto.ts';
-import { version as own } from '../version.ts';
 import { isJson } from './options.ts';
 import { plain, print, printJson } from './output.ts';
 import { type Session, withPeer } from './session.ts';

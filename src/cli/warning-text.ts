@@ -1,5 +1,5 @@
-import { type Problem, problemKey } from '../problem.ts';
-import { groupWarnings, hasReason, type WarningReason } from '../warnings.ts';
+import { type Problem, problemKey } from '../lib/problem.ts';
+import { groupWarnings, hasReason, type WarningReason } from '../lib/warnings.ts';
 import { plain } from './output.ts';
 
 /** Formats the warnings of one operation, so that a command shows each warning and fix once. */

@@ -4,10 +4,10 @@ import { APP_PREFIX, HOLD_PREFIX, KNOWN_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX
 import { maintainedOf } from '../app/maintained.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import type { Members } from '../consul/members.ts';
-import { asCoveyError } from '../errors.ts';
-import { writeIfChanged } from '../files.ts';
-import type { Logger } from '../logger.ts';
-import { loadState, mayBeLost } from '../state-file.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { writeIfChanged } from '../lib/files.ts';
+import type { Logger } from '../lib/logger.ts';
+import { loadState, mayBeLost } from '../lib/state-file.ts';
 import type { Sources } from './view.ts';
 
 /** What was last known of the cluster, for the time without Consul. */

@@ -12,11 +12,11 @@ import {
 import { formatKnown, judge, type Known, lastRevision, parseKnown } from '../app/known.ts';
 import { isForgotten, type Maintained, maintainedOf, markOfReturn } from '../app/maintained.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
-import { asCoveyError } from '../errors.ts';
-import { readJson } from '../json.ts';
-import type { Logger } from '../logger.ts';
-import { sleep } from '../sleep.ts';
-import { createWatched } from '../watched.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sleep.ts';
+import { createWatched } from '../lib/watched.ts';
 import { type Dispute, readApp, type Sources } from './view.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>;

@@ -1,5 +1,5 @@
-import { joinSentences } from '../output-block.ts';
-import { createWatched } from '../watched.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import { createWatched } from '../lib/watched.ts';
 import { isEarly, type View } from './view.ts';
 
 /** What was refused, and why; the last good part stays live. */

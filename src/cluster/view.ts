@@ -7,7 +7,7 @@ import { type AppRecord, parseRecord } from '../app/record.ts';
 import { parseSwarm, type SwarmKey, swarmKeyOf } from '../app/swarm.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import type { Member } from '../consul/members.ts';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { isIdentifier } from '../render/haproxy/line.ts';
 
 /** One app as its record says, or why its record cannot be read. */

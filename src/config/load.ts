@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { load } from 'js-yaml';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { type Config, schema } from './schema.ts';
 
 const defaultPath = '/etc/covey/covey.yml';

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { logLevels } from '../logger.ts';
+import { logLevels } from '../lib/logger.ts';
 import {
   address,
   choice,

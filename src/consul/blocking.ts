@@ -1,5 +1,5 @@
-import { asCoveyError, type CoveyError } from '../errors.ts';
-import { sleep } from '../sleep.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 import type { CallOptions, ConsulClient } from './client.ts';
 
 /** What a watch tells besides its values. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { readJson } from '../json.ts';
-import { sleep } from '../sleep.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { readJson } from '../lib/json.ts';
+import { sleep } from '../lib/sleep.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 import type { ConsulEvent } from './events.ts';

@@ -2,9 +2,9 @@ import { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingHttpHeaders } from 'node:http';
 import Consul from 'consul';
-import { CoveyError } from '../errors.ts';
-import { hasCode } from '../files.ts';
-import { joinSentences } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { hasCode } from '../lib/files.ts';
+import { joinSentences } from '../lib/output-block.ts';
 
 /** The local agent's HTTP API. */
 export interface ConsulOptions {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient, ConsulFault } from './client.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 
 /** Who holds a lock, and for what: stands in the lock's value for those who find it taken. */
 export interface LockHolder {

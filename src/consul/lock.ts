@@ -1,7 +1,7 @@
-import { CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
-import { sleep } from '../sleep.ts';
-import { createWatched } from '../watched.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import { sleep } from '../lib/sleep.ts';
+import { createWatched } from '../lib/watched.ts';
 import type { ConsulClient } from './client.ts';
 import { createKv, type Kv, type KvEntry, type KvOp, sameEntries } from './kv.ts';
 import { describeHolder, type LockHolder, readHolder } from './lock-holder.ts';

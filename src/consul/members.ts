@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { sleep } from '../sleep.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 import { hasLeader, hostOfRaftAddress, raftAddress, raftPeers, serverNames } from './raft.ts';

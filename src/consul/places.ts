@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { ConsulClient, ConsulFault } from './client.ts';
 
 /** Where Consul keeps what programs of apps agree on, such as which member of a database leads. */

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import type { ConsulClient } from './client.ts';
 
 /** These queries run inside a poll, so they must not wait for an election. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import type { ConsulClient } from './client.ts';
 
 interface HttpCheck {

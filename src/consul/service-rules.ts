@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { faultOfAsked } from '../node-ports.ts';
-import { joinSentences } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { faultOfAsked } from '../lib/node-ports.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { fromServiceJson, malformed, plainKey } from './registration.ts';
 
 const text = z.string().optional();

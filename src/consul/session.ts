@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
-import { sleep } from '../sleep.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import { sleep } from '../lib/sleep.ts';
 import type { ConsulClient } from './client.ts';
 import { createMembers } from './members.ts';
 

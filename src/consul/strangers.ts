@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { z } from 'zod';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { type ConsulClient, type ConsulFault, type ConsulOptions, createConsulClient } from './client.ts';
 
 /** Who gets further than a stranger should. */

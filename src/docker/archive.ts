@@ -1,5 +1,5 @@
 import { chmod, mkdir } from 'node:fs/promises';
-import { feed, outputOf, withUsualModes } from '../command.ts';
+import { feed, outputOf, withUsualModes } from '../lib/command.ts';
 
 /**
  * A folder's content as a tar archive, made as fast as it is taken. It is whole only if the

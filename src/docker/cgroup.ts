@@ -1,8 +1,8 @@
 import { access, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import path from 'node:path';
-import { CoveyError } from '../errors.ts';
-import { hasCode } from '../files.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { hasCode } from '../lib/files.ts';
 
 interface Limits {
   cpus?: number | undefined;

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import type Docker from 'dockerode';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { createWatched } from '../watched.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { createWatched } from '../lib/watched.ts';
 import { graceOf, healthWithin } from './compose/own-times.ts';
 import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/sealed.ts';
 import { callDocker, untilBegun } from './docker-call.ts';

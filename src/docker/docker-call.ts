@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { abortError } from '../command.ts';
-import { CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { abortError } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 
 export type DockerCall<T> = (abortSignal: AbortSignal) => Promise<T>;
 

@@ -1,5 +1,5 @@
 import Docker from 'dockerode';
-import type { CoveyError } from '../errors.ts';
+import type { CoveyError } from '../lib/errors.ts';
 import { type Container, listContainers, watchContainers } from './containers.ts';
 import { type Controls, controlCalls } from './controls.ts';
 import { type Call, type CallOptions, callDocker, gone, infoOf } from './docker-call.ts';

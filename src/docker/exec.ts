@@ -2,9 +2,9 @@ import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import type Docker from 'dockerode';
-import { abortError } from '../command.ts';
-import { CoveyError } from '../errors.ts';
-import { unlessAborted } from '../unless-aborted.ts';
+import { abortError } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 import { callDocker, collected, type StreamName, takeFrames, untilBegun } from './docker-call.ts';
 
 interface TerminalSize {

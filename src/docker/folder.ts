@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import type { Dirent } from 'node:fs';
 import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { run } from '../command.ts';
-import { CoveyError } from '../errors.ts';
-import { hasCode, mountPoints, syncFolder } from '../files.ts';
+import { run } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { hasCode, mountPoints, syncFolder } from '../lib/files.ts';
 
 /** Other programs' files on the same disk are written too, in milliseconds. */
 const SYNC_TIMEOUT = 10 * 60_000;

@@ -1,6 +1,6 @@
 import { addAbortSignal, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
-import { abortError } from '../command.ts';
+import { abortError } from '../lib/command.ts';
 import {
   callDocker,
   collected,

@@ -1,5 +1,5 @@
 import type Docker from 'dockerode';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { type Call, type CallOptions, gone, infoOf } from './docker-call.ts';
 
 /** A network to be. Without `subnets` Docker takes one of its address pools. */

@@ -1,7 +1,7 @@
 import type Docker from 'dockerode';
 import { z } from 'zod';
-import { asCoveyError } from '../errors.ts';
-import { withOutput } from '../output-block.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { withOutput } from '../lib/output-block.ts';
 import { graceOf } from './compose/own-times.ts';
 import { PRE_STOP_LABEL } from './compose/sealed.ts';
 import type { Call, CallOptions } from './docker-call.ts';

@@ -1,5 +1,5 @@
-import { CoveyError } from '../errors.ts';
-import { withOutput } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { withOutput } from '../lib/output-block.ts';
 import type { Engine } from './engine.ts';
 
 /** Of what a command writes the end counts, in characters. */

@@ -1,6 +1,6 @@
-import { lastLines } from '../command.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences, outputLines, withOutput, withoutOutput } from '../output-block.ts';
+import { lastLines } from '../lib/command.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences, outputLines, withOutput, withoutOutput } from '../lib/output-block.ts';
 import type { Container, Engine } from './engine.ts';
 
 /** Errors are cut at 4,000 characters on their way to the user, so the logs share this many. */

@@ -1,5 +1,5 @@
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences, singleLine } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences, singleLine } from '../lib/output-block.ts';
 
 /** How it stands: a warning does no harm yet, an error does. */
 type State = 'ok' | 'warning' | 'error';

@@ -1,4 +1,4 @@
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { type Check, checks, error, type Finding, ok, together, warning } from './check.ts';
 
 /** The other nodes, as this one sees them. */

@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** What came of one request, whole: a connection that is cut before its end is an error. */
 export interface Answer {

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../unless-aborted.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 import { nothingCame, problemOf, whatCame } from './expected.ts';
 import type { Lane } from './look.ts';
 import type { Sample } from './report.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import type { Asker, Target } from './connections/asker.ts';
 import { keptAlive, newConnections } from './connections/http1.ts';
 import { http2Session, speaksHttp2 } from './connections/http2.ts';

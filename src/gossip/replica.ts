@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { merge, type NodeDelta } from './delta.ts';
 import {
   collected,

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import type { NodeDelta } from './delta.ts';
 import type { Reply, Request } from './gossip.ts';
 

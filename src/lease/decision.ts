@@ -1,4 +1,4 @@
-import { formatDuration } from '../durations.ts';
+import { formatDuration } from '../lib/durations.ts';
 import { HEAD_START, SILENT_AFTER, UNGUARDED_AFTER } from './bounds.ts';
 
 /** What a slave knows of an app's master when it may take over. Spans are in milliseconds. */

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Kv, KvEntry } from '../consul/kv.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
-import { mayBeLost, openStateFile, type StateFile, written } from '../state-file.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
 import {
   FIRST_TRY,
   graceAt,

@@ -1,7 +1,7 @@
 import { projectOf } from '../app/identity.ts';
 import type { Engine } from '../docker/engine.ts';
-import { asCoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import { STOP_DEADLINE } from './bounds.ts';
 
 /** Stops all that runs of apps, at once. Never fails: what could not be stopped is named. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { LEASE_PREFIX } from '../app/keys.ts';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 
 /**
  * What a node says in `covey/lease/<node>`: it stops these apps when it can't say so any longer.

@@ -5,8 +5,8 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Registry } from 'prom-client';
 import { assertRole, METRICS } from '../access/rules.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Recognise } from '../rpc/handler.ts';
 import { identity, keysOf, type TlsMaterial } from '../rpc/tls.ts';
 

@@ -1,5 +1,5 @@
 import type { Entry, NodeState } from '../gossip/node-state.ts';
-import { readJson } from '../json.ts';
+import { readJson } from '../lib/json.ts';
 import { type Fact, type Kind, keyOf, kinds } from './facts.ts';
 
 /** All that a node told of itself and that is understood, by name. */

@@ -1,4 +1,4 @@
-import { createWatched } from '../watched.ts';
+import { createWatched } from '../lib/watched.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 
 /** What waits until somebody takes it. More than `most` pushes out the oldest, and is told. */

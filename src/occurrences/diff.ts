@@ -1,7 +1,7 @@
 import type { ViewedApp } from '../cluster/view.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
-import { singleLine } from '../output-block.ts';
-import { type Problem, problemKey, problemText } from '../problem.ts';
+import { singleLine } from '../lib/output-block.ts';
+import { type Problem, problemKey, problemText } from '../lib/problem.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 import { hasTold, type Lost, lostNodes, present, replicaKey, type Seen } from './seen.ts';
 

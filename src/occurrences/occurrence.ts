@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** What can happen, by its name, each as a sentence: docs/guides/webhooks.md has the same. */
 export const kinds = {

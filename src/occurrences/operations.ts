@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { maintenanceOperation, type PastOperation, parseOperations } from '../app/history.ts';
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../app/keys.ts';
 import type { KvEntry } from '../consul/kv.ts';
-import { readJson } from '../json.ts';
-import { singleLine } from '../output-block.ts';
+import { readJson } from '../lib/json.ts';
+import { singleLine } from '../lib/output-block.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value'>;

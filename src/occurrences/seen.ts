@@ -1,7 +1,7 @@
 import type { View } from '../cluster/view.ts';
 import type { Member } from '../consul/members.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
-import type { Problem } from '../problem.ts';
+import type { Problem } from '../lib/problem.ts';
 import type { Occurrence } from './occurrence.ts';
 
 /** How the replica of a volume is; `unknown` while its master does not tell. */

@@ -10,10 +10,10 @@ import {
 } from '../access/recognise.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
-import { asCoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
-import { sleep } from '../sleep.ts';
-import { mayBeLost, openStateFile, written } from '../state-file.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sleep.ts';
+import { mayBeLost, openStateFile, written } from '../lib/state-file.ts';
 
 /** Who may do what, as a peer asks it for each call. */
 export interface NodeAccess {

@@ -1,6 +1,6 @@
 import type { Members } from '../consul/members.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Channels } from '../rpc/channels.ts';
 import type { Connection } from '../rpc/connection.ts';
 

@@ -11,8 +11,8 @@ import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
 import { sshCommand } from '../docker/git/call.ts';
 import type { Deps } from '../handlers/deps.ts';
+import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Vault } from '../secrets/vault.ts';
-import { createWatched, type Watched } from '../watched.ts';
 
 /** In memory on every Linux, and in a container its own. */
 const MEMORY = '/dev/shm';

@@ -1,5 +1,5 @@
-import { asCoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /** Calls the closers in order. A failure is logged and does not stop the remaining ones. */
 export async function closeAll(closers: readonly (() => Promise<unknown>)[], logger: Logger): Promise<void> {

@@ -4,10 +4,10 @@ import { z } from 'zod';
 import type { Config } from '../config/schema.ts';
 import type { ConsulClient } from '../consul/client.ts';
 import { createMembers, leaderOf } from '../consul/members.ts';
-import { asCoveyError } from '../errors.ts';
-import { ifThere, writeIfChanged } from '../files.ts';
-import type { Logger } from '../logger.ts';
-import { sleep } from '../sleep.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { ifThere, writeIfChanged } from '../lib/files.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sleep.ts';
 
 const POLL_INTERVAL_MS = 5_000;
 

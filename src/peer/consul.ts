@@ -8,8 +8,8 @@ import { createMembers } from '../consul/members.ts';
 import { openPlace } from '../consul/places.ts';
 import { createRegistration } from '../consul/registration.ts';
 import { destroySessions } from '../consul/session.ts';
-import { asCoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 
 /** What a peer works with of Consul, all by one client. */
 export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node'>) {

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import type { Config } from '../config/schema.ts';
-import { CoveyError } from '../errors.ts';
-import { sleep } from '../sleep.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 
 const AGAIN = 2_000;
 

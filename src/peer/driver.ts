@@ -1,6 +1,6 @@
 import type { Config } from '../config/schema.ts';
-import { CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import { toldBy } from '../observed/told.ts';
 import type { MountGuard } from '../plan/mounts.ts';
 import { serveDriver, volumeDriver } from '../volumes/driver.ts';

@@ -2,9 +2,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { appsOfEvent, type EventRequest, readEvent } from '../app/event.ts';
 import { type ClaimRecord, type Claims, inOrder } from '../consul/claims.ts';
 import type { ConsulEvent, Events } from '../consul/events.ts';
-import { asCoveyError, type ErrorCode } from '../errors.ts';
 import type { Progress } from '../generated/covey/v1/Progress.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError, type ErrorCode } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Handlers } from '../rpc/handler.ts';
 
 export interface BridgeDeps {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Caller } from '../rpc/handler.ts';
 import { createLink, type Link } from '../volumes/transfer/link.ts';
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { loadCaller } from '../config/caller.ts';
 import { loadConfig } from '../config/load.ts';
-import { asCoveyError } from '../errors.ts';
-import { createLogger } from '../logger.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { createLogger } from '../lib/logger.ts';
 import { endWithin, sharedPaths, untilCutOff } from './cut-off.ts';
 import { startPeer } from './peer.ts';
 import { clearStartFailure, recordStartFailure } from './start-failure.ts';

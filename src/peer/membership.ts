@@ -1,10 +1,10 @@
 import type { Member, Members } from '../consul/members.ts';
 import type { Engine } from '../docker/engine.ts';
-import { asCoveyError } from '../errors.ts';
 import type { Membership } from '../handlers/nodes/membership.ts';
-import type { Logger } from '../logger.ts';
-import { sleep } from '../sleep.ts';
-import { written } from '../state-file.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { sleep } from '../lib/sleep.ts';
+import { written } from '../lib/state-file.ts';
 import type { Replicas } from '../volumes/replicas.ts';
 import type { Pins } from '../volumes/transfer/pins.ts';
 import type { NodeGossip } from './gossip/gossip.ts';

@@ -1,7 +1,7 @@
 import type { Member } from '../consul/members.ts';
-import { asCoveyError, type CoveyError } from '../errors.ts';
-import { joinSentences, singleLine } from '../output-block.ts';
-import { sleep } from '../sleep.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { joinSentences, singleLine } from '../lib/output-block.ts';
+import { sleep } from '../lib/sleep.ts';
 
 /** What only peers have, a key say, is asked of the others. */
 export interface Asking {

@@ -1,8 +1,8 @@
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { asCoveyError, type CoveyError } from '../errors.ts';
-import { ifThere, writeNew } from '../files.ts';
-import { redactText } from '../redact.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { ifThere, writeNew } from '../lib/files.ts';
+import { redactText } from '../lib/redact.ts';
 
 /** `covey doctor` reads this file when the peer on its node is unreachable. */
 const fileIn = (stateDir: string) => join(stateDir, 'start-failure.json');

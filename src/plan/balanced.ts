@@ -1,9 +1,9 @@
 import { furtherNodes, isBalancedWhole } from '../app/definition/balanced.ts';
 import { upstreamsOf } from '../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../app/record.ts';
-import { CoveyError } from '../errors.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';

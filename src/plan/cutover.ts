@@ -1,7 +1,7 @@
 import { asksForCertificates, hasOwnPorts, upstreamsOf } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Step, Steps } from './steps.ts';
 

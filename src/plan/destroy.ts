@@ -1,7 +1,7 @@
 import { externalVolumes } from '../app/claims.ts';
 import { deploymentOf } from '../app/record.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Existing } from './deploy-input.ts';
 import { newSteps, type Plan, registerAction } from './steps.ts';

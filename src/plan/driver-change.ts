@@ -1,8 +1,8 @@
 import type { Volume } from '../app/release.ts';
-import { CoveyError } from '../errors.ts';
-import type { Problem } from '../problem.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import { REMOVED } from '../volumes/snapshot-name.ts';
-import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { DeployInput } from './deploy-input.ts';
 import type { Steps } from './steps.ts';

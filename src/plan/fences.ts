@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
-import { openStateFile } from '../state-file.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import { openStateFile } from '../lib/state-file.ts';
 
 /**
  * The highest fencing number seen of each app's lock, on disk: who has lost the lock without

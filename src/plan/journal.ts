@@ -3,7 +3,7 @@ import { type OperationDraft, operationDraft } from '../app/history.ts';
 import { JOURNAL_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import type { Lock } from '../consul/lock.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { actionSchema, kindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './steps.ts';
 

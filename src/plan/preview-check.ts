@@ -6,8 +6,8 @@ import { readReleaseFile } from '../docker/compose/release-files.ts';
 import { readTrial } from '../docker/compose/trial.ts';
 import { liveEndpoints } from '../docker/preview/endpoints.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../docker/preview/model.ts';
-import { CoveyError } from '../errors.ts';
-import type { Problem } from '../problem.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
 
 /**
  * Checks that a preview cannot reach live data, and returns warnings about what it runs without.

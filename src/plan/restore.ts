@@ -1,9 +1,9 @@
 import { replicateEvery } from '../app/definition/schedules.ts';
 import type { AppRecord } from '../app/record.ts';
-import { formatAge } from '../durations.ts';
-import type { Problem } from '../problem.ts';
+import { formatAge } from '../lib/durations.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import { BEFORE_RESTORE } from '../volumes/snapshot-name.ts';
-import { createWarning } from '../warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { Choice } from './choose.ts';
 import { stopWarnings, writerWarnings } from './cutover.ts';

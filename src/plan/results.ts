@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** What the steps before have resolved with, by their ids: plain data, which the journal keeps. */
 export type Results = ReadonlyMap<string, unknown>;

@@ -1,7 +1,7 @@
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Report } from './actions/action.ts';
 import { remarksOf } from './actions/given-up.ts';
 import { kindOf } from './actions/table.ts';

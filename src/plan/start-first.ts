@@ -1,8 +1,8 @@
 import { upstreamsOf } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
 import { canStandIn } from '../app/stand-ins.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning } from '../warnings.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Survey } from './actions/survey.ts';
 import type { DeployInput, Existing } from './deploy-input.ts';
 import { type ReleaseSources, registerAction, type Steps } from './steps.ts';

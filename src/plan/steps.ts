@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { checksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
-import type { Problem } from '../problem.ts';
+import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
 /** What is to be done, as plain data: one of the kinds. */

@@ -1,5 +1,5 @@
-import { CoveyError } from '../errors.ts';
-import { unlessAborted } from '../unless-aborted.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 
 /** What is done on this node, and under which fencing number of the app's lock. */
 interface Turn {

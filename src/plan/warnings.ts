@@ -1,9 +1,9 @@
 import { furtherNodes, ownVolumesOn } from '../app/definition/balanced.ts';
 import { type AppRecord, parseDeployDate } from '../app/record.ts';
 import type { PastRelease } from '../app/releases.ts';
-import { formatAge } from '../durations.ts';
-import type { Problem } from '../problem.ts';
-import { createWarning, hasReason, readWarnings } from '../warnings.ts';
+import { formatAge } from '../lib/durations.ts';
+import type { Problem } from '../lib/problem.ts';
+import { createWarning, hasReason, readWarnings } from '../lib/warnings.ts';
 import { type Choice, volumeList } from './choose.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';

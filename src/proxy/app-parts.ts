@@ -1,7 +1,7 @@
 import { hasOwnPorts } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { View } from '../cluster/view.ts';
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';

@@ -3,7 +3,7 @@ import { SWARM_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { Quarantined } from '../cluster/served.ts';
 import type { View } from '../cluster/view.ts';
-import { asCoveyError, type CoveyError } from '../errors.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import {
   type CaddyApp,
   type CaddySettings,

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { writeIfChanged } from '../files.ts';
-import type { Logger } from '../logger.ts';
+import { writeIfChanged } from '../lib/files.ts';
+import type { Logger } from '../lib/logger.ts';
+import { loadState, mayBeLost } from '../lib/state-file.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
-import { loadState, mayBeLost } from '../state-file.ts';
 import { type HaproxyPart, nameOf, splitParts } from './swarm.ts';
 
 /** The parts that the proxies took last, by app. */

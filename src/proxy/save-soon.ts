@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { asCoveyError, type CoveyError } from '../errors.ts';
+import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 
 /** A `save` that does not wait for the disk. */
 export interface Saving<T> {

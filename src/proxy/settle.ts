@@ -1,4 +1,4 @@
-import { asCoveyError } from '../errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 
 /** What one app brings to a configuration: rendered from its record, or why it could not be. */
 export type Part<T> = { value: T } | { error: string };

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
 import type { View } from '../cluster/view.ts';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { type Claimant, type Clash, findClashes } from '../render/haproxy/clashes.ts';
 import type { HaproxyApp, HaproxySwarm } from '../render/haproxy/config.ts';
 import { hostsOf } from '../render/haproxy/domains.ts';

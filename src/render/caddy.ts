@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { type CaddyBalance, checkSite, isServedHere, partingOf } from './balance.ts';
 import { type Address, formatAddress, servedAddresses } from './caddyfile/address.ts';
 import { readCaddyfile } from './caddyfile/app.ts';

@@ -5,7 +5,7 @@ import type {
   ServerUnaryCall,
   ServerWritableStream,
 } from '@grpc/grpc-js';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { drained } from './drained.ts';
 import type { Visit } from './gate.ts';
 import type { CallContext, Caller, DuplexHandler, Handler, StreamHandler, WatchCall } from './handler.ts';

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
 import { pinOf } from '../access/token.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { defaultTimes, formatTarget, type Target } from './dial.ts';
 
 /**

@@ -3,9 +3,9 @@ import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
-import { CoveyError } from '../errors.ts';
-import { readIfThere, writeNew } from '../files.ts';
-import { joinSentences } from '../output-block.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { readIfThere, writeNew } from '../lib/files.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import type { Role } from './handler.ts';
 import { identity } from './tls.ts';
 

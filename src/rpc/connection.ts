@@ -1,6 +1,6 @@
 import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback } from '@grpc/grpc-js';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { unlessAborted } from '../unless-aborted.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 import { type Channel, type DialTimes, defaultTimes, dial, formatTarget, type Target } from './dial.ts';
 import { sendAll } from './drained.ts';
 import type { Method } from './proto.ts';

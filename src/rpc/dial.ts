@@ -1,7 +1,7 @@
 import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import { identity, type Keys, keysOf } from './tls.ts';
 
 /** `name` is what a peer's certificate must say, by default that it is valid for `host`. */

@@ -1,5 +1,5 @@
 import type { ClientWritableStream } from '@grpc/grpc-js';
-import { unlessAborted } from '../unless-aborted.ts';
+import { unlessAborted } from '../lib/unless-aborted.ts';
 
 /** Until the stream takes more; rejects with the signal's reason. */
 export function drained(stream: NodeJS.EventEmitter, signal: AbortSignal): Promise<void> {

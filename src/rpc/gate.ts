@@ -1,7 +1,7 @@
 import { constants, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
 import { type Metadata, type Server, type StatusObject, status } from '@grpc/grpc-js';
-import { asCoveyError, CoveyError } from '../errors.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Admission, Caller, Recognise } from './handler.ts';
 import type { Warn } from './listener.ts';
 import { toStatus } from './status.ts';

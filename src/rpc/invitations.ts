@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { abortError } from '../command.ts';
+import { abortError } from '../lib/command.ts';
 
 /** A connection that was announced: who knows the ticket may open it, once. */
 interface Invitation {

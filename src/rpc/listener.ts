@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
-import { CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Caller } from './handler.ts';
 import { type Invite, openDoor } from './invitations.ts';
 import { identity, keysOf, type TlsMaterial } from './tls.ts';

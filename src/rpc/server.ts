@@ -4,8 +4,8 @@ import { Server, ServerCredentials, type UntypedServiceImplementation } from '@g
 import { ReflectionService } from '@grpc/reflection';
 import { HealthImplementation } from 'grpc-health-check';
 import { ROLES } from '../access/people.ts';
-import { CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
+import { CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
 import { adaptStream, adaptUnary, type Surroundings } from './adapt.ts';
 import { guard, type Patience } from './gate.ts';
 import type { Admission, Caller, Handlers, WatchCall } from './handler.ts';

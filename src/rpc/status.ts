@@ -1,7 +1,7 @@
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
-import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../errors.ts';
-import { joinSentences, shortenOutput } from '../output-block.ts';
-import { redactText } from '../redact.ts';
+import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../lib/errors.ts';
+import { joinSentences, shortenOutput } from '../lib/output-block.ts';
+import { redactText } from '../lib/redact.ts';
 
 export const statuses: Record<ErrorCode, status> = {
   invalid: status.INVALID_ARGUMENT,

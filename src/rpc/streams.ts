@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { abortError } from '../command.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import type { Logger } from '../logger.ts';
-import { joinSentences } from '../output-block.ts';
+import { abortError } from '../lib/command.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Logger } from '../lib/logger.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { checkPeer, type DialTimes, defaultTimes, formatTarget, type Target } from './dial.ts';
 import type { Caller } from './handler.ts';
 import type { Invite } from './invitations.ts';

@@ -1,8 +1,8 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { readIfThere } from '../files.ts';
-import type { Logger } from '../logger.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { readIfThere } from '../lib/files.ts';
+import type { Logger } from '../lib/logger.ts';
 import type { Caller, Role } from './handler.ts';
 
 /** What a connection is opened with, as PEM texts. */

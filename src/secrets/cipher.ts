@@ -1,5 +1,5 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 const BYTES = 32;
 const ALGORITHM = 'aes-256-gcm';

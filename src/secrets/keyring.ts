@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
-import { readIfThere, syncFolder, writeNew } from '../files.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { readIfThere, syncFolder, writeNew } from '../lib/files.ts';
 import { keyOf, type SecretKey } from './cipher.ts';
 
 /** In the peer's state folder: fingerprint -> key in base64. Whoever has it reads all secrets. */

@@ -1,8 +1,8 @@
 import { hkdfSync, randomUUID } from 'node:crypto';
 import { SECRET_KEY, SECRET_PREFIX, SECRET_REST_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { joinSentences } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
 import { decrypt, encrypt, type Holder, type Place, pathOf, type SecretKey } from './cipher.ts';
 import { type AgreedKey, type Kept, parseAgreed, parseKept, placeOf } from './kept.ts';
 

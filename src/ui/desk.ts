@@ -1,5 +1,5 @@
-import { asCoveyError, CoveyError } from '../errors.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Connection } from '../rpc/connection.ts';
 import { clusterMethods, type Method } from '../rpc/proto.ts';
 import { type Calls, drain, drainSteps } from './drain.ts';

@@ -1,6 +1,6 @@
-import { CoveyError } from '../errors.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** Master and slave of an app; empty: none. */
 interface Place {

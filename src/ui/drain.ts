@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
 import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsReply.ts';
 import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/NodesReply.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { joinSentences } from '../output-block.ts';
-import { createWarning, readProgressWarning } from '../warnings.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences } from '../lib/output-block.ts';
+import { createWarning, readProgressWarning } from '../lib/warnings.ts';
 import { type Move, planDrain } from './drain-plan.ts';
 import { planWarnings, warned } from './warnings.ts';
 

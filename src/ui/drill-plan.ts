@@ -1,9 +1,9 @@
 import type { Target } from '../drill/connections/asker.ts';
 import type { Failure, Summary } from '../drill/report.ts';
 import { type Site, sitesOf } from '../drill/sites.ts';
-import { CoveyError } from '../errors.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** One thing that is done to the app, and what became of the requests that began meanwhile. */
 export interface Phase extends Summary {

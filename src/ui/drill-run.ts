@@ -2,9 +2,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { startLoad } from '../drill/load.ts';
 import type { Lane } from '../drill/look.ts';
 import { newRecorder, type Sample, type Summary } from '../drill/report.ts';
-import { asCoveyError, CoveyError } from '../errors.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
-import { joinSentences, singleLine } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { joinSentences, singleLine } from '../lib/output-block.ts';
 import type { Drill, Phase } from './drill-plan.ts';
 
 /** Who does a drill, and tells of it. */

@@ -10,7 +10,7 @@ import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/Nod
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { createWarning } from '../warnings.ts';
+import { createWarning } from '../lib/warnings.ts';
 import type { Calls } from './drain.ts';
 import { type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
 import { bringHome, type Driller, runDrill } from './drill-run.ts';

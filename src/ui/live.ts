@@ -1,6 +1,6 @@
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
-import { sleep } from '../sleep.ts';
-import { createWatched } from '../watched.ts';
+import { sleep } from '../lib/sleep.ts';
+import { createWatched } from '../lib/watched.ts';
 import type { Desk } from './desk.ts';
 import { type Operation, told } from './operations.ts';
 

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { asCoveyError, CoveyError } from '../errors.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import type { Problem } from '../problem.ts';
-import { readProgressWarning } from '../warnings.ts';
-import { createWatched, type Watched } from '../watched.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { Problem } from '../lib/problem.ts';
+import { readProgressWarning } from '../lib/warnings.ts';
+import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Load } from './drill.ts';
 
 /** An operation that a page has asked for, as far as it has got. */

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { z } from 'zod';
-import { CoveyError } from '../errors.ts';
 import type { ExecInput } from '../generated/covey/v1/ExecInput.ts';
 import type { ExecOutput__Output as ExecOutput } from '../generated/covey/v1/ExecOutput.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /** The best shell that the container has. */
 const SHELL = ['sh', '-c', 'exec "$(command -v bash || command -v sh)"'];

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { asCoveyError, CoveyError } from '../errors.ts';
 import type { DeployRequest__Output as DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 
 /** The calls that a try-out is made of. Errors: theirs. */
 export interface TryOutCalls {

@@ -1,7 +1,7 @@
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Problem__Output as ProblemMessage } from '../generated/covey/v1/Problem.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
-import { type Problem, problemText } from '../problem.ts';
+import { type Problem, problemText } from '../lib/problem.ts';
 
 // No peer runs a drain or a drill, so their warnings need the defaults that gRPC would fill in.
 

@@ -1,8 +1,8 @@
 import { lstat, realpath, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { type RunOutcome, run } from '../command.ts';
-import { CoveyError } from '../errors.ts';
-import { ifThere, readMounts } from '../files.ts';
+import { type RunOutcome, run } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { ifThere, readMounts } from '../lib/files.ts';
 
 /** What BTRFS knows of one subvolume. UUIDs are lower-case with dashes. */
 export interface Subvolume {

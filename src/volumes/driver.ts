@@ -4,8 +4,8 @@ import { createServer, type IncomingMessage, type RequestListener, type ServerRe
 import { connect } from 'node:net';
 import path from 'node:path';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { singleLine } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { singleLine } from '../lib/output-block.ts';
 import { lstatOrNull } from './btrfs.ts';
 import { REMOVED } from './snapshot-name.ts';
 import type { Store } from './store.ts';

@@ -1,4 +1,4 @@
-import { abortError } from '../command.ts';
+import { abortError } from '../lib/command.ts';
 
 /**
  * Runs `work` after all that was asked for before under the same key. An abort of `signal` ends the

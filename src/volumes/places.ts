@@ -1,8 +1,8 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { asCoveyError, CoveyError } from '../errors.ts';
-import { readIfThere, writeIfChanged } from '../files.ts';
-import { singleLine } from '../output-block.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { readIfThere, writeIfChanged } from '../lib/files.ts';
+import { singleLine } from '../lib/output-block.ts';
 import { assertSubvolume, deleteSubvolume, holdsSubvolumes, lstatOrNull, showSubvolume } from './btrfs.ts';
 import { HOW_TO_MEND, type Trouble } from './tell.ts';
 

@@ -1,8 +1,8 @@
 import path from 'node:path';
 import { z } from 'zod';
-import { formatDuration } from '../durations.ts';
-import type { Logger } from '../logger.ts';
-import { mayBeLost, openStateFile } from '../state-file.ts';
+import { formatDuration } from '../lib/durations.ts';
+import type { Logger } from '../lib/logger.ts';
+import { mayBeLost, openStateFile } from '../lib/state-file.ts';
 import type { Replicas } from './replicas.ts';
 import { surplus } from './retention.ts';
 import { newestOf, type SnapshotName } from './snapshot-name.ts';

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
-import type { Logger } from '../logger.ts';
-import { mayBeLost, openStateFile } from '../state-file.ts';
+import type { Logger } from '../lib/logger.ts';
+import { mayBeLost, openStateFile } from '../lib/state-file.ts';
 
 /** This node's replication of a volume to another node. Times are unix milliseconds. */
 const replication = z.object({

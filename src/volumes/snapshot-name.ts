@@ -1,4 +1,4 @@
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 /**
  * A name in the folder of snapshots: `<volume>@<date>`, or `<volume>@<date>@<mark>`.

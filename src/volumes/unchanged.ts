@@ -1,5 +1,5 @@
 import { stat } from 'node:fs/promises';
-import { CoveyError } from '../errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import {
   type BtrfsOptions,
   holdsSubvolumes,

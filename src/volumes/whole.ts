@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { access, type FileHandle, mkdir, open, readlink, realpath, rmdir, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { run } from '../command.ts';
-import { CoveyError } from '../errors.ts';
-import { hasCode } from '../files.ts';
+import { run } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { hasCode } from '../lib/files.ts';
 import {
   type BtrfsOptions,
   createSubvolume,

@@ -1,6 +1,6 @@
 import { must, NODES, type NodeName, on, type PublishedApp } from './support.ts';
 
-/** Where a peer looks for armed fault points (src/faults.ts). */
+/** Where a peer looks for armed fault points (src/lib/faults.ts). */
 const folder = '/var/lib/covey/faults';
 
 /** A fault point of a node's peer that waits until it is released. */

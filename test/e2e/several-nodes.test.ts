@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import type { Problem } from '../../src/problem.ts';
+import type { Problem } from '../../src/lib/problem.ts';
 import { expectOn, HOST, publishOn, releases, running, severalApp } from './several.ts';
 import {
   covey,

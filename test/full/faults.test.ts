@@ -6,8 +6,8 @@ import { z } from 'zod';
 import { stateFolder } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
 import { limited } from '../../lab/run.ts';
-import { readIfThere } from '../../src/files.ts';
-import type { Problem } from '../../src/problem.ts';
+import { readIfThere } from '../../src/lib/files.ts';
+import type { Problem } from '../../src/lib/problem.ts';
 import { disarm } from '../e2e/faulty.ts';
 import {
   again,

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 
 /** A BTRFS filesystem of its own for one test file. */
 export interface BtrfsMount {

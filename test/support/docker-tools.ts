@@ -16,8 +16,8 @@ import { machineMirror } from '../../lab/host/apt.ts';
 import { ensureDocker } from '../../lab/host/engine.ts';
 import { ensureImages } from '../../lab/host/images.ts';
 import { images } from '../../lab/settings.ts';
-import { run } from '../../src/command.ts';
-import { hasCode, readIfThere } from '../../src/files.ts';
+import { run } from '../../src/lib/command.ts';
+import { hasCode, readIfThere } from '../../src/lib/files.ts';
 
 const log = (line: string) => process.stderr.write(`${line}\n`);
 

@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, open, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { until } from '../../lab/run.ts';
-import { baseEnvironment, run } from '../../src/command.ts';
 import { type Engine, makeEngine } from '../../src/docker/engine.ts';
+import { baseEnvironment, run } from '../../src/lib/command.ts';
 import { dockerTools, newerEngine } from './docker-tools.ts';
 
 /** A Docker Engine of a test's own, beside the machine's. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import { hasCode } from '../../src/files.ts';
+import { hasCode } from '../../src/lib/files.ts';
 
 // The system gives others to connections of any program, at any moment.
 const [FIRST, END] = [15_000, 32_000];

@@ -1,4 +1,4 @@
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 
 /**
  * Where containers of Docker's default network see this machine. Its interface has no address that

@@ -1,8 +1,8 @@
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { Kv, KvEntry } from '../../src/consul/kv.ts';
-import { CoveyError } from '../../src/errors.ts';
 import type { Memory } from '../../src/handlers/status/memory.ts';
-import { createWatched } from '../../src/watched.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
+import { createWatched } from '../../src/lib/watched.ts';
 import { createFeed, type Feed } from './feed.ts';
 import { memoryOf, type Remembered } from './memory.ts';
 

@@ -1,5 +1,5 @@
-import { CoveyError } from '../../src/errors.ts';
 import type { Progress } from '../../src/generated/covey/v1/Progress.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import type { Desk } from '../../src/ui/desk.ts';
 import { drainSteps } from '../../src/ui/drain.ts';
 import { createOperations } from '../../src/ui/operations.ts';

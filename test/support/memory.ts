@@ -5,7 +5,7 @@ import type { Member } from '../../src/consul/members.ts';
 import type { NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
 import type { Memory } from '../../src/handlers/status/memory.ts';
 import type { SeenLease } from '../../src/lease/signs.ts';
-import { createWatched } from '../../src/watched.ts';
+import { createWatched } from '../../src/lib/watched.ts';
 
 export interface Remembered {
   nodes?: NodeStatus[];

@@ -1,7 +1,7 @@
 import { chmod, copyFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { exclusive } from '../../lab/exclusive.ts';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 import { unpackNewer } from './docker-tools.ts';
 
 const PROGRAM = '/usr/local/bin/restic';

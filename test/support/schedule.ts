@@ -2,10 +2,10 @@ import { onTestFinished } from 'vitest';
 import type { View } from '../../src/cluster/view.ts';
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { KvEntry } from '../../src/consul/kv.ts';
-import { CoveyError } from '../../src/errors.ts';
-import { createLogger } from '../../src/logger.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
+import { createLogger } from '../../src/lib/logger.ts';
+import { createWatched } from '../../src/lib/watched.ts';
 import { type Kind, runSchedule } from '../../src/peer/schedule/schedule.ts';
-import { createWatched } from '../../src/watched.ts';
 import { createFeed } from './feed.ts';
 
 /**

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../../src/command.ts';
+import { run } from '../../src/lib/command.ts';
 import { freePort } from './free-port.ts';
 
 /** A running server. Who has the key is root there. */

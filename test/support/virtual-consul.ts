@@ -1,7 +1,7 @@
 import type { Kv, KvEntry } from '../../src/consul/kv.ts';
 import type { Lock } from '../../src/consul/lock.ts';
-import { CoveyError } from '../../src/errors.ts';
 import type { Random } from '../../src/gossip/gossip.ts';
+import { CoveyError } from '../../src/lib/errors.ts';
 import { createKeys } from './plain-kv.ts';
 import type { VirtualTime } from './virtual-time.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { type Problem, problemText } from '../../src/problem.ts';
-import type { WarningReason } from '../../src/warnings.ts';
+import { type Problem, problemText } from '../../src/lib/problem.ts';
+import type { WarningReason } from '../../src/lib/warnings.ts';
 
 /** Matches a warning with this reason and these fields. */
 export const aWarning = (

@@ -4,7 +4,7 @@ import { testsByChange } from '../changed.ts';
 const testsOf = await testsByChange();
 
 test.each([
-  ['src/json.ts', 'unit', 'test/unit/cluster/gate.test.ts'],
+  ['src/lib/json.ts', 'unit', 'test/unit/cluster/gate.test.ts'],
   ['src/cli/status/apps.ts', 'integration', 'test/integration/cli/lists.test.ts'],
   ['src/proxy/applier.ts', 'proxies', 'test/integration/proxy/applier.test.ts'],
   ['web/facts.ts', 'unit', 'test/unit/web/facts.test.ts'],

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { formatDuration, parseInterval, parseRetention } from '../../durations.ts';
-import { CoveyError } from '../../errors.ts';
+import { formatDuration, parseInterval, parseRetention } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { commandExtension, wordsOf } from './cron.ts';
 import { told } from './told.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { isIdentifier } from '../../render/haproxy/line.ts';

@@ -1,5 +1,5 @@
-import { CoveyError } from '../../errors.ts';
-import { faultOfAsked } from '../../node-ports.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { faultOfAsked } from '../../lib/node-ports.ts';
 import { readYaml } from '../../render/yaml.ts';
 import { type AppRecord, siteUrls } from '../record.ts';
 

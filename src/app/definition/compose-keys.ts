@@ -1,5 +1,5 @@
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 
 /**
  * The keys of the Compose specification: which of them the nodes honour, and which they refuse.

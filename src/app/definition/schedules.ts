@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { formatDuration, parseInterval, parseRetention } from '../../durations.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import { formatDuration, parseInterval, parseRetention } from '../../lib/durations.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { Release, Volume } from '../release.ts';
 import { type Balanced, ownVolumesOn } from './balanced.ts';
 import { takeoverBounds } from './takeover.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { formatDuration, parseInterval } from '../../durations.ts';
-import { CoveyError } from '../../errors.ts';
+import { formatDuration, parseInterval } from '../../lib/durations.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { backupExtension } from './backup.ts';
 import { cronExtension, updateExtension } from './cron.ts';
 import { followExtension, followingOf } from './following.ts';

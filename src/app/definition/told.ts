@@ -1,4 +1,4 @@
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 
 /** Refines a text that `read` has to understand, by the error that it throws. */
 export function told(read: (text: string) => unknown) {

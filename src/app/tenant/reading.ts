@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { type Pair, type Place, pairsOf, readPlaces } from './places.ts';
 import type { Refusal } from './refusal.ts';
 

@@ -1,5 +1,5 @@
-import { CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 
 /** Something that a tenant's repository may not have. */
 export interface Refusal {

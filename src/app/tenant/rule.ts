@@ -1,5 +1,5 @@
 import type { Limits } from '../../access/people.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** What the rules know of the release and of whose it is. */
 export interface About {

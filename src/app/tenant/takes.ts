@@ -1,6 +1,6 @@
 import { boundsOf } from '../../access/bounds.ts';
 import { SERVICE_DEFAULTS, type Tenant } from '../../access/people.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** What services may take at most, of processors and of memory in bytes. */
 export type Takes = { cpus: number; memory: number };

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { parseInterval } from '../../durations.ts';
 import type { Token__Output as Token } from '../../generated/covey/v1/Token.ts';
 import type { TokensReply__Output as TokensReply } from '../../generated/covey/v1/TokensReply.ts';
+import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { plain, table, time } from '../output.ts';

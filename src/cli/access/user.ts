@@ -1,11 +1,11 @@
 import { Command, Option } from 'commander';
 import { ROLES } from '../../access/people.ts';
-import { CoveyError } from '../../errors.ts';
 import type { BindUserReply__Output as BindUserReply } from '../../generated/covey/v1/BindUserReply.ts';
 import type { LoginBinding__Output as LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
 import type { RemoveUserReply__Output as RemoveUserReply } from '../../generated/covey/v1/RemoveUserReply.ts';
 import type { User__Output as User } from '../../generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../../generated/covey/v1/UsersReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { listed, plain, print, printJson, table, time } from '../output.ts';

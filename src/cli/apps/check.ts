@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { defaultDriver } from '../../config/schema.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { problems as problemsFound, unchecked } from '../exit.ts';
 import { isJson } from '../options.ts';
 import { print, printError, printJson } from '../output.ts';

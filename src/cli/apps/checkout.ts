@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { outputOf, type RunOutcome, run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
-import { CoveyError } from '../../errors.ts';
-import { withOutput } from '../../output-block.ts';
+import { outputOf, type RunOutcome, run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { withOutput } from '../../lib/output-block.ts';
 import { COMPOSE_FILE, ignoredComposeInputs } from './ignored-files.ts';
 
 /** A git repository of whoever calls, and the branch of it that is meant. */

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
+import { readWarnings } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { readWarnings } from '../../warnings.ts';
 import { ask } from '../ask.ts';
 import { APP, addFormerOption } from '../options.ts';
 import { createWarningPrinter } from '../warning-text.ts';

@@ -12,11 +12,11 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import { run } from '../../lib/command.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 
 /** The names of the compose files and override files that compose finds without being told. */
 export const COMPOSE_FILE = /^(docker-)?compose(\.override)?\.ya?ml$/;

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
-import { CoveyError } from '../../errors.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { type Asked, operateBy } from '../operate.ts';

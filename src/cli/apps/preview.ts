@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { parseInterval } from '../../durations.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { makeTryOut } from '../../ui/try-out.ts';
 import { findDeployedApp } from '../names/resolve.ts';

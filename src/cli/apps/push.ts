@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
-import { CoveyError } from '../../errors.ts';
 import type { PushEnd__Output as PushEnd } from '../../generated/covey/v1/PushEnd.ts';
 import type { PushInput } from '../../generated/covey/v1/PushInput.ts';
 import type { PushStart } from '../../generated/covey/v1/PushStart.ts';
 import type { PushThere__Output as PushThere } from '../../generated/covey/v1/PushThere.ts';
-import { problemText } from '../../problem.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { operateBy } from '../operate.ts';
 import { WAIT } from '../options.ts';

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { CoveyError } from '../../errors.ts';
 import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { withApp } from '../ask.ts';
 import { type Asked, operateBy } from '../operate.ts';

@@ -1,5 +1,5 @@
-import { formatDuration, formatTook } from '../../durations.ts';
 import type { BackupProof__Output as BackupProof } from '../../generated/covey/v1/BackupProof.ts';
+import { formatDuration, formatTook } from '../../lib/durations.ts';
 import { plain, table } from '../output.ts';
 
 /** How it went to prove the backups of apps, a line each. */

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import { CoveyError } from '../../errors.ts';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { addFormerOption, count } from '../options.ts';

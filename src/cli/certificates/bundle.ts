@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
-import { readIfThere, writeNew } from '../../files.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { readIfThere, writeNew } from '../../lib/files.ts';
 
 export interface BundleOptions {
   name: string;

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { plain, printJson } from '../output.ts';
 
 /** As `consul kv export` writes it, and `consul kv import` reads it; values are base64. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
-import { withOutput } from '../../output-block.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { withOutput } from '../../lib/output-block.ts';
 
 /** Whom the Consul of a node lets in, from whoever comes to nodes alone: see `node/consul.sh`. */
 export const CONSUL_STATES = ['open', 'ready', 'eager', 'closed'] as const;

@@ -1,6 +1,6 @@
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Finding__Output as Finding } from '../../generated/covey/v1/Finding.ts';
-import { joinSentences, singleLine } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { answers } from '../../rpc/answers.ts';
 import { connect } from '../../rpc/connection.ts';
 import { defaultPort, parseTarget } from '../../rpc/dial.ts';

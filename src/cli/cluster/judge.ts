@@ -1,4 +1,4 @@
-import { nodePorts } from '../../node-ports.ts';
+import { nodePorts } from '../../lib/node-ports.ts';
 import type { Facts } from './facts.ts';
 
 /** What somebody wants of a machine, and what is known of the cluster. */

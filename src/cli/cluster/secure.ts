@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { singleLine } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { singleLine } from '../../lib/output-block.ts';
 import { listClusters } from '../clusters.ts';
 import { authorityDir, openAuthority } from './authority.ts';
 import { CONSUL_STATES, type ConsulState, type Facts, parseFacts } from './facts.ts';

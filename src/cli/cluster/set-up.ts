@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { parseSize } from '../../access/sizes.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { defaultPort } from '../../rpc/dial.ts';
 import { chosenCluster, listClusters } from '../clusters.ts';
 import { problems as hasProblems } from '../exit.ts';

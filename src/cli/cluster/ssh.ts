@@ -1,8 +1,8 @@
 import { isIPv6 } from 'node:net';
-import { lastLines, quoted, run } from '../../command.ts';
 import { loadWholeEnvironment } from '../../config/caller.ts';
-import { CoveyError } from '../../errors.ts';
-import { withOutput } from '../../output-block.ts';
+import { lastLines, quoted, run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { withOutput } from '../../lib/output-block.ts';
 
 /** A machine as its operator reaches it: by the `ssh` of this one, with its settings and keys. */
 export interface Machine {

@@ -1,4 +1,4 @@
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { plain, print, printJson } from '../output.ts';
 import type { Facts } from './facts.ts';
 import type { Judgement } from './judge.ts';

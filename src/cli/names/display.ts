@@ -1,8 +1,8 @@
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { Progress__Output as Progress } from '../../generated/covey/v1/Progress.ts';
+import { unlessAborted } from '../../lib/unless-aborted.ts';
 import type { Connection } from '../../rpc/connection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { unlessAborted } from '../../unless-aborted.ts';
 import {
   type AppWithVolumes,
   createShortener,

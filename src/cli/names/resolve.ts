@@ -1,5 +1,5 @@
-import { CoveyError } from '../../errors.ts';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from '../backups/timeout.ts';
 import type { Session } from '../session.ts';

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
-import { joinSentences, singleLine } from '../../output-block.ts';
+import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { table } from '../output.ts';

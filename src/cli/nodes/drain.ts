@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { assertSpared, type DrainPlan, type Move, planDrain, servicesOn } from '../../ui/drain-plan.ts';
 import { problems } from '../exit.ts';

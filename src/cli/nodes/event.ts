@@ -1,7 +1,7 @@
 import { Argument, Command } from 'commander';
-import { CoveyError, type ErrorCode } from '../../errors.ts';
 import type { EventsReply__Output as EventsReply } from '../../generated/covey/v1/EventsReply.ts';
 import type { FiredEvent__Output as FiredEvent } from '../../generated/covey/v1/FiredEvent.ts';
+import { CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
 import { count } from '../options.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { connect } from '../../rpc/connection.ts';
 import { formatTarget, type Target } from '../../rpc/dial.ts';
 import type { Keys } from '../../rpc/tls.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { loadCaller } from '../../config/caller.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { accessOf } from '../options.ts';
 
 /** The file that `src/peer/start-failure.ts` writes. */

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
-import { quoted } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
 import type { SecretsReply__Output as SecretsReply } from '../../generated/covey/v1/SecretsReply.ts';
 import type { SetSecretReply__Output as SetSecretReply } from '../../generated/covey/v1/SetSecretReply.ts';
+import { quoted } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';

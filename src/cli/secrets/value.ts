@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { readUnseen } from '../unseen.ts';
 
 /** Bytes that a peer takes. */

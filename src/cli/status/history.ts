@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { formatDuration } from '../../durations.ts';
 import type { HistoryReply__Output as HistoryReply } from '../../generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';

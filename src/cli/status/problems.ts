@@ -1,5 +1,5 @@
 import type { Problem__Output as Problem } from '../../generated/covey/v1/Problem.ts';
-import type { Severity } from '../../problem.ts';
+import type { Severity } from '../../lib/problem.ts';
 import { plain } from '../output.ts';
 
 type Printed = Pick<Problem, 'message' | 'fix'>;

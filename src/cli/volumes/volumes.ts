@@ -1,7 +1,7 @@
 import { Command } from 'commander';
-import { formatDuration } from '../../durations.ts';
 import type { Retention__Output as Retention } from '../../generated/covey/v1/Retention.ts';
 import type { Volume__Output as Volume } from '../../generated/covey/v1/Volume.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { APP } from '../options.ts';

@@ -1,6 +1,6 @@
 import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { hasCode } from '../../files.ts';
+import { hasCode } from '../../lib/files.ts';
 import { readReleaseFile, STARTS } from './release-files.ts';
 
 /** Bytes of a compose file, a Dockerfile or `.env`: nobody writes more by hand. */

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
-import { type RunOptions, type RunOutcome, run } from '../../command.ts';
-import { asCoveyError } from '../../errors.ts';
+import { type RunOptions, type RunOutcome, run } from '../../lib/command.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
 import type { CallOptions } from '../docker-call.ts';
 import { builtName } from '../images/image-name.ts';

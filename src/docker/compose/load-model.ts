@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { type ModelSource, missingValueWarnings } from './missing-values.ts';
 import { parseModel } from './model.ts';
 import { findComposeFile } from './release-files.ts';

@@ -1,11 +1,11 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
-import type { RunOutcome } from '../../command.ts';
-import { asCoveyError } from '../../errors.ts';
-import { hasCode } from '../../files.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import type { RunOutcome } from '../../lib/command.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { hasCode } from '../../lib/files.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { parseModel } from './model.ts';
 import { isSealed, STARTS } from './release-files.ts';
 

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /**
  * `docker compose config --format json` prints Go structs, and not all of that output is valid

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { run } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
+import { run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 const extension = z.looseObject({
   'x-covey': z.looseObject({ scripts: z.string().nullish() }).nullish(),

@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { run } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
+import { run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { ANY_OWNER, gitConfig } from '../git/call.ts';
 import { dockerEnvironment } from './compose.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { builtName } from '../images/image-name.ts';
 import { emptyJoins, namedService, withOwnNames, withoutOwnNames } from '../own-names.ts';
 import { type Members, memberService, withMembers, withoutMembers } from './members.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** In a sealed file: the secrets that are there as files, and what the repository declares. */
 const KEPT = 'x-covey-secrets';

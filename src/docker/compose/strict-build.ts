@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { z } from 'zod';
-import { type RunOptions, run } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
+import { type RunOptions, run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /**
  * What a Dockerfile loads by `ADD URL`, BuildKit fetches from the node itself, which reaches more

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { boundsOf } from '../../access/bounds.ts';
 import { CLUSTER_NETWORK, networkOf } from '../../access/people.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** Whose app a release is, and how the cluster has its containers run. */
 export interface Tenancy {

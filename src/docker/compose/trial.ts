@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { readIfThere, writeIfChanged } from '../../files.ts';
+import { readIfThere, writeIfChanged } from '../../lib/files.ts';
 import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
 import {

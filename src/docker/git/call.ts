@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run, withUsualModes } from '../../command.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { type RunOptions, type RunOutcome, run, withUsualModes } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { exists } from '../folder.ts';
 import { redactUrl } from './names.ts';
 

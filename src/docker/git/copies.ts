@@ -1,9 +1,9 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { feed, outputOf, type RunOutcome, run } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
-import { syncFolder } from '../../files.ts';
-import { withOutput } from '../../output-block.ts';
+import { feed, outputOf, type RunOutcome, run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { syncFolder } from '../../lib/files.ts';
+import { withOutput } from '../../lib/output-block.ts';
 import { discard, exists } from '../folder.ts';
 import { gitConfig } from './call.ts';
 import { assertCommit } from './names.ts';

@@ -12,9 +12,9 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run } from '../../command.ts';
-import { asCoveyError } from '../../errors.ts';
-import { hasCode, mountPoints, readIfThere } from '../../files.ts';
+import { type RunOptions, type RunOutcome, run } from '../../lib/command.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { hasCode, mountPoints, readIfThere } from '../../lib/files.ts';
 import { ENV_FILE, readSealed, removeOwnFiles } from '../compose/release-files.ts';
 import { writableMounts } from '../compose/sealed.ts';
 import { assertDeployment, deploymentsOf, discard, exists, removeDeployment } from '../folder.ts';

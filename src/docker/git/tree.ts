@@ -1,8 +1,8 @@
 import { chmod, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { RunOptions } from '../../command.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import type { RunOptions } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { exists } from '../folder.ts';
 import { assertAllowed, assertLfsAllowed } from './allowed.ts';
 import { type CallGit, type CallOptions, type Fetched, unreadable } from './call.ts';

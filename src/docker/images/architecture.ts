@@ -1,4 +1,4 @@
-import { NODE_ARCHITECTURE } from '../../architecture.ts';
+import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import type { Images } from './images.ts';
 
 /** The 32-bit architecture that a 64-bit CPU also runs. */

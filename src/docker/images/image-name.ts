@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** Splits `host:5000/a/b:1` for Docker's API. Errors: `invalid` for a name by digest. */
 export function splitImageName(name: string): { repo: string; tag: string } {

@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { type Call, type CallOptions, infoOf } from '../docker-call.ts';
 import { builtName, KEPT, splitImageName } from './image-name.ts';
 

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { run } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
-import { readJson } from '../../json.ts';
+import { run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
 import { type ComposeSettings, dockerEnvironment, loginOf } from '../compose/compose.ts';
 
 /** A manifest in an image index. `architecture` is undefined if it applies to every platform. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readIfThere } from '../../files.ts';
-import { readJson } from '../../json.ts';
+import { readIfThere } from '../../lib/files.ts';
+import { readJson } from '../../lib/json.ts';
 
 const MANIFEST_TYPES = [
   'application/vnd.oci.image.index.v1+json',

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { type RunOptions, run } from '../../command.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { type RunOptions, run } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { type ComposeSettings, dockerEnvironment, loginOf } from '../compose/compose.ts';
 import { parseModel } from '../compose/model.ts';
 import type { CallOptions } from '../docker-call.ts';

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { LayerFile } from './image-archive.ts';
 import type { ImageLayers, Images, Storage } from './images.ts';
 

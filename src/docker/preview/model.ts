@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { warningSchema } from '../../warning-schema.ts';
+import { warningSchema } from '../../lib/warning-schema.ts';
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();

@@ -1,5 +1,5 @@
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 
 /** What isolating a preview has changed, and what makes it unsafe to deploy. One sentence each. */
 interface IsolationReport {

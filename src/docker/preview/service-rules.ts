@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { createWarning } from '../../warnings.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { previewMountSchema } from './model.ts';
 import {
   allow,

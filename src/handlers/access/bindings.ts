@@ -10,8 +10,8 @@ import {
 import { assertUserName, type StaffRole } from '../../access/people.ts';
 import { LOGIN_PREFIX, LOGIN_REVISION_KEY, USER_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
-import { CoveyError } from '../../errors.ts';
 import type { LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { noUser, revokeTokens } from './people.ts';

@@ -1,8 +1,8 @@
 import { type SeenApp, type Sight, withTexts } from '../../access/sight.ts';
 import { normaliseRepo, projectOf } from '../../app/identity.ts';
 import type { ViewedApp } from '../../cluster/view.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { WARNING_REASONS } from '../../warnings.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { WARNING_REASONS } from '../../lib/warnings.ts';
 import { STATUS_REASONS } from '../status/reasons.ts';
 
 /** An app as `createSight` wants it. Whose an unreadable one is can't be read: the operators'. */

@@ -2,7 +2,7 @@ import type { StaffRole, TokenRecord } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { LOGIN_PREFIX, TOKEN_PREFIX } from '../../app/keys.ts';
 import type { KvOp } from '../../consul/kv.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Deps } from '../deps.ts';
 import { bindAccount, type StoredBinding } from './bindings.ts';
 import { loadToken, loadTokens } from './people.ts';

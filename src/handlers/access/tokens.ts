@@ -1,7 +1,7 @@
 import type { TokenRecord } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { isTokenOf, loadToken, loadTokens, loadUser, noUser, toldToken } from './people.ts';

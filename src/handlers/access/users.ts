@@ -11,12 +11,12 @@ import {
 import { assertRepositoryPattern } from '../../access/repositories.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
 import type { KvOp } from '../../consul/kv.ts';
-import { CoveyError } from '../../errors.ts';
 import type {
   Limits__Output as GivenLimits,
   Limits as LimitsMessage,
 } from '../../generated/covey/v1/Limits.ts';
 import type { User__Output as GivenUser, User as UserMessage } from '../../generated/covey/v1/User.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { bindingMessage, bindingsIn, loadBindings, removeBindingOp } from './bindings.ts';

@@ -1,9 +1,9 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
-import { CoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { Nodes } from '../deps.ts';
 
 const LOOKUP_TIMEOUT_MS = 3_000;

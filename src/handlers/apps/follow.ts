@@ -5,13 +5,13 @@ import { askedHours, formatHours } from '../../app/hours.ts';
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
 import { askedTrials, heard, type MergeRequest, type ToldRequest } from '../../app/merge-requests.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { CoveyError } from '../../errors.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
-import type { Problem } from '../../problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { createWarning } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import { findApp, loadRecords } from '../records/records.ts';
 

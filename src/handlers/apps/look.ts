@@ -2,7 +2,7 @@ import { furtherNodes, servicesOn } from '../../app/definition/balanced.ts';
 import { type HostNeeds, needsFor } from '../../app/definition/host-needs.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { type Survey, surveyResult } from '../../plan/actions/survey.ts';
 import type { Action } from '../../plan/steps.ts';
 import type { Operation } from '../operations/operation.ts';

@@ -1,7 +1,7 @@
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
-import { joinSentences } from '../../output-block.ts';
-import { createWarning, warningProgress } from '../../warnings.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { Deps } from '../deps.ts';
 import type { Operation } from '../operations/operation.ts';
 import { loadRecord } from '../records/records.ts';

@@ -1,7 +1,7 @@
-import { CoveyError } from '../../errors.ts';
 import type { PlanReply } from '../../generated/covey/v1/PlanReply.ts';
 import type { PlanRequest__Output } from '../../generated/covey/v1/PlanRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handler, Handlers } from '../../rpc/handler.ts';
 
 /** The operations that have a plan. */

@@ -1,8 +1,8 @@
 import { projectOf } from '../../app/identity.ts';
 import { idsOf, type PastRelease } from '../../app/releases.ts';
-import { CoveyError } from '../../errors.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { planRestore } from '../../plan/restore.ts';
 import type { Plan } from '../../plan/steps.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';

@@ -1,5 +1,5 @@
 import type { AppRecord } from '../../app/record.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 
 /**
  * A move also deploys the branch's newest commit, which may be why it fails. Call `onFetched` with

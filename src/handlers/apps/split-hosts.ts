@@ -2,9 +2,9 @@ import type { Course } from '../../app/claims.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { CoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { isMaintained } from './maintenance.ts';
 
 interface App {

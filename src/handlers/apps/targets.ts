@@ -1,5 +1,5 @@
 import type { Member } from '../../consul/members.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Survey } from '../../plan/actions/survey.ts';
 import { volumeList } from '../../plan/choose.ts';
 import type { Existing } from '../../plan/deploy-input.ts';

@@ -17,8 +17,8 @@ import { backupsUntil } from '../../backups/backup.ts';
 import type { ClusterBackup, ClusterData } from '../../backups/cluster-data.ts';
 import { noteBackup } from '../../backups/last.ts';
 import { OWN, parseSettings, type StoreSettings } from '../../backups/store.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 

@@ -3,7 +3,7 @@ import { projectOf } from '../../app/identity.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 

@@ -8,10 +8,10 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest__Output } from '../../generated/covey/v1/LogsRequest.ts';
-import { createWatched } from '../../watched.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { createWatched } from '../../lib/watched.ts';
 import { isWanted, type Wanted } from './app-containers.ts';
 import { createFunnel } from './merge.ts';
 

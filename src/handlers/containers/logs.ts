@@ -1,7 +1,7 @@
 import type { Container } from '../../docker/containers.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
-import { CoveyError } from '../../errors.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { findApp, loadRecords } from '../records/records.ts';

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../unless-aborted.ts';
+import { unlessAborted } from '../../lib/unless-aborted.ts';
 
 /** What several sources give, each in order, in the order of all; one item of each is held. */
 export async function* inOrder<T>(

@@ -1,6 +1,6 @@
 import { parseInternalRoot } from '../../app/internal-root.ts';
 import { INTERNAL_ROOT_KEY } from '../../app/keys.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';

@@ -1,6 +1,6 @@
 import type { Examine } from '../../doctor/check.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 

@@ -1,7 +1,7 @@
 import { appsOfEvent, readEvent } from '../../app/event.ts';
 import type { ClaimRecord } from '../../consul/claims.ts';
-import { CoveyError } from '../../errors.ts';
 import type { FiredEvent } from '../../generated/covey/v1/FiredEvent.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 

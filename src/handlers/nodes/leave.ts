@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
-import { joinSentences } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';

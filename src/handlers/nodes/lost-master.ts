@@ -1,4 +1,4 @@
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import type { Deps } from '../deps.ts';
 

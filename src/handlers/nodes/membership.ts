@@ -1,7 +1,7 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { readJournal, unfinished } from '../../plan/journal.ts';
 import { liveNames } from '../apps/targets.ts';
 import { loadRecords } from '../records/records.ts';

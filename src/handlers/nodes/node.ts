@@ -1,4 +1,3 @@
-import { NODE_ARCHITECTURE } from '../../architecture.ts';
 import type { Contents } from '../../backups/contents.ts';
 import type { TryBackup } from '../../backups/proofs.ts';
 import type { Served } from '../../cluster/served.ts';
@@ -8,6 +7,7 @@ import type { Engine } from '../../docker/engine.ts';
 import type { Examine } from '../../doctor/check.ts';
 import type { Reply, Request } from '../../gossip/gossip.ts';
 import { parseRequest, wireReply } from '../../gossip/wire.ts';
+import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { lookAt } from '../../volumes/look.ts';
 import type { Purger } from '../../volumes/purge.ts';

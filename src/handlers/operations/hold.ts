@@ -1,11 +1,11 @@
 import { formatHold, type Hold, type HoldState, hasEnded, holdKey, parseHold } from '../../app/hold.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { lost } from '../../plan/journal.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 

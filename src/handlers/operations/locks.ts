@@ -1,10 +1,10 @@
 import { lockKey } from '../../app/keys.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { Performer } from '../../plan/runner.ts';
 import type { Step } from '../../plan/steps.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning, warningProgress } from '../../warnings.ts';
 import type { Deps } from '../deps.ts';
 import { heard } from './progress.ts';
 import type { OperationRequest } from './request.ts';

@@ -10,8 +10,8 @@ import {
 import { APP_PREFIX, KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { asCoveyError, type CoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { type Journal, journalOf, lost, newEntry } from '../../plan/journal.ts';
 import type { Plan } from '../../plan/steps.ts';
 import type { OperationRequest } from './request.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { lockKey } from '../../app/keys.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { runStep } from '../../plan/runner.ts';
 import type { Action } from '../../plan/steps.ts';
 import type { Deps } from '../deps.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { OperationName } from '../../plan/steps.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import type { Emit } from './progress.ts';

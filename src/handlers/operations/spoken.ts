@@ -1,10 +1,10 @@
 import { lockKey } from '../../app/keys.ts';
 import { readHolder } from '../../consul/lock-holder.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { Handlers, StreamHandler } from '../../rpc/handler.ts';
-import { sleep } from '../../sleep.ts';
-import { createWatched, type Watched } from '../../watched.ts';
 import type { Deps } from '../deps.ts';
 import { operationsOf } from '../status/history.ts';
 import { requestIdOf } from './request.ts';

@@ -1,7 +1,7 @@
-import { CoveyError } from '../../errors.ts';
-import type { Faults } from '../../faults.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Faults } from '../../lib/faults.ts';
 import type { ActionOptions } from '../../plan/actions/action.ts';
 import { actionSchema, type NodeActions } from '../../plan/actions/table.ts';
 import type { Fences } from '../../plan/fences.ts';

@@ -10,15 +10,15 @@ import {
   withRelease,
 } from '../../app/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import { buildResult } from '../../plan/actions/images.ts';
 import type { Survey } from '../../plan/actions/survey.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { pastFolders, runningOn } from '../../plan/release-steps.ts';
 import { snapshotResult } from '../../plan/results.ts';
 import type { Plan } from '../../plan/steps.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning } from '../../warnings.ts';
 import type { Committed } from '../operations/coordinate.ts';
 
 /** The releases of an app, from Consul's leader. Errors: `invalid` for what can't be read. */

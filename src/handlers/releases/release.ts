@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
-import { CoveyError } from '../../errors.ts';
 import type { ReleaseRequest__Output } from '../../generated/covey/v1/ReleaseRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 
 export interface ReleaseDeps {

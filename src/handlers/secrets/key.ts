@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { SecretKey } from '../../secrets/cipher.ts';
 import { assertEncrypted } from '../nodes/certificates.ts';

@@ -1,7 +1,7 @@
 import { findIdentity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { assertBranch, assertRepo } from '../../docker/git/names.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
 import type { Holder } from '../../secrets/cipher.ts';
 import { SECRET_NAME } from '../../secrets/kept.ts';

@@ -1,10 +1,10 @@
 import type { Release } from '../../app/release.ts';
-import { CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
-import type { Problem } from '../../problem.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { Holder } from '../../secrets/cipher.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { createWarning } from '../../warnings.ts';
 import { API_TOKEN } from '../apps/follow.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Problem } from '../../problem.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { isStatusReason, statusProblem } from './reasons.ts';
 
 /** Returns a problem for each failed periodic check of a node, and a notice for each warning. */

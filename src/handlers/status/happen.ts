@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { diff } from '../../occurrences/diff.ts';
 import type { Occurrence } from '../../occurrences/occurrence.ts';
 import { carriedOver, hasTold, type Replica, type Seen } from '../../occurrences/seen.ts';

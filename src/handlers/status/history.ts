@@ -1,9 +1,9 @@
 import { newestOperations, type PastOperation, parseOperations } from '../../app/history.ts';
 import { APP_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { PastOperation as PastOperationMessage } from '../../generated/covey/v1/PastOperation.ts';
-import { type Problem, problemText } from '../../problem.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';

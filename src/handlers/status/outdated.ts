@@ -1,7 +1,7 @@
-import { asCoveyError } from '../../errors.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
-import { type Problem, problemText } from '../../problem.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { findApp, recordsOf } from '../records/records.ts';

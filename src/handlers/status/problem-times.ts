@@ -1,4 +1,4 @@
-import { type Problem, problemKey } from '../../problem.ts';
+import { type Problem, problemKey } from '../../lib/problem.ts';
 
 /** How long a resolved problem stays listed. */
 const RESOLVED_RETENTION_MS = 60 * 60_000;

@@ -1,5 +1,5 @@
-import { singleLine } from '../../output-block.ts';
-import type { Problem } from '../../problem.ts';
+import { singleLine } from '../../lib/output-block.ts';
+import type { Problem } from '../../lib/problem.ts';
 
 const error = (kind: string) => ({ kind, severity: 'error' }) as const;
 const notice = (kind: string) => ({ kind, severity: 'notice' }) as const;

@@ -1,8 +1,8 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { Quarantined } from '../../cluster/served.ts';
-import { CoveyError } from '../../errors.ts';
 import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import type { RenderRequest__Output } from '../../generated/covey/v1/RenderRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { difference, type Texts } from '../../proxy/texts.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';

@@ -1,6 +1,6 @@
 import { recordOf } from '../../cluster/view.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Problem } from '../../problem.ts';
+import type { Problem } from '../../lib/problem.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
 

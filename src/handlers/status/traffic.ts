@@ -1,10 +1,10 @@
 import { projectOf } from '../../app/identity.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { asCoveyError } from '../../errors.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
 import type { ServiceUse } from '../../generated/covey/v1/ServiceUse.ts';
 import type { SiteTraffic, SiteTraffic__Output as Told } from '../../generated/covey/v1/SiteTraffic.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { noApp } from '../records/records.ts';

@@ -1,6 +1,6 @@
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { createBacklog } from '../../occurrences/backlog.ts';
 import { isWanted, type Occurrence, readKinds } from '../../occurrences/occurrence.ts';
 import { beginnings, endings } from '../../occurrences/operations.ts';

@@ -1,7 +1,7 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import { recordOf } from '../../cluster/view.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Entry } from '../../volumes/look.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';

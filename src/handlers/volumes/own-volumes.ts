@@ -1,7 +1,7 @@
 import { volumesNamed, writtenVolumes } from '../../app/claims.ts';
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Existing } from '../../plan/deploy-input.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
 import type { Records } from '../records/records.ts';

@@ -1,7 +1,7 @@
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
-import { CoveyError } from '../../errors.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { type Choice, type MasterSnapshots, named, newestOfEach } from '../../plan/choose.ts';
 import { planClone, planSnapshot } from '../../plan/keep.ts';
 import { planRestore, planRestoreTo } from '../../plan/restore.ts';

@@ -3,9 +3,9 @@ import { projectOf } from '../../app/identity.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { keptName } from '../../docker/images/image-name.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import {
   bySnapshotDate,

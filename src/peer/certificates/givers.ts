@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { ActionDeps } from '../../plan/actions/action.ts';
 import { checkedNames, type SiteCertificate } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { CoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { CaddyDetour } from '../../proxy/caddy/caddy.ts';
 import { internalIn, withBoth, withInterim } from '../../proxy/certificates/interim.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';

@@ -4,12 +4,12 @@ import { CERTIFICATE_PREFIX } from '../../app/keys.ts';
 import { type Config, renewedIn } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import { asCoveyError } from '../../errors.ts';
-import { readIfThere, writeIfChanged } from '../../files.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { readIfThere, writeIfChanged } from '../../lib/files.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { Renewer } from '../../rpc/ca.ts';
 import { type LiveTls, renewalOf, type TlsPaths } from '../../rpc/tls.ts';
-import { sleep } from '../../sleep.ts';
 
 const AGAIN = 60_000;
 

@@ -2,7 +2,7 @@ import { readlink } from 'node:fs/promises';
 import { connect as connectSocket } from 'node:net';
 import { basename, join } from 'node:path';
 import { connect } from 'node:tls';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 
 /** The validity of a certificate, in unix milliseconds. */
 export interface Validity {

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { parseDeployDate } from '../../app/record.ts';
 import { type RecordedApp, recordedIn, type View } from '../../cluster/view.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { servedAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type Site } from '../../render/caddyfile/ast.ts';

@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import type { AccountSource, Place, StoreMount } from '../../doctor/accounts.ts';
-import { hasCode, readIfThere } from '../../files.ts';
+import { hasCode, readIfThere } from '../../lib/files.ts';
 import type { ExaminerDeps } from './deps.ts';
 
 /** Where `install.sh` puts the settings. */

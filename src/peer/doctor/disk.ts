@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Engine } from '../../docker/engine.ts';
 import type { CertificateSource, GitSource } from '../../doctor/certificates.ts';
 import type { BackingFile, Disk, StoreSource } from '../../doctor/disks.ts';
-import { hasCode, ifThere, readIfThere } from '../../files.ts';
+import { hasCode, ifThere, readIfThere } from '../../lib/files.ts';
 import { readTls } from '../../rpc/tls.ts';
 import { BTRFS_MAGIC } from '../../volumes/btrfs.ts';
 import { findsParents, stagingFolders } from '../../volumes/transfer/staging.ts';

@@ -1,9 +1,9 @@
 import { readdir, readlink } from 'node:fs/promises';
 import { type Listener, parseListeners } from '../../docker/connections.ts';
 import { type Owner, type PortSource, parseSockets } from '../../doctor/proxies.ts';
-import { CoveyError } from '../../errors.ts';
-import { hasCode, readIfThere } from '../../files.ts';
-import { withOutput } from '../../output-block.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { hasCode, readIfThere } from '../../lib/files.ts';
+import { withOutput } from '../../lib/output-block.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import type { ExaminerDeps } from './deps.ts';
 

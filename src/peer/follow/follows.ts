@@ -1,9 +1,9 @@
 import { type Follow, OFF, parseFollow } from '../../app/follow.ts';
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { createWatched, type Watched } from '../../watched.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { createWatched, type Watched } from '../../lib/watched.ts';
 
 /** The apps that follow their branch, by name, as Consul has said last. */
 export interface Follows extends Pick<Watched<ReadonlyMap<string, Follow>>, 'get' | 'changes'> {

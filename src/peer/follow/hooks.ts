@@ -6,12 +6,12 @@ import { heard, type MergeRequest, MOST_TRIALS, type ToldRequest } from '../../a
 import { type RecordedApp, recordedIn, recordOf, type View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { assertBranch } from '../../docker/git/names.ts';
-import { asCoveyError } from '../../errors.ts';
 import { askToLook, HOOKS, hearOf, hookSecret } from '../../handlers/apps/follow.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { warnSeldom } from '../../rpc/listener.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { sleep } from '../../sleep.ts';
 import type { Follows } from './follows.ts';
 import { type Told, toldBy } from './told.ts';
 

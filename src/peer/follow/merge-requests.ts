@@ -3,11 +3,11 @@ import { askedTrials, isPending, type MergeRequest } from '../../app/merge-reque
 import { type RecordedApp, recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../docker/git/git.ts';
-import { parseInterval } from '../../durations.ts';
-import { asCoveyError } from '../../errors.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { findApp, loadRecord, loadRecords } from '../../handlers/records/records.ts';
-import type { Logger } from '../../logger.ts';
+import { parseInterval } from '../../lib/durations.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { CallContext, Handlers, Recognise } from '../../rpc/handler.ts';
 import { makeTryOut, type TryOutCalls } from '../../ui/try-out.ts';
 import type { Job, Kind } from '../schedule/schedule.ts';

@@ -2,13 +2,13 @@ import { z } from 'zod';
 import { repositoryAt } from '../../access/repositories.ts';
 import type { Follow, OpenStatus } from '../../app/follow.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import { API_TOKEN } from '../../handlers/apps/follow.ts';
-import { readJson } from '../../json.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { version } from '../../lib/version.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { sleep } from '../../sleep.ts';
-import { version } from '../../version.ts';
 
 /** How far the deploy of a commit is, for the pages of the git server. */
 export type Report = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;

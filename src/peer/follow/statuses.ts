@@ -4,7 +4,7 @@ import type { AppRecord } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { loadRecord } from '../../handlers/records/records.ts';
-import { withoutOutput } from '../../output-block.ts';
+import { withoutOutput } from '../../lib/output-block.ts';
 import { type Report, siteOf, type TellServer } from './reports.ts';
 
 /** During a long outage of the git server, older statuses are dropped. */

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { ToldRequest } from '../../app/merge-requests.ts';
-import { readJson } from '../../json.ts';
+import { readJson } from '../../lib/json.ts';
 
 /** What a webhook says. Of all else in it nothing is believed: git knows what a branch has. */
 export type Told =

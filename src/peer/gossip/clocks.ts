@@ -1,6 +1,6 @@
 import { CLOCK_ERROR } from '../../doctor/peers.ts';
-import { formatDuration } from '../../durations.ts';
 import { sinceBoot, type Time } from '../../lease/time.ts';
+import { formatDuration } from '../../lib/durations.ts';
 import type { ClockStanding } from '../../volumes/purge.ts';
 
 /** The clocks of the other nodes, as they tell the time with each answer of gossip. */

@@ -1,6 +1,4 @@
-import { programCommit } from '../../commit.ts';
 import type { Member, Members } from '../../consul/members.ts';
-import { asCoveyError } from '../../errors.ts';
 import {
   type Contact as Conversation,
   createGossip,
@@ -14,14 +12,16 @@ import {
 import type { NodeState } from '../../gossip/node-state.ts';
 import { createReplica } from '../../gossip/replica.ts';
 import { parseReply, timeIn, wireRequest } from '../../gossip/wire.ts';
-import type { Logger } from '../../logger.ts';
+import { programCommit } from '../../lib/commit.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { version } from '../../lib/version.ts';
+import { createWatched, type Watched } from '../../lib/watched.ts';
 import { createTeller, type Teller } from '../../observed/told.ts';
 import type { Channels } from '../../rpc/channels.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import { sleep } from '../../sleep.ts';
-import { version } from '../../version.ts';
 import type { ClockStanding } from '../../volumes/purge.ts';
-import { createWatched, type Watched } from '../../watched.ts';
 import { connectionTo } from '../address.ts';
 import { type Clocks, createClocks } from './clocks.ts';
 import { type Contact, createContacts, reachFacts } from './contacts.ts';

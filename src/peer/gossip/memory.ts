@@ -1,13 +1,13 @@
 import { recordOf, type View } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
 import { isCompleted } from '../../handlers/status/services.ts';
 import type { Signs } from '../../lease/signs.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { type Told, toldBy } from '../../observed/told.ts';
-import type { Watched } from '../../watched.ts';
 import type { NodeGossip } from './gossip.ts';
 
 export function createMemory(deps: {

@@ -6,19 +6,19 @@ import type { Served } from '../../cluster/served.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import { type Check, type Examined, examine } from '../../doctor/check.ts';
-import { asCoveyError } from '../../errors.ts';
 import { inventory } from '../../handlers/status/inventory.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { createWatched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
 import type { Teller } from '../../observed/told.ts';
-import { joinSentences } from '../../output-block.ts';
-import { sleep } from '../../sleep.ts';
 import type { Replicas } from '../../volumes/replicas.ts';
 import { isOnlyCopy } from '../../volumes/snapshot-name.ts';
 import { type Store, watchStore } from '../../volumes/store.ts';
 import type { Pins } from '../../volumes/transfer/pins.ts';
 import { originsOf } from '../../volumes/unchanged.ts';
-import { createWatched } from '../../watched.ts';
 import { createLoadMeter } from './load.ts';
 
 /** Between two looks at the volumes, in milliseconds. */

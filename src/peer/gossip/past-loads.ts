@@ -1,7 +1,7 @@
 import type { LoadsReply } from '../../generated/covey/v1/LoadsReply.ts';
 import type { NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { toldBy } from '../../observed/told.ts';
-import { sleep } from '../../sleep.ts';
 import type { NodeGossip } from './gossip.ts';
 import { createHeights } from './heights.ts';
 

@@ -2,11 +2,11 @@ import { projectOf } from '../../app/identity.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { asCoveyError } from '../../errors.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { sleep } from '../../sleep.ts';
 import { createHeights } from './heights.ts';
 
 /** Between two looks, in milliseconds: Docker is asked for each container. */

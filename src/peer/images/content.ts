@@ -9,7 +9,7 @@ import {
   readStoredImage,
   type StoredLayer,
 } from '../../docker/images/stored-images.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 export interface Offered {
   name: string;

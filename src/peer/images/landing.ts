@@ -5,7 +5,7 @@ import {
   type Loading,
   startLoading,
 } from '../../docker/images/image-archive.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { lowerImage, type Place } from './content.ts';
 
 /** Layers that Docker gets at once, as an image of them and all below. */

@@ -2,8 +2,8 @@ import type { ComposeSettings } from '../../docker/compose/compose.ts';
 import { shortName } from '../../docker/images/image-name.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
 import type { Registry } from '../../docker/images/registry.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
 import { createImageComparison } from './same-image.ts';
 

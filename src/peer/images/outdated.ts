@@ -1,7 +1,6 @@
 import { projectOf } from '../../app/identity.ts';
 import type { Origins } from '../../app/origins.ts';
 import { deployFolder } from '../../app/record.ts';
-import { NODE_ARCHITECTURE } from '../../architecture.ts';
 import { recordOf, type View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { readSealed } from '../../docker/compose/release-files.ts';
@@ -11,7 +10,8 @@ import { digestsIn, isPinned, keptId } from '../../docker/images/image-name.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import { loadReleases } from '../../handlers/releases/kept-releases.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
-import { sleep } from '../../sleep.ts';
+import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { Newest } from './newest.ts';
 import type { IsSameImage } from './same-image.ts';
 

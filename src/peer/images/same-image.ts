@@ -1,7 +1,7 @@
 import { splitImageName } from '../../docker/images/image-name.ts';
 import type { PlatformManifest, ReadManifests } from '../../docker/images/manifests.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 /**
  * Returns true if two digests of an image have the same manifests for all of `architectures`. The

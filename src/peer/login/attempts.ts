@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** So many wrong tokens may come from one address in this time, in milliseconds. */
 const [MOST, WITHIN] = [10, 60_000];

@@ -9,7 +9,7 @@ import type {
   TokenEndpointResponse,
 } from 'oauth4webapi';
 import type { Claims } from '../../access/login.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** What a browser keeps from the beginning of a sign-in to its end: so any node can end it. */
 interface Kept {

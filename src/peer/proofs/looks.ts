@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { run } from '../../command.ts';
 import type { Target } from '../../drill/connections/asker.ts';
 import { newConnections } from '../../drill/connections/http1.ts';
 import { whatCame } from '../../drill/expected.ts';
-import { CoveyError } from '../../errors.ts';
+import { run } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** To the next try of what does not answer well yet, in milliseconds. */
 const AGAIN = 500;

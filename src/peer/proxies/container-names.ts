@@ -3,10 +3,10 @@ import { lockKey } from '../../app/keys.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import type { Watched } from '../../lib/watched.ts';
 import { firstName, settleNames } from '../../plan/actions/names.ts';
-import type { Watched } from '../../watched.ts';
 
 interface NamesDeps {
   node: string;

@@ -3,8 +3,8 @@ import { formatHold, type Hold, hasEnded, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 export interface HoldsDeps {
   kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove'>;

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AppRecord } from '../../app/record.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import type { Logger } from '../../logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { unsafeIn } from '../../render/caddyfile/problems.ts';
 import { readHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
 

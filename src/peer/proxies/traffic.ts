@@ -2,10 +2,10 @@ import { z } from 'zod';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
-import { asCoveyError } from '../../errors.ts';
 import type { SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
-import type { Logger } from '../../logger.ts';
-import { sleep } from '../../sleep.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 
 /** In milliseconds: what one number is of, and between two looks. */
 const [SPAN, PAUSE] = [10 * 60_000, 20_000];

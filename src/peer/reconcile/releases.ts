@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { needsOf } from '../../app/definition/balanced.ts';
 import { deployFolder } from '../../app/record.ts';
-import { isOtherArchitecture } from '../../architecture.ts';
 import type { RecordedApp, View } from '../../cluster/view.ts';
 import { readSealed } from '../../docker/compose/release-files.ts';
 import { imagesIn, imagesOfAll } from '../../docker/compose/sealed.ts';
@@ -9,7 +8,8 @@ import type { Engine } from '../../docker/engine.ts';
 import { exists } from '../../docker/folder.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import { keptRepository } from '../../docker/images/image-name.ts';
-import { CoveyError } from '../../errors.ts';
+import { isOtherArchitecture } from '../../lib/architecture.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 export interface ReleasesDeps {
   node: string;

@@ -6,8 +6,8 @@ import { isRetentionPending, upkeepDue } from '../../backups/upkeep.ts';
 import { UPKEEP_TASKS, type UpkeepTask } from '../../backups/upkeep-state.ts';
 import { recordedIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Watched } from '../../watched.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Watched } from '../../lib/watched.ts';
 import type { Job, Kind } from './schedule.ts';
 
 /** To the next try after a failure, in milliseconds; the first also where an operation works. */

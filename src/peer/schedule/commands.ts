@@ -10,11 +10,11 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
 import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
-import { asCoveyError } from '../../errors.ts';
 import { noteOperation } from '../../handlers/operations/log.ts';
-import { readJson } from '../../json.ts';
-import type { Logger } from '../../logger.ts';
-import { singleLine } from '../../output-block.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { readJson } from '../../lib/json.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { singleLine } from '../../lib/output-block.ts';
 import type { Job, Kind } from './schedule.ts';
 
 interface Runs {

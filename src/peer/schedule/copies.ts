@@ -1,7 +1,7 @@
 import { servicesOn } from '../../app/definition/balanced.ts';
 import { siteHosts } from '../../app/definition/sites.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import type { Logger } from '../../logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ActionDeps } from '../../plan/actions/action.ts';
 import type { Kind } from './schedule.ts';
 

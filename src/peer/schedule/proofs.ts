@@ -1,6 +1,6 @@
 import type { KnownBackups } from '../../backups/last.ts';
 import { recordedIn } from '../../cluster/view.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import type { Kind } from './schedule.ts';
 
 /** To the next try where another backup is being proven, in milliseconds. */

@@ -3,10 +3,10 @@ import { APP_PREFIX, JOURNAL_PREFIX } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
 import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { parseRetention } from '../../durations.ts';
 import { namedByReleases } from '../../handlers/releases/kept-releases.ts';
-import type { Logger } from '../../logger.ts';
-import { written } from '../../state-file.ts';
+import { parseRetention } from '../../lib/durations.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { written } from '../../lib/state-file.ts';
 import type { Purger, PurgeTimes } from '../../volumes/purge.ts';
 import type { Job, Kind } from './schedule.ts';
 

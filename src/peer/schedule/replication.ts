@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { replicateEvery } from '../../app/definition/schedules.ts';
 import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { singleLine } from '../../output-block.ts';
-import { written } from '../../state-file.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { singleLine } from '../../lib/output-block.ts';
+import { written } from '../../lib/state-file.ts';
 import type { Replicas, Replication } from '../../volumes/replicas.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { Kind } from './schedule.ts';

@@ -1,9 +1,9 @@
 import { lockKey } from '../../app/keys.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { createWatched, type Watched } from '../../watched.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { createWatched, type Watched } from '../../lib/watched.ts';
 import { type Bounds, createBackOff } from '../back-off.ts';
 
 export interface Job {

@@ -1,6 +1,6 @@
 import { snapshotEvery, writtenOn } from '../../app/definition/schedules.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import type { Logger } from '../../logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { newestOf } from '../../volumes/snapshot-name.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { Kind } from './schedule.ts';

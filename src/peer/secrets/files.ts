@@ -8,14 +8,14 @@ import { recordOf, type View } from '../../cluster/view.ts';
 import type { SecretFile, SecretFiles } from '../../docker/compose/secret-files.ts';
 import { variableLine } from '../../docker/compose/secret-variables.ts';
 import { type Check, type Finding, ok, warning } from '../../doctor/check.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { hasCode, writeIfChanged } from '../../files.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { hasCode, writeIfChanged } from '../../lib/files.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { loadState, mayBeLost } from '../../lib/state-file.ts';
 import type { Host } from '../../plan/actions/host-ready.ts';
 import type { Holder } from '../../secrets/cipher.ts';
 import type { Kept } from '../../secrets/kept.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { loadState, mayBeLost } from '../../state-file.ts';
 
 /** The filesystems `tmpfs` and `ramfs`, by the kernel's numbers. */
 const IN_MEMORY = [0x01021994, 0x858458f6];

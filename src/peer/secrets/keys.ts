@@ -1,8 +1,8 @@
 import { SECRET_KEY } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { joinSentences } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { keyOf, newKey, type SecretKey } from '../../secrets/cipher.ts';
 import { parseAgreed } from '../../secrets/kept.ts';

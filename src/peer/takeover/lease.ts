@@ -6,7 +6,7 @@ import { createKeeper, type Keeper, openLeaseFile, type StartAgain } from '../..
 import { createSigns, type Signs } from '../../lease/signs.ts';
 import { stoppingBy } from '../../lease/stopping.ts';
 import { bootId, sinceBoot, type Time, whileAwake } from '../../lease/time.ts';
-import type { Logger } from '../../logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 export interface NodeLease {
   keeper: Keeper;

@@ -1,12 +1,12 @@
 import type { Limits } from '../../access/people.ts';
-import { run } from '../../command.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { keptRepository } from '../../docker/images/image-name.ts';
 import { type Check, checks, error, type Finding, ok, together, warning } from '../../doctor/check.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
+import { run } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { sleep } from '../../sleep.ts';
 
 /** To measure is to read all folders of a volume: so now and then, in milliseconds. */
 const EVERY = 60 * 60_000;

@@ -3,11 +3,11 @@ import { bridgeOf } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { isPreviewNetwork } from '../../docker/preview/network.ts';
 import { type Check, checks, type Finding, ok, warning } from '../../doctor/check.ts';
-import { asCoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { sleep } from '../../sleep.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
+import type { Watched } from '../../lib/watched.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
-import type { Watched } from '../../watched.ts';
 
 /** Between the step that wants a network and the containers on it, in milliseconds. */
 const SOON = 10 * 60_000;

@@ -1,6 +1,6 @@
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Logger } from '../../logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 import type { ActionDeps } from '../../plan/actions/action.ts';
 import type { Fences } from '../../plan/fences.ts';
 import type { RawProtocol } from '../../rpc/listener.ts';

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import type { WebhookFormat } from '../../config/kinds.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import type { Logger } from '../../logger.ts';
-import { sleep } from '../../sleep.ts';
-import { version } from '../../version.ts';
-import { createWatched } from '../../watched.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
+import { version } from '../../lib/version.ts';
+import { createWatched } from '../../lib/watched.ts';
 import { type Message, requestFor } from './formats.ts';
 
 /** Bounds of what is done for one message. Times are in milliseconds. */

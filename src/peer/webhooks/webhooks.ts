@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Config } from '../../config/schema.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
 import { happen, type SeeingDeps } from '../../handlers/status/happen.ts';
-import type { Logger } from '../../logger.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import type { Logger } from '../../lib/logger.ts';
 import { isWanted, type Occurrence, readKinds, type Wanted } from '../../occurrences/occurrence.ts';
 import { ended, isTold, started } from '../../occurrences/operations.ts';
 import { isSender } from '../../occurrences/seen.ts';

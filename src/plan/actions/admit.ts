@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { NO_POOL } from './host-ready.ts';
 import { onNode } from './kind.ts';
 

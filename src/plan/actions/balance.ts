@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import type { BalanceState } from '../../cluster/view.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { untilQuiet } from './drain.ts';
 import { onNode } from './kind.ts';

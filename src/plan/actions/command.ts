@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { runInService } from '../../docker/run-in-service.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { onNode } from './kind.ts';
 
 const within = { service: z.string(), command: z.array(z.string()) };

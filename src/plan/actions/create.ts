@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { type ActionDeps, lines } from './action.ts';
 import { takeBack } from './containers.ts';
 import { deployment, onNode, withSnapshots } from './kind.ts';

@@ -4,7 +4,7 @@ import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { upstreamName } from '../../app/stand-ins.ts';
 import { connectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import type { Requests } from '../../proxy/caddy/requests.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { sites, untilUp } from './health.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Container } from '../../docker/containers.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { UNDONE } from '../../volumes/snapshot-name.ts';
 import { keepOnlyCopy, removeKept } from '../../volumes/unchanged.ts';
 import type { ActionDeps } from './action.ts';

@@ -1,10 +1,10 @@
 import { withoutUsers } from '../../access/repositories.ts';
 import { type HostNeeds, isSamePort, type PublishedPort } from '../../app/definition/host-needs.ts';
-import { quoted } from '../../command.ts';
 import { isInTheWay, type Listener } from '../../docker/connections.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { CoveyError, type ErrorReason } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { quoted } from '../../lib/command.ts';
+import { CoveyError, type ErrorReason } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 
 /** What a node knows of itself besides Docker. */
 export interface Host {

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { type Origins, originsSchema } from '../../app/origins.ts';
-import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../architecture.ts';
 import type { Members } from '../../docker/compose/members.ts';
 import { dropOwnLines, isSealed, readSealed } from '../../docker/compose/release-files.ts';
 import { tenantOf } from '../../docker/compose/sealed.ts';
 import type { Container } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import { builtName, digestsIn, keptName, keptRepository } from '../../docker/images/image-name.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../lib/architecture.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { images } from '../results.ts';
 import { type ActionDeps, type ActionOptions, lines } from './action.ts';
 import { deployment, onNode, services } from './kind.ts';

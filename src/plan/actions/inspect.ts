@@ -17,9 +17,9 @@ import {
 } from '../../docker/compose/release-files.ts';
 import { scriptService } from '../../docker/compose/script-inside.ts';
 import { exists } from '../../docker/folder.ts';
-import { CoveyError } from '../../errors.ts';
-import type { Problem } from '../../problem.ts';
-import { createWarning, readWarnings, warningFields } from '../../warnings.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
 import { checkPreview } from '../preview-check.ts';
 import type { ActionDeps } from './action.ts';
 import { deployment, onNode } from './kind.ts';

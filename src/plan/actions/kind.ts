@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Problem } from '../../problem.ts';
+import type { Problem } from '../../lib/problem.ts';
 import { type Results, snapshotsOf } from '../results.ts';
 import type { ActionDeps, ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
 

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import { fromServiceJson, ownedBy } from '../../consul/registration.ts';
-import { asCoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
-import { createWarning } from '../../warnings.ts';
+import { asCoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
+import { createWarning } from '../../lib/warnings.ts';
 import type { ActionDeps } from './action.ts';
 import { onNode } from './kind.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { admit } from './admit.ts';
 import { balance } from './balance.ts';

@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 
 /** What Caddy's admin API answers. */
 export interface Answer {

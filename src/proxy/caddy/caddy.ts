@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { asCoveyError, type CoveyError } from '../../errors.ts';
+import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { caddyPaths } from '../../render/caddy.ts';
 import { withBraces } from '../../render/caddyfile/braces.ts';
 import type { Exec } from '../exec.ts';

@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
 import { memo } from '../memo.ts';
 import type { Answer } from './admin.ts';

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
 import type { Answer } from './admin.ts';
 import { SHARED_DIAL } from './shared.ts';

@@ -1,7 +1,7 @@
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { CoveyError } from '../../errors.ts';
-import { hasCode } from '../../files.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { hasCode } from '../../lib/files.ts';
 
 /** Folders are being made here, on the same disk, where Caddy does not look. */
 const STAGING = '.covey';

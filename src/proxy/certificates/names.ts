@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /**
  * What Caddy keeps of one certificate: the chain, its key, and what it wants to know of it, all as

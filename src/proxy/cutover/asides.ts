@@ -1,7 +1,7 @@
 import { readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyApp } from '../../render/caddy.ts';
 import type { HaproxyApp } from '../../render/haproxy/config.ts';
 import { holdId, holdSocket, passSocket, type Waits } from '../../render/haproxy/hold.ts';

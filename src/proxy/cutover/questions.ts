@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { GOES_ON } from '../../render/haproxy/hold.ts';
 import type { Questions } from './asides.ts';
 

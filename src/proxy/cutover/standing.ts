@@ -1,5 +1,5 @@
 import { isEarly, type View, type ViewedApp, type ViewedHold } from '../../cluster/view.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import type { Waits } from '../../render/haproxy/hold.ts';
 
 /** What a node does for an app, as its record and its hold say. */

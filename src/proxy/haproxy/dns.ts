@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import { type DecodedPacket, decode, encode, RECURSION_DESIRED, type StringAnswer } from 'dns-packet';
 import { upstreamName } from '../../app/stand-ins.ts';
 import type { View } from '../../cluster/view.ts';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { memo } from '../memo.ts';
 
 /** Seconds a resolver may keep an answer: HAProxy asks again by its own `hold` settings. */

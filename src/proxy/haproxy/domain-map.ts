@@ -1,6 +1,6 @@
-import { CoveyError } from '../../errors.ts';
-import { writeIfChanged } from '../../files.ts';
-import { joinSentences } from '../../output-block.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { writeIfChanged } from '../../lib/files.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import { AWAY } from '../../render/haproxy/domains.ts';
 import { together } from '../together.ts';
 import type { Command } from './runtime.ts';

@@ -1,4 +1,4 @@
-import { asCoveyError, type CoveyError } from '../../errors.ts';
+import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
 import { type Constants, constantsOf } from './constants.ts';
 import { known, type Rule, type Table } from './known.ts';

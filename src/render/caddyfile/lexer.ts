@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** How a token was written: bare, in double quotes, in backquotes, or as a heredoc (`<<EOF`). */
 export type Quote = 'none' | 'double' | 'back' | 'heredoc';

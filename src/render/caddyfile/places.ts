@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { doorOf } from '../../node-ports.ts';
+import { doorOf } from '../../lib/node-ports.ts';
 import { isOwnHost, plainHost } from '../hosts.ts';
 import { type Directive, type Word, withoutMatcher } from './ast.ts';
 import type { Constants } from './constants.ts';

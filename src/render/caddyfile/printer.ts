@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { type Caddyfile, type Directive, type Site, type Word, word } from './ast.ts';
 import { isSpace, type Quote } from './lexer.ts';
 

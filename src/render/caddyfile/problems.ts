@@ -1,4 +1,4 @@
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { readCaddyfile } from './app.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
 import { judge } from './judge.ts';

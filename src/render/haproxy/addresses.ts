@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { doorOf } from '../../node-ports.ts';
+import { doorOf } from '../../lib/node-ports.ts';
 import { isOwnHost, plainHost } from '../hosts.ts';
 import { type Line, type Reader, refusal } from './words.ts';
 

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { isIdentifier } from './line.ts';
 import { GIVES_UP, hostOf, section } from './parts.ts';
 import { asNode } from './proof.ts';

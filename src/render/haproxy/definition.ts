@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { readYaml } from '../yaml.ts';
 import { faultOfLine, faultOfText, hasCondition, isIdentifier, readBind } from './line.ts';
 import { judge } from './safe.ts';

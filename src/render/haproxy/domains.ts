@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { type Balance, balancedBackend } from './balance.ts';
 import { isIdentifier } from './line.ts';
 

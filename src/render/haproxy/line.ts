@@ -1,4 +1,4 @@
-import { CONSUL_GRPC_PORT, nodePorts } from '../../node-ports.ts';
+import { CONSUL_GRPC_PORT, nodePorts } from '../../lib/node-ports.ts';
 
 /**
  * What every line in haproxy.cfg has to be, also that of a record which was written before

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { bindsForIPv6, toleratingMissingAddress } from './binds.ts';
 import {
   backendName,

@@ -1,4 +1,4 @@
-import { CONSUL_GRPC_PORT, doorOf } from '../../node-ports.ts';
+import { CONSUL_GRPC_PORT, doorOf } from '../../lib/node-ports.ts';
 import { serverAt } from './addresses.ts';
 import { readBind } from './line.ts';
 import { type Kind, readText } from './lines.ts';

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /**
  * One way from a frontend to a container (§5). Keys are those of the readme, and of the KV record.

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { readWords, writeWords } from './words.ts';
 
 /** Lines that may contain the fetch: quotes and escapes can hide its name. */

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** What may not stand in a line, and what does instead. */
 export const refusal = (what: string): CoveyError => new CoveyError('invalid', what);

@@ -1,8 +1,8 @@
 import type { Readable, Writable } from 'node:stream';
 import { execa, type Result } from 'execa';
-import { assertEndedWell, lastLines, streamSettings } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
-import { withOutput } from '../../output-block.ts';
+import { assertEndedWell, lastLines, streamSettings } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { withOutput } from '../../lib/output-block.ts';
 import type { StreamVersion } from './stream-version.ts';
 
 /** A command of btrfs that runs. */

@@ -3,7 +3,7 @@ import { watch } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline, Transform, type Writable } from 'node:stream';
-import { run } from '../../command.ts';
+import { run } from '../../lib/command.ts';
 import { firstCommandEnd } from './stream-head.ts';
 
 /**

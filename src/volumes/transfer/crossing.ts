@@ -5,9 +5,9 @@ import { createInterface } from 'node:readline';
 import type { Duplex, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { abortError, baseEnvironment, lastLines } from '../../command.ts';
-import { CoveyError } from '../../errors.ts';
-import { joinSentences } from '../../output-block.ts';
+import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import { joinSentences } from '../../lib/output-block.ts';
 import type { Pace } from './pace.ts';
 import { createJudge } from './packing.ts';
 

@@ -1,4 +1,4 @@
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import type { Store } from '../store.ts';
 import { startFindNew } from './child.ts';
 import { candidates, identityOf, MAX_CANDIDATES, untouched } from './parents.ts';

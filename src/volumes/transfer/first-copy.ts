@@ -1,4 +1,4 @@
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { Cut } from './cuts.ts';
 import { clearParts, LEAST_PART, madeBefore, makeParts, namedParts } from './parts.ts';

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /**
  * What travels between two peers during a transfer: frames of a type (1 byte), a length (4 bytes,

@@ -1,8 +1,8 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import { abortError } from '../../command.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
-import { createWatched } from '../../watched.ts';
+import { abortError } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { createWatched } from '../../lib/watched.ts';
 import { frameParser, messageFrame, pingFrame } from './frames.ts';
 import { errorMessage, type Message, readError, readMessage } from './messages.ts';
 import { sendFrames } from './outlet.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { CoveyError, type ErrorCode } from '../../errors.ts';
-import { redactText } from '../../redact.ts';
+import { CoveyError, type ErrorCode } from '../../lib/errors.ts';
+import { redactText } from '../../lib/redact.ts';
 
 /**
  * The conversation, S the sender, R the receiver:

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
-import { asCoveyError } from '../../errors.ts';
+import { asCoveyError } from '../../lib/errors.ts';
 import { frameHeader, frameType } from './frames.ts';
 import type { Pace } from './pace.ts';
 import { createJudge, PIECE, pack } from './packing.ts';

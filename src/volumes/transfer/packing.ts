@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 import { MAX_DATA_BYTES } from './frames.ts';
 
 /** What is packed at once: little enough to wait for, and much enough to find repetitions in. */

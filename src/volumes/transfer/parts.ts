@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
-import { run } from '../../command.ts';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { run } from '../../lib/command.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { setReadonly, showSubvolume, snapshotSubvolume } from '../btrfs.ts';
 import { formatSnapshotName, PART } from '../snapshot-name.ts';
 import { nextStamp, type Snapshot, type Store } from '../store.ts';

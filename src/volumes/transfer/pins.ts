@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
-import type { Logger } from '../../logger.ts';
-import { mayBeLost, openStateFile } from '../../state-file.ts';
+import type { Logger } from '../../lib/logger.ts';
+import { mayBeLost, openStateFile } from '../../lib/state-file.ts';
 import { assertSnapshotName, bySnapshotDate } from '../snapshot-name.ts';
 
 /**

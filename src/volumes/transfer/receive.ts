@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { snapshotSubvolume } from '../btrfs.ts';
 import { keyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';

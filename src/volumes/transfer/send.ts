@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { asCoveyError, CoveyError } from '../../errors.ts';
+import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
 import type { Snapshot, Store } from '../store.ts';
 import { sendInto, startSend } from './child.ts';

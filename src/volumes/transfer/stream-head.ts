@@ -1,4 +1,4 @@
-import { CoveyError } from '../../errors.ts';
+import { CoveyError } from '../../lib/errors.ts';
 
 /** Lengths of what a stream of `btrfs send` begins with, and of what each command begins with. */
 const STREAM_HEAD = 17;

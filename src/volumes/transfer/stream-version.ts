@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { run } from '../../command.ts';
+import { run } from '../../lib/command.ts';
 
 /**
  * Versions of what `btrfs send` says. 2 comes in longer pieces, and brings what is compressed on

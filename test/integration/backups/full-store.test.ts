@@ -2,7 +2,7 @@ import { readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { startSshd } from '../../support/sshd.ts';
 import { fillUp, mountSmallDisk, repositoryAt, resticFixture, restServer, signal } from './stores.ts';
 

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createBackupImages, unusedImages } from '../../../src/backups/images.ts';
 import { createRestic } from '../../../src/backups/restic.ts';
 import type { ImageLayers } from '../../../src/docker/images/images.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { installRestic } from '../../support/restic.ts';
 import { aWarning } from '../../support/warnings.ts';
 

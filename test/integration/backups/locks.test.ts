@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { PASSWORD, repositoryAt, resticFixture, restServer, signal } from './stores.ts';
 
 const env = { RESTIC_PASSWORD: PASSWORD };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
 import { createRestic, type Repository } from '../../../src/backups/restic.ts';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { freePort } from '../../support/free-port.ts';
 import { installRestic } from '../../support/restic.ts';
 import { startS3 } from '../../support/s3.ts';

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { startS3 } from '../../support/s3.ts';
 import { listen, repositoryAt, resticFixture, signal } from './stores.ts';
 

@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { createRestic, type Repository } from '../../../src/backups/restic.ts';
-import { run } from '../../../src/command.ts';
-import { ifThere } from '../../../src/files.ts';
+import { run } from '../../../src/lib/command.ts';
+import { ifThere } from '../../../src/lib/files.ts';
 import { installRestic } from '../../support/restic.ts';
 
 export const { signal } = new AbortController();

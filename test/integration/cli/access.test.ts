@@ -9,7 +9,7 @@ import { guard } from '../../../src/handlers/access/guard.ts';
 import { addToken, removeToken, tokens } from '../../../src/handlers/access/tokens.ts';
 import { removeUser, setUser, users, whoAmI } from '../../../src/handlers/access/users.ts';
 import { apps } from '../../../src/handlers/status/apps.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { type NodeAccess, startAccess } from '../../../src/peer/access.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { Served } from '../../../src/rpc/server.ts';

@@ -1,9 +1,9 @@
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { at, certificates, covey, main, messages, start, useCertificates } from './runs.ts';
 
 useCertificates();

@@ -5,10 +5,10 @@ import { createServer } from 'node:http';
 import { createSecureServer } from 'node:http2';
 import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
-import { CoveyError } from '../../../src/errors.ts';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { certificates, plan, start } from './runs.ts';
 
 export const shop = (more: App = {}): App => ({

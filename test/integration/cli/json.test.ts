@@ -2,8 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
 import { commandNames } from '../../../src/cli/verbs.ts';
-import { programCommit } from '../../../src/commit.ts';
-import { version } from '../../../src/version.ts';
+import { programCommit } from '../../../src/lib/commit.ts';
+import { version } from '../../../src/lib/version.ts';
 import { at, certificates, covey, messages, start, useCertificates } from './runs.ts';
 import { asking, done, expectErrorAsJson } from './verbs.ts';
 

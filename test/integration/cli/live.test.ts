@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { at, certificates, main, messages, plan, shop, start, useCertificates } from './runs.ts';
 
 useCertificates();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
 import type { MigrateRequest__Output as MigrateRequest } from '../../../src/generated/covey/v1/MigrateRequest.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { at, covey, plan, start, useCertificates } from './runs.ts';
 
 useCertificates();

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import type { PushInput__Output as PushInput } from '../../../src/generated/covey/v1/PushInput.ts';
 import type { PushThere } from '../../../src/generated/covey/v1/PushThere.ts';
+import { run } from '../../../src/lib/command.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { at, certificates, main, start, useCertificates } from './runs.ts';
 
 useCertificates();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { at, covey, start, useCertificates } from './runs.ts';
 
 useCertificates();

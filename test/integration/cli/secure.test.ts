@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { authorityDir, makeAuthority } from '../../../src/cli/cluster/authority.ts';
 import { secure } from '../../../src/cli/cluster/secure.ts';
 import { saveCluster } from '../../../src/cli/clusters.ts';
-import { asCoveyError } from '../../../src/errors.ts';
+import { asCoveyError } from '../../../src/lib/errors.ts';
 
 /**
  * In the place of SSH: a folder for each machine, whose files say what it is, and are changed by

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Handlers } from '../../../src/rpc/handler.ts';
 import { at, covey, start, useCertificates } from './runs.ts';
 import { appParameters } from './short-name-cases.ts';

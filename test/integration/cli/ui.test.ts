@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Handlers } from '../../../src/rpc/handler.ts';
 import { at, covey, messages, plan, start, useCertificates } from './runs.ts';
 

@@ -10,7 +10,7 @@ import { createLocks } from '../../../src/consul/lock.ts';
 import { createMembers } from '../../../src/consul/members.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
 import { writeBack } from '../../../src/handlers/records/disputes.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { openFences } from '../../../src/plan/fences.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createKv, type KvEntry } from '../../../src/consul/kv.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { startConsul, until } from '../../support/consul.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 

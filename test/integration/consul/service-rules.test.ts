@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createRegistration, fromServiceJson, ownedBy } from '../../../src/consul/registration.ts';
 import { assertServiceJson } from '../../../src/consul/service-rules.ts';
-import { asCoveyError } from '../../../src/errors.ts';
+import { asCoveyError } from '../../../src/lib/errors.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 
 let consul: TestConsul;

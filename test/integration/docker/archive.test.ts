@@ -2,9 +2,9 @@ import { lstat, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { pack, unpack } from '../../../src/docker/archive.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { run } from '../../../src/lib/command.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 let folder: string;
 let into: string;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { dropOwnLines } from '../../../src/docker/compose/release-files.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { buildResult } from '../../../src/plan/actions/images.ts';
 import { createActions } from '../../../src/plan/actions/table.ts';

@@ -3,9 +3,9 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { CoveyError } from '../../../src/errors.ts';
+import { run } from '../../../src/lib/command.ts';
+import type { CoveyError } from '../../../src/lib/errors.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { engine, label, project, start, useProject } from './one-project.ts';
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import { relayToDocker } from './relay.ts';
 

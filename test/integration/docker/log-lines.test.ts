@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import type { LogLine, LogOptions } from '../../../src/docker/log-lines.ts';
+import { run } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { engine, start, useProject } from './one-project.ts';
 import { relayToDocker } from './relay.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import { keptName } from '../../../src/docker/images/image-name.ts';
+import { run } from '../../../src/lib/command.ts';
 import { bringUp } from '../../../src/plan/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, service, useCompose, write } from './one-compose.ts';

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { run } from '../../../src/command.ts';
 import { pack, unpack } from '../../../src/docker/archive.ts';
 import { isSealed, writeSealed } from '../../../src/docker/compose/release-files.ts';
 import { placeDeployment } from '../../../src/docker/folder.ts';
-import { writeIfChanged } from '../../../src/files.ts';
+import { run } from '../../../src/lib/command.ts';
+import { writeIfChanged } from '../../../src/lib/files.ts';
 import { commit, folder, git, repo, useRepo } from './git/git-repo.ts';
 
 useRepo();

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { createRegistry } from '../../../src/docker/images/registry.ts';
 import { parseDigestReference } from '../../../src/docker/images/registry-head.ts';
+import { run } from '../../../src/lib/command.ts';
 import { listen, signal } from '../backups/stores.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;

@@ -15,10 +15,10 @@ import {
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { writeSealed } from '../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../src/docker/compose/sealed.ts';
 import { removeFolders } from '../../../src/docker/git/put-away.ts';
+import { run } from '../../../src/lib/command.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { fetch } from '../../../src/plan/actions/fetch.ts';
 import { remarksOf } from '../../../src/plan/actions/given-up.ts';

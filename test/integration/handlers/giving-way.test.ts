@@ -8,7 +8,7 @@ import { createLocks } from '../../../src/consul/lock.ts';
 import { followRelease, standBy } from '../../../src/handlers/apps/follow-release.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { operate } from '../../../src/handlers/operations/operation.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { openFences } from '../../../src/plan/fences.ts';
 import type { Action, ActionKind } from '../../../src/plan/steps.ts';
 import { createTurns } from '../../../src/plan/turns.ts';

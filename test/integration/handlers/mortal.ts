@@ -1,5 +1,5 @@
 import type { Kv } from '../../../src/consul/kv.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 /**
  * What a coordinator lives with that dies, once, at the point `dies`: from then on it commits

@@ -8,7 +8,7 @@ import { takeLease } from '../../../src/handlers/operations/coordinate.ts';
 import { createKeeper, type Keeper, openLeaseFile } from '../../../src/lease/keeper.ts';
 import { bootId, sinceBoot } from '../../../src/lease/time.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 const KEY = 'covey/lease/node1';

@@ -3,8 +3,8 @@ import { parser } from '@prometheus-io/lezer-promql';
 import { load } from 'js-yaml';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
-import { parseInterval } from '../../../src/durations.ts';
 import { OPERATION_KINDS } from '../../../src/handlers/operations/log.ts';
+import { parseInterval } from '../../../src/lib/durations.ts';
 import { cleanup, start } from './servers.ts';
 
 const read = (name: string) =>

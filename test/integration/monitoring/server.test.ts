@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { readPeople, recognise } from '../../../src/access/recognise.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { connect } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';

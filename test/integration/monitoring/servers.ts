@@ -1,5 +1,5 @@
 import type { Config } from '../../../src/config/schema.ts';
-import type { Logger } from '../../../src/logger.ts';
+import type { Logger } from '../../../src/lib/logger.ts';
 import { createMetrics } from '../../../src/monitoring/metrics.ts';
 import type { Picture } from '../../../src/monitoring/node.ts';
 import { serveMonitoring } from '../../../src/monitoring/server.ts';

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, vi } from 'vitest';
 import { projectOf } from '../../../src/app/identity.ts';
-import { run } from '../../../src/command.ts';
 import type { Container } from '../../../src/docker/containers.ts';
 import { type Engine, makeEngine } from '../../../src/docker/engine.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import type { NodeDeps } from '../../../src/handlers/nodes/node.ts';
+import { run } from '../../../src/lib/command.ts';
 import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import { type Connection, connect } from '../../../src/rpc/connection.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Contents } from '../../../src/backups/contents.ts';
 import type { TryBackup } from '../../../src/backups/proofs.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import { loadBackup, saveBackup, tryBackup } from '../../../src/handlers/backups/here.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import type { Served } from '../../../src/rpc/server.ts';

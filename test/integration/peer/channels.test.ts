@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import { type Connection, connect } from '../../../src/rpc/connection.ts';
 import type { Handlers } from '../../../src/rpc/handler.ts';

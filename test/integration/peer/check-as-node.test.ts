@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { keyProblems } from '../../../src/app/definition/compose-keys.ts';
 import { checkedText, checkFolder } from '../../../src/cli/apps/check-folder.ts';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { FILES, SERVICES, TOP_LEVEL } from '../docker/compose/model-cases.ts';
 import { compose, dir, dockerConfig, project, service, useCompose, write } from '../docker/one-compose.ts';
 

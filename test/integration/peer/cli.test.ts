@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import { commandNames } from '../../../src/cli/verbs.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { version } from '../../../src/lib/version.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
-import { version } from '../../../src/version.ts';
 import { at, certificates, covey, messages, plan, shop, start, useCertificates } from '../cli/runs.ts';
 
 useCertificates();

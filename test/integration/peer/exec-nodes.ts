@@ -2,7 +2,7 @@ import type { ExecInput } from '../../../src/generated/covey/v1/ExecInput.ts';
 import type { ExecOutput__Output as ExecOutput } from '../../../src/generated/covey/v1/ExecOutput.ts';
 import type { ExecStart } from '../../../src/generated/covey/v1/ExecStart.ts';
 import { containerExec, exec } from '../../../src/handlers/containers/exec.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { app, createRecords, engineOf, members, startNodes } from './app-nodes.ts';
 

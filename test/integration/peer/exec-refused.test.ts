@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { run } from '../../../src/command.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import type { ExecInput } from '../../../src/generated/covey/v1/ExecInput.ts';
 import type { ExecStart } from '../../../src/generated/covey/v1/ExecStart.ts';
+import { run } from '../../../src/lib/command.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { app, silencing, startContainer, useNodes } from './app-nodes.ts';
 import { cluster, held, of, result, SLEEPER, sh, stdin, until } from './exec-nodes.ts';

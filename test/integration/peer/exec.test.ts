@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { app, startContainer, useNodes } from './app-nodes.ts';
 import { cluster, held, of, result, SLEEPER, sh, stdin, until } from './exec-nodes.ts';
 

@@ -8,7 +8,7 @@ import { formatRecord, recordSchema } from '../../../src/app/record.ts';
 import { readApp, type View } from '../../../src/cluster/view.ts';
 import { follow } from '../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createHooks } from '../../../src/peer/follow/hooks.ts';
 import { createNodePages } from '../../../src/peer/pages.ts';
 import { newKey } from '../../../src/secrets/cipher.ts';

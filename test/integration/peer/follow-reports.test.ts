@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseFollow } from '../../../src/app/follow.ts';
 import { recordSchema } from '../../../src/app/record.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createReports, type Report } from '../../../src/peer/follow/reports.ts';
 import { newKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { root } from '../../../lab/settings.ts';
-import { version } from '../../../src/version.ts';
+import { version } from '../../../src/lib/version.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { at, certificates, start } from '../cli/runs.ts';
 

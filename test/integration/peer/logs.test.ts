@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../../src/generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../../src/generated/covey/v1/LogsRequest.ts';
 import { containerLogs, logs } from '../../../src/handlers/containers/logs.ts';
+import { run } from '../../../src/lib/command.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { relayToDocker } from '../docker/relay.ts';
 import {

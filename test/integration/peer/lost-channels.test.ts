@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { constants, createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { type Connection, connect } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { silentPort } from './silent-port.ts';

@@ -2,14 +2,14 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { pack } from '../../../src/docker/archive.ts';
 import { deploymentsOf } from '../../../src/docker/folder.ts';
 import { makeGit } from '../../../src/docker/git/git.ts';
 import { putAwayOf } from '../../../src/docker/git/put-away.ts';
-import { faultsIn } from '../../../src/faults.ts';
 import { runStep, undoStep } from '../../../src/handlers/operations/steps.ts';
 import { type ReleaseDeps, release } from '../../../src/handlers/releases/release.ts';
+import { run } from '../../../src/lib/command.ts';
+import { faultsIn } from '../../../src/lib/faults.ts';
 import { createNodes } from '../../../src/peer/nodes.ts';
 import { startReleaseTransfers } from '../../../src/peer/releases/releases.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';

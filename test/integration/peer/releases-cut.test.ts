@@ -1,9 +1,9 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { pack } from '../../../src/docker/archive.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { run } from '../../../src/lib/command.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { cluster, FOLDER, fetch, folder, given, taken, useRelease } from './release-nodes.ts';
 
 useRelease();

@@ -1,11 +1,11 @@
 import { mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { pack } from '../../../src/docker/archive.ts';
 import { deploymentsOf } from '../../../src/docker/folder.ts';
 import { putAwayOf, removeFolders } from '../../../src/docker/git/put-away.ts';
 import { release } from '../../../src/handlers/releases/release.ts';
+import { run } from '../../../src/lib/command.ts';
 import { connect } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { openStream, releaseProtocol } from '../../../src/rpc/streams.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { CallContext } from '../../../src/rpc/handler.ts';
 import { clusterMethods, peerMethods } from '../../../src/rpc/proto.ts';
 import { alice, client, node2, start, useCertificates } from './server-clients.ts';

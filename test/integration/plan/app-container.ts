@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { get } from 'node:http';
 import { expect, vi } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 
 export const PORT = 8080;
 

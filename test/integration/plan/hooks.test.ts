@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import { runInService } from '../../../src/docker/run-in-service.ts';
+import { run } from '../../../src/lib/command.ts';
 import { stopContainers } from '../../../src/plan/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { aWarning } from '../../support/warnings.ts';

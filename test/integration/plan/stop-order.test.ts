@@ -3,9 +3,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 import { stopContainers } from '../../../src/plan/actions/containers.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 

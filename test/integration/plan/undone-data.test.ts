@@ -2,8 +2,8 @@ import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, writeSync } 
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
 import type { Container } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { remarksOf } from '../../../src/plan/actions/given-up.ts';
 import { createActions } from '../../../src/plan/actions/table.ts';

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { loadConfig } from '../../../src/config/load.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { caddySettings } from '../../../src/peer/proxies/settings.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';

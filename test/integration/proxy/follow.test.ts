@@ -7,7 +7,7 @@ import { followSources, lastKnownIn } from '../../../src/cluster/follow.ts';
 import { createServed } from '../../../src/cluster/served.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import { createMembers } from '../../../src/consul/members.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { holdId, holdSocket } from '../../../src/render/haproxy/hold.ts';
 import { type HoldNodes, holdNodes } from './hold-nodes.ts';
 

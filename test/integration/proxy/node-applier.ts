@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';

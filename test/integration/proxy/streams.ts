@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { createServer, type ServerResponse } from 'node:http';
 import { connect, createServer as createTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { listening, type Upstream } from './upstream.ts';
 
 /** Longest wait for what is to come over a connection, in milliseconds. */

@@ -7,7 +7,7 @@ import { run, until } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
 import { addressesOf, lookUp, serveNames } from '../../../src/proxy/haproxy/dns.ts';

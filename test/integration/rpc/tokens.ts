@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
 import { hashOf, isSecretOf, makeToken, readToken } from '../../../src/access/token.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { connect } from '../../../src/rpc/connection.ts';
 import type { Admission, Caller } from '../../../src/rpc/handler.ts';
 import { cleanup, node1, start } from '../peer/server-clients.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { problemText } from '../../../src/problem.ts';
+import { problemText } from '../../../src/lib/problem.ts';
 import { barriers, opened, useBrowser } from './browser.ts';
 
 useBrowser();

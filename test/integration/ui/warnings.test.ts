@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
-import { createWarning, warningFields } from '../../../src/warnings.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
 import { opened, useBrowser } from './browser.ts';
 
 useBrowser();

@@ -3,7 +3,7 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { type DriverSocket, serveDriver, volumeDriver } from '../../../src/volumes/driver.ts';
 import { openStore, type Store } from '../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';

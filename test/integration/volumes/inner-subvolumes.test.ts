@@ -1,7 +1,7 @@
 import { chmod, chown, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { isSubvolume, subvolumesIn } from '../../../src/volumes/btrfs.ts';
 import { isMadeOf, isUnchangedSince } from '../../../src/volumes/unchanged.ts';
 import { disk } from '../../support/one-disk.ts';

@@ -3,8 +3,8 @@ import { chown, mkdir, mkdtemp, readFile, rm, stat, statfs, writeFile } from 'no
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/command.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import { run } from '../../../src/lib/command.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { clear } from '../../../src/plan/actions/clear.ts';
 import { store, useStore } from '../../support/one-store.ts';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
 import { duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { openStream, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { createSubvolume, showSubvolume } from '../../../src/volumes/btrfs.ts';
 import { startSend } from '../../../src/volumes/transfer/child.ts';

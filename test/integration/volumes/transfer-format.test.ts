@@ -3,7 +3,7 @@ import path from 'node:path';
 import { duplexPair, PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
 import { createPace } from '../../../src/volumes/transfer/pace.ts';
 import { digest, hand, MB, pair, proxy, times, useStores } from './transfer-nodes.ts';

@@ -2,7 +2,7 @@ import { chmod, chown, link, mkdir, symlink, truncate, writeFile } from 'node:fs
 import path from 'node:path';
 import { duplexPair, Writable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
 import { digest, hand, MB, type Node, names, pair, proxy, times, useStores } from './transfer-nodes.ts';

@@ -1,7 +1,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { isUnchangedSince } from '../../../src/volumes/unchanged.ts';
 import { digest, fill, hand, MB, type Node, pair, startNode, useStores } from './transfer-nodes.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { duplexPair, Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { send } from '../../../src/plan/actions/send.ts';
 import { snapshotSubvolume } from '../../../src/volumes/btrfs.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { classifyFailure, resticError } from '../../../src/backups/restic-errors.ts';
-import { outputLines, singleLine } from '../../../src/output-block.ts';
+import { outputLines, singleLine } from '../../../src/lib/output-block.ts';
 
 const PACK = 'ab'.repeat(32);
 const CAUSE = `pack ${PACK}: does not exist`;

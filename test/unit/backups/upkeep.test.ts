@@ -2,9 +2,9 @@ import { expect, it, vi } from 'vitest';
 import type { KnownBackups, LastBackups } from '../../../src/backups/last.ts';
 import { createUpkeep, upkeepDue } from '../../../src/backups/upkeep.ts';
 import type { UpkeepTask } from '../../../src/backups/upkeep-state.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createWatched } from '../../../src/lib/watched.ts';
 import { backupUpkeep } from '../../../src/peer/schedule/backups.ts';
-import { createWatched } from '../../../src/watched.ts';
 import { startSchedule } from '../../support/schedule.ts';
 
 const HOUR_MS = 3_600_000;

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { addGlobalOptions } from '../../../src/cli/global-options.ts';
 import { doctor } from '../../../src/cli/nodes/doctor.ts';
 import { render } from '../../../src/cli/status/render.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Target } from '../../../src/rpc/dial.ts';
 
 /** A node whose own peer is down, beside node2, with which all is well. */

@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { follow } from '../../../src/cli/operate.ts';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Problem } from '../../../src/problem.ts';
-import { createWarning, warningFields, warningProgress } from '../../../src/warnings.ts';
+import type { Problem } from '../../../src/lib/problem.ts';
+import { createWarning, warningFields, warningProgress } from '../../../src/lib/warnings.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

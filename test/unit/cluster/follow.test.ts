@@ -6,7 +6,7 @@ import { followSources, lastKnownIn } from '../../../src/cluster/follow.ts';
 import type { Sources } from '../../../src/cluster/view.ts';
 import type { Kv, KvEntry } from '../../../src/consul/kv.ts';
 import type { Member, Members } from '../../../src/consul/members.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createFeed } from '../../support/feed.ts';
 
 const logger = createLogger({ level: 'silent' });

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { formatKnown } from '../../../src/app/known.ts';
 import { createGate, withKnown } from '../../../src/cluster/gate.ts';
 import type { Sources } from '../../../src/cluster/view.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { plainKv } from '../../support/plain-kv.ts';
 
 const logger = createLogger({ level: 'silent' });

@@ -3,7 +3,7 @@ import { isForgotten, keptIn, maintainedOf } from '../../../src/app/maintained.t
 import { createGate, withKnown } from '../../../src/cluster/gate.ts';
 import type { Sources } from '../../../src/cluster/view.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { plainKv } from '../../support/plain-kv.ts';
 
 const logger = createLogger({ level: 'silent' });

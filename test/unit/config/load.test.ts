@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type ConfigSources, loadConfig } from '../../../src/config/load.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 const interfaces = {
   lo: [{ address: '127.0.0.1', internal: true, family: 'IPv4' }],

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { blockingQuery } from '../../../src/consul/blocking.ts';
 import { type ConsulClient, createConsulClient } from '../../../src/consul/client.ts';
-import type { CoveyError } from '../../../src/errors.ts';
+import type { CoveyError } from '../../../src/lib/errors.ts';
 
 let server: Server | undefined;
 let client: ConsulClient | undefined;

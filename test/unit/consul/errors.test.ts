@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { nextIndex } from '../../../src/consul/blocking.ts';
 import { translate } from '../../../src/consul/client.ts';
 import { describeHolder } from '../../../src/consul/lock-holder.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** What the client library throws for an answer. */
 const answered = (statusCode: number, body: unknown) =>

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkTitles, fromServiceJson, ownedBy } from '../../../src/consul/registration.ts';
 import { assertServiceJson } from '../../../src/consul/service-rules.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 describe('a service.json', () => {
   it.each([

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
-import { feed, run } from '../../../src/command.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { feed, run } from '../../../src/lib/command.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** True until the process is gone (a zombie counts as gone). */
 async function lives(pid: number): Promise<boolean> {

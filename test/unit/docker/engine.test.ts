@@ -9,7 +9,7 @@ import { readContainer } from '../../../src/docker/containers.ts';
 import { callDocker, dockerError } from '../../../src/docker/docker-call.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import { splitImageName } from '../../../src/docker/images/image-name.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 let folder: string;
 beforeEach(async () => {

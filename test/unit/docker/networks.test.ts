@@ -2,7 +2,7 @@ import type Docker from 'dockerode';
 import { expect, it } from 'vitest';
 import type { Call } from '../../../src/docker/docker-call.ts';
 import { networkCalls } from '../../../src/docker/networks.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 const call: Call = (_what, _options, work) => work(new AbortController().signal);
 

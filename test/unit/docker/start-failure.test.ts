@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
 import { withFailedContainerLogs } from '../../../src/docker/start-failure.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 const engine = {
   containers: async () => [

@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
 import { exitCodes } from '../../../src/cli/exit.ts';
-import { ERROR_REASONS, type ErrorCode } from '../../../src/errors.ts';
+import { ERROR_REASONS, type ErrorCode } from '../../../src/lib/errors.ts';
 import { statuses } from '../../../src/rpc/status.ts';
 
 const page = readFileSync(`${root}docs/reference/errors.md`, 'utf8');

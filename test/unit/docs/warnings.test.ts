@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { WARNING_REASONS } from '../../../src/warnings.ts';
+import { WARNING_REASONS } from '../../../src/lib/warnings.ts';
 
 const catalog = Object.entries(WARNING_REASONS).flatMap(([kind, reasons]) =>
   reasons.map((reason) => [kind, reason]),

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Check, error, examine, ok, together, warning } from '../../../src/doctor/check.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 const never = new AbortController().signal;
 const check = (name: string, look: Check['look']): Check => ({ name, hint: `mend ${name}`, look });

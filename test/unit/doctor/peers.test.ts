@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { judgeClock, judgePeers, type PeerSource, peerChecks } from '../../../src/doctor/peers.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 const signal = new AbortController().signal;
 

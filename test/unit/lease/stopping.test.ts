@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import { createEnforcer } from '../../../src/lease/keeper.ts';
 import { stoppingBy } from '../../../src/lease/stopping.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** Stops apps of which these containers are there, by project. */
 function engine(states: Record<string, Record<string, Container['state']>>, failing: string[] = []) {

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../../src/app/keys.ts';
 import type { Kv } from '../../../src/consul/kv.ts';
-import { asCoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { asCoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { startAccess } from '../../../src/peer/access.ts';
 
 let state: string;

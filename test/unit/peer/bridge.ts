@@ -1,9 +1,9 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import type { ClaimRecord, Claims } from '../../../src/consul/claims.ts';
 import type { ConsulEvent, Events } from '../../../src/consul/events.ts';
-import { CoveyError } from '../../../src/errors.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { type BridgeDeps, bridgeEvents } from '../../../src/peer/events.ts';
 import type { Handlers } from '../../../src/rpc/handler.ts';
 import { createFeed } from '../../support/feed.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { deploy, event, setUp } from './bridge.ts';
 
 describe('events of one app', () => {

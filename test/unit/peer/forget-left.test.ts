@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Member } from '../../../src/consul/members.ts';
-import { CoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { forgetLeft } from '../../../src/peer/membership.ts';
 
 const MINUTE = 60_000;

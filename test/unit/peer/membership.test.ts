@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { createMembership } from '../../../src/peer/membership.ts';
 
 const signal = new AbortController().signal;

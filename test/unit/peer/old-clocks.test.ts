@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Members } from '../../../src/consul/members.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
+import { createWatched } from '../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../src/peer/gossip/gossip.ts';
 import type { Channels } from '../../../src/rpc/channels.ts';
 import { clockDoubt } from '../../../src/volumes/purge.ts';
-import { createWatched } from '../../../src/watched.ts';
 
 /**
  * The gossip of node1 with a node2 that answers with this time; 0: as a peer of the version before,

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
 import type { Registration } from '../../../src/consul/registration.ts';
-import { CoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { tendRegistrations } from '../../../src/peer/registrations.ts';
 import { onFirst } from '../../support/records.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatDeployDate } from '../../../src/app/record.ts';
-import { CoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import type { Validity } from '../../../src/peer/certificates/served.ts';
 import { createSiteMonitor } from '../../../src/peer/certificates/site-monitor.ts';
 import { memoryOf } from '../../support/memory.ts';

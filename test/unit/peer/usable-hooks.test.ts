@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { usableHooks } from '../../../src/peer/webhooks/webhooks.ts';
 
 it('a webhook whose file is not there harms no other, and its URL is not told', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { createActions } from '../../../src/plan/actions/table.ts';
 import { actionOf, type Case, ids, plan } from './cases.ts';

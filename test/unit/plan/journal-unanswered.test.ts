@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { journalOf, newEntry, readJournal } from '../../../src/plan/journal.ts';
 import type { Step } from '../../../src/plan/steps.ts';
 import { plainKv } from '../../support/plain-kv.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { stayingWarnings } from '../../../src/app/outside.ts';
+import { warningFields } from '../../../src/lib/warnings.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
-import { warningFields } from '../../../src/warnings.ts';
 import { aWarning } from '../../support/warnings.ts';
 import { actionOf, full, identity, input, plan } from './cases.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../src/plan/actions/action.ts';
 import { untilQuiet } from '../../../src/plan/actions/drain.ts';
 import type { Requests } from '../../../src/proxy/caddy/requests.ts';

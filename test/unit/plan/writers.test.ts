@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { Problem } from '../../../src/lib/problem.ts';
 import { planDeploy } from '../../../src/plan/planner.ts';
-import type { Problem } from '../../../src/problem.ts';
 import { aWarning, withReason } from '../../support/warnings.ts';
 import { full, input } from './cases.ts';
 

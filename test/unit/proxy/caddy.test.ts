@@ -4,7 +4,7 @@ import { createServer as createSocket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { CoveyError } from '../../../src/errors.ts';
+import type { CoveyError } from '../../../src/lib/errors.ts';
 import { createCaddy } from '../../../src/proxy/caddy/caddy.ts';
 
 const forever = new AbortController().signal;

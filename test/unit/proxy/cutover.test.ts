@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { wholeOf } from '../../../src/proxy/caddy/adapter.ts';
 import type { GoodParts } from '../../../src/proxy/good-parts.ts';

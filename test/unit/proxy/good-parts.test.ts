@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createLogger } from '../../../src/logger.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
 import type { HaproxyPart } from '../../../src/proxy/swarm.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';

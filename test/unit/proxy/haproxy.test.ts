@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { createHaproxy } from '../../../src/proxy/haproxy/haproxy.ts';
 import { commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
 import { createPace } from '../../../src/proxy/pace.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { wholeOf } from '../../../src/proxy/caddy/adapter.ts';
 import type { GoodParts } from '../../../src/proxy/good-parts.ts';

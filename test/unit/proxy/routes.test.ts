@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LastKnown } from '../../../src/cluster/follow.ts';
 import { createServed, type Quarantined } from '../../../src/cluster/served.ts';
 import type { Sources, View } from '../../../src/cluster/view.ts';
-import { CoveyError } from '../../../src/errors.ts';
-import { createLogger } from '../../../src/logger.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 

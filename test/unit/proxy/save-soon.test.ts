@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { saveSoon } from '../../../src/proxy/save-soon.ts';
 
 const times = { delay: 5, interval: 20, retry: 200 };

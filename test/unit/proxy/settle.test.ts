@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { type Part, settle, type Taker } from '../../../src/proxy/settle.ts';
 
 const equal = (a: string, b: string) => a === b;

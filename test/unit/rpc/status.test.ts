@@ -1,7 +1,7 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CoveyError, type ErrorCode } from '../../../src/errors.ts';
+import { CoveyError, type ErrorCode } from '../../../src/lib/errors.ts';
 import { fromServiceError, toStatus } from '../../../src/rpc/status.ts';
 
 const table: [ErrorCode, status][] = [

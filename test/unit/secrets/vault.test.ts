@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { newKey, type Place, type SecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault, type Keys, MOST_BYTES } from '../../../src/secrets/vault.ts';
 import { plainKv } from '../../support/plain-kv.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { type Calls, drain, drainSteps } from '../../../src/ui/drain.ts';
 
 const { signal } = new AbortController();

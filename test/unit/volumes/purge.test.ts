@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { parseRetention } from '../../../src/durations.ts';
+import { parseRetention } from '../../../src/lib/durations.ts';
 import { createPurger, openPurgeTimes } from '../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import type { Snapshot } from '../../../src/volumes/store.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { parseRetention } from '../../../src/durations.ts';
+import { parseRetention } from '../../../src/lib/durations.ts';
 import { type Candidate, surplus } from '../../../src/volumes/retention.ts';
 import { formatSnapshotName, newestOf, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { run } from '../../../src/command.ts';
+import { run } from '../../../src/lib/command.ts';
 import { createRoute, failure } from '../../../src/volumes/transfer/crossing.ts';
 
 const MB = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../src/errors.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
 import { errorMessage, readError, readMessage } from '../../../src/volumes/transfer/messages.ts';
 
 const identity = '80fb6e91-d843-f745-b281-293f2b788606';

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { z } from 'zod';
-import { asCoveyError, CoveyError } from '../../../errors.ts';
-import { mountPoints } from '../../../files.ts';
+import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
+import { mountPoints } from '../../../lib/files.ts';
 import { originsOf } from '../../../volumes/unchanged.ts';
 import { assertCopyable } from '../../../volumes/whole.ts';
 import type { ActionDeps } from '../action.ts';

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { run } from '../../../../src/command.ts';
 import { runScript } from '../../../../src/docker/compose/script-outside.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, service, useCompose, write } from '../one-compose.ts';
 

@@ -7,11 +7,11 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
 import { networkOf } from '../../../../src/access/people.ts';
-import { run } from '../../../../src/command.ts';
 import { makeCompose } from '../../../../src/docker/compose/compose.ts';
 import { COPY, copyOf } from '../../../../src/docker/compose/copy.ts';
 import { markTrial } from '../../../../src/docker/compose/trial.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 
 useCompose();

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { run } from '../../../../src/command.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 import { FILES, SERVICES, TOP_LEVEL } from './model-cases.ts';

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { run } from '../../../../src/command.ts';
 import { dropOwnLines } from '../../../../src/docker/compose/release-files.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
 import { keptName } from '../../../../src/docker/images/image-name.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 

@@ -1,13 +1,13 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Release } from '../../../../src/app/release.ts';
-import { NODE_ARCHITECTURE } from '../../../../src/architecture.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import { exists } from '../../../../src/docker/folder.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { StepEvent } from '../../../../src/generated/covey/v1/StepEvent.ts';
 import { runStep, undoStep } from '../../../../src/handlers/operations/steps.ts';
+import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { createActions, type NodeActions } from '../../../../src/plan/actions/table.ts';
 import { openFences } from '../../../../src/plan/fences.ts';

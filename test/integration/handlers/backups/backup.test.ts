@@ -1,7 +1,7 @@
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { knownBackups } from '../../../../src/backups/last.ts';
-import { run } from '../../../../src/command.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { disk, useDisk } from '../../../support/one-disk.ts';
 import { APP, backupCluster, MEMORY, VOLUME } from './backup-cluster.ts';
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { COPY } from '../../../../src/docker/compose/copy.ts';
 import { readSealed } from '../../../../src/docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { createProofs } from '../../../../src/peer/proofs/proofs.ts';
 import { createSecretFiles } from '../../../../src/peer/secrets/files.ts';
 import { listen } from '../../backups/stores.ts';

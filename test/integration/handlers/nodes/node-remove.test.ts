@@ -3,7 +3,7 @@ import { createKv } from '../../../../src/consul/kv.ts';
 import { createMembers, type Member } from '../../../../src/consul/members.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { createNodes } from '../../../../src/peer/nodes.ts';
 import { createChannels } from '../../../../src/rpc/channels.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';

@@ -1,9 +1,9 @@
 import { afterEach, expect, it } from 'vitest';
 import { JOURNAL_PREFIX, lockKey } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { recoverAbandoned } from '../../../../src/handlers/operations/recover.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { newEntry } from '../../../../src/plan/journal.ts';
 import { until } from '../../../support/consul.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';

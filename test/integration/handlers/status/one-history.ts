@@ -7,7 +7,7 @@ import {
   OPERATIONS_PREFIX,
 } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 
 export const APP = 'foo_master.12345';

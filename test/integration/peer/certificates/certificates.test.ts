@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { certificates, internalRoot } from '../../../../src/handlers/nodes/certificates.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { createCertificateTaker, createGivers } from '../../../../src/peer/certificates/givers.ts';
 import type { SiteCertificate } from '../../../../src/proxy/certificates/names.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';

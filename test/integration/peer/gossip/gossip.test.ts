@@ -1,11 +1,11 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { Member, Members } from '../../../../src/consul/members.ts';
 import { gossip as gossipHandler } from '../../../../src/handlers/nodes/node.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip, type NodeGossip } from '../../../../src/peer/gossip/gossip.ts';
 import { createChannels } from '../../../../src/rpc/channels.ts';
 import { peerMethods } from '../../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../support.ts';
 
 const NAMES = ['node1', 'node2', 'node3'];

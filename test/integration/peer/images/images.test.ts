@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { cleanup, cutAfter, type ImageNode, operator, transfersOf, useNodes } from './image-nodes.ts';
 
 const nodes = useNodes({ one: 'graph', two: 'graph', three: 'containerd' });

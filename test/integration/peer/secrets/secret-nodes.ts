@@ -6,11 +6,11 @@ import type { View } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import { secretKey } from '../../../../src/handlers/secrets/key.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { createSecrets, type Secrets } from '../../../../src/peer/secrets/secrets.ts';
 import { createChannels } from '../../../../src/rpc/channels.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 import { createCertificates, createCleanup, startServer } from '../support.ts';
 

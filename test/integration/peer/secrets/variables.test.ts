@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { run } from '../../../../src/command.ts';
 import { makeCompose } from '../../../../src/docker/compose/compose.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { cleanup, said, startNode, useNodes } from './secret-nodes.ts';
 

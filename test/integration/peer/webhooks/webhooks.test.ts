@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { loadConfig } from '../../../../src/config/load.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { signature } from '../../../../src/peer/webhooks/formats.ts';
 import { PATIENCE, type Patience } from '../../../../src/peer/webhooks/queue.ts';
 import { createWebhooks, readHooks } from '../../../../src/peer/webhooks/webhooks.ts';

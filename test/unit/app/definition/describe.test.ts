@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { describeRelease, type Source } from '../../../../src/app/definition/describe.ts';
-import type { CoveyError } from '../../../../src/errors.ts';
+import type { CoveyError } from '../../../../src/lib/errors.ts';
 
 const DRIVER = 'anybox/buttervolume:latest';
 const networks = { cluster_default: { name: 'cluster_default', external: true } };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { withShortNames } from '../../../../src/cli/names/display.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Connection } from '../../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 

@@ -4,7 +4,7 @@ import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/
 import { bindUser } from '../../../../src/handlers/access/bindings.ts';
 import { createSessions } from '../../../../src/handlers/access/sessions.ts';
 import { removeUser, setUser } from '../../../../src/handlers/access/users.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { authority } from '../../../support/people.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { CoveyError } from '../../../../src/errors.ts';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
 import type { TenantDisk } from '../../../../src/generated/covey/v1/TenantDisk.ts';
 import { addToken, removeToken, tokens } from '../../../../src/handlers/access/tokens.ts';
 import { removeUser, setUser, users, whoAmI } from '../../../../src/handlers/access/users.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import type { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { authority } from '../../../support/people.ts';

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { createSight } from '../../../../src/access/sight.ts';
 import { redactForTenant } from '../../../../src/handlers/access/seen.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
-import { problemText, statusTexts } from '../../../../src/problem.ts';
-import { createWarning } from '../../../../src/warnings.ts';
+import { problemText, statusTexts } from '../../../../src/lib/problem.ts';
+import { createWarning } from '../../../../src/lib/warnings.ts';
 import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
 
 const [bank] = foreign;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
 
 const [bank, blog] = foreign;

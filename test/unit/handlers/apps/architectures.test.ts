@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { checkArchitectures } from '../../../../src/handlers/apps/architectures.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { warningTexts } from '../../../support/warnings.ts';
 
 /** `older` runs a version that reports no architecture. */

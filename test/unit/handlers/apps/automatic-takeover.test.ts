@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { takeOverByItself } from '../../../../src/handlers/apps/deploy.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { OperationEvent } from '../../../../src/handlers/operations/log.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
 const record = (more: object) => ({

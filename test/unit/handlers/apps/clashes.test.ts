@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { refuseClashes } from '../../../../src/handlers/apps/clashes.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const app = (name: string, more: Partial<AppRecord> = {}) => ({
   name,

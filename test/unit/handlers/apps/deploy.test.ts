@@ -8,7 +8,7 @@ import { deploy } from '../../../../src/handlers/apps/deploy.ts';
 import { rollback } from '../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { joinObservers } from '../../../../src/handlers/operations/log.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Action } from '../../../../src/plan/steps.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { apps } from '../../../../src/handlers/status/apps.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { newKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { lookAtFurther } from '../../../../src/handlers/apps/look.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const record = (master: string, nodes: string[]) =>
   parseRecord(

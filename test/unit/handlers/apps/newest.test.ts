@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
 import { isNewest } from '../../../../src/handlers/apps/newest.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { Operation } from '../../../../src/handlers/operations/operation.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const { signal } = new AbortController();
 const record = { repo_url: 'https://git.example.com/shop', branch: 'master', master: 'n1', deploy_id: 'd1' };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../src/app/releases.ts';
-import { CoveyError, type ErrorCode } from '../../../../src/errors.ts';
 import { askedInOrder, type Obtain, obtain, ranBefore } from '../../../../src/handlers/apps/obtain.ts';
+import { CoveyError, type ErrorCode } from '../../../../src/lib/errors.ts';
 
 const COMMIT = '0123456789012345678901234567890123456789';
 const fetch: Obtain['fetch'] = {

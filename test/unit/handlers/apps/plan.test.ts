@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { PlanRequest__Output } from '../../../../src/generated/covey/v1/PlanRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { plan } from '../../../../src/handlers/apps/plan.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createWarning, warningProgress } from '../../../../src/lib/warnings.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { createWarning, warningProgress } from '../../../../src/warnings.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,

@@ -7,7 +7,7 @@ import type { PushInput__Output as PushInput } from '../../../../src/generated/c
 import type { PushStart__Output as PushStart } from '../../../../src/generated/covey/v1/PushStart.ts';
 import { push } from '../../../../src/handlers/apps/push.ts';
 import type { Deps, PushedHere } from '../../../../src/handlers/deps.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 

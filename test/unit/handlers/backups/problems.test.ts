@@ -3,7 +3,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import type { LastBackups } from '../../../../src/backups/last.ts';
 import type { Proofs } from '../../../../src/backups/proofs.ts';
 import { backupProblems, proofProblems } from '../../../../src/handlers/backups/problems.ts';
-import type { Problem } from '../../../../src/problem.ts';
+import type { Problem } from '../../../../src/lib/problem.ts';
 
 const DAY = 86_400_000;
 const NOW = Date.parse('2026-03-10T00:00:00Z');

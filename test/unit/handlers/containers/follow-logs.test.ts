@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { LogLine, LogOptions } from '../../../../src/docker/log-lines.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { type FollowDeps, followLogs } from '../../../../src/handlers/containers/follow-logs.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createFeed } from '../../../support/feed.ts';
 
 const app = 'shop_master.ddb14';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import type { Examined } from '../../../../src/doctor/check.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { doctor, doctorHere } from '../../../../src/handlers/nodes/doctor.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
 const fine: Examined = { check: 'store', state: 'ok', found: 'fine', hint: '' };

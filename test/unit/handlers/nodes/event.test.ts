@@ -3,7 +3,7 @@ import type { ClaimRecord } from '../../../../src/consul/claims.ts';
 import type { FiredEvent } from '../../../../src/generated/covey/v1/FiredEvent.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { event, events } from '../../../../src/handlers/nodes/event.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { createFeed } from '../../../support/feed.ts';
 
 const payload = '{"repo": "https://h/foo", "branch": "m"}';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../../../src/consul/members.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
 const caller = { name: 'alice', role: 'operator' } as const;

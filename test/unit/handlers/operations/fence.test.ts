@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
 import { takeLease } from '../../../../src/handlers/operations/coordinate.ts';
 import { type Lease, parseLease } from '../../../../src/lease/value.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../../support/virtual-consul.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 

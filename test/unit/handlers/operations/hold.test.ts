@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { newHold } from '../../../../src/handlers/operations/hold.ts';
-import type { Problem } from '../../../../src/problem.ts';
+import type { Problem } from '../../../../src/lib/problem.ts';
 
 const KEY = 'covey/hold/shop';
 const { signal } = new AbortController();

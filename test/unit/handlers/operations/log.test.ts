@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import type { OperationDraft } from '../../../../src/app/history.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { joinObservers, type OperationEvent, openLog } from '../../../../src/handlers/operations/log.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 
 const request = { app: 'shop', kind: 'deploy', requestId: 'r1', by: 'alice' } as const;
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { emitPlan, emitStep, streamed } from '../../../../src/handlers/operations/progress.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createWarning } from '../../../../src/lib/warnings.ts';
 import type { Plan, Step } from '../../../../src/plan/steps.ts';
-import { createWarning } from '../../../../src/warnings.ts';
 
 const collect = async <T>(source: AsyncIterable<T>): Promise<{ got: T[]; failed?: unknown }> => {
   const got: T[] = [];

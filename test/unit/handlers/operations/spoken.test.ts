@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { createSpoken, steps } from '../../../../src/handlers/operations/spoken.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
 const APP = 'shop_main.11111';

@@ -4,7 +4,6 @@ import { formatReleases, parseReleases } from '../../../../src/app/releases.ts';
 import { createGate, withKnown } from '../../../../src/cluster/gate.ts';
 import { viewOf } from '../../../../src/cluster/view.ts';
 import type { Lock } from '../../../../src/consul/lock.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { recover } from '../../../../src/handlers/operations/recover.ts';
 import {
@@ -13,7 +12,8 @@ import {
   settleRecords,
   writeBack,
 } from '../../../../src/handlers/records/disputes.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { newEntry } from '../../../../src/plan/journal.ts';
 import type { Performer } from '../../../../src/plan/runner.ts';
 import type { Action, Plan, Step } from '../../../../src/plan/steps.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { locateImages, releases } from '../../../../src/handlers/releases/releases.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' as const } };

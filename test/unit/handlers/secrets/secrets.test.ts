@@ -4,7 +4,7 @@ import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { Release } from '../../../../src/app/release.ts';
 import { withChangedSecrets } from '../../../../src/handlers/secrets/changed.ts';
 import { removeSecret, secrets, setSecret } from '../../../../src/handlers/secrets/secrets.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { newKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';

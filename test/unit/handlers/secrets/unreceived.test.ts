@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import { secretWarnings } from '../../../../src/handlers/secrets/unreceived.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Kept } from '../../../../src/secrets/kept.ts';
 import { aWarning } from '../../../support/warnings.ts';
 

@@ -6,11 +6,11 @@ import {
   RELEASES_PREFIX,
 } from '../../../../src/app/keys.ts';
 import { readApps } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { app } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { identities } from '../../../support/status.ts';
 

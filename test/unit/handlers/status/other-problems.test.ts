@@ -4,7 +4,7 @@ import { createSight } from '../../../../src/access/sight.ts';
 import { examine } from '../../../../src/doctor/check.ts';
 import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
 import { seenApp } from '../../../../src/handlers/access/seen.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { commands } from '../../../../src/peer/schedule/commands.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { plainKv } from '../../../support/plain-kv.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
-import type { Problem } from '../../../../src/problem.ts';
+import type { Problem } from '../../../../src/lib/problem.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
-import { joinSentences, withOutput } from '../../../../src/output-block.ts';
+import { joinSentences, withOutput } from '../../../../src/lib/output-block.ts';
 
 const messageFor = (error: string) =>
   statusProblem('replication-failed', { message: `Replication failed: ${error}` }).message;

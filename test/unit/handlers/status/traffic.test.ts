@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { TrafficReply__Output as Told } from '../../../../src/generated/covey/v1/TrafficReply.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { traffic, trafficHere } from '../../../../src/handlers/status/traffic.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { memoryOf } from '../../../support/memory.ts';
 
 const APP = 'shop_main.11111';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FilesRequest__Output as FilesRequest } from '../../../../src/generated/covey/v1/FilesRequest.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { files, filesHere } from '../../../../src/handlers/volumes/files.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { lookAt } from '../../../../src/volumes/look.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { retentionHere, retentionOfAll } from '../../../../src/handlers/volumes/retention.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Purger } from '../../../../src/volumes/purge.ts';
 
 const signal = new AbortController().signal;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Member } from '../../../../src/consul/members.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { lookAtCertificates } from '../../../../src/peer/certificates/renewal.ts';
 import { initCa, issue } from '../../../../src/rpc/ca.ts';
 import { openLiveTls } from '../../../../src/rpc/tls.ts';

@@ -4,11 +4,11 @@ import { identify } from '../../../../src/app/identity.ts';
 import type { MergeRequest } from '../../../../src/app/merge-requests.ts';
 import { type AppRecord, formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
-import { CoveyError, type ErrorCode, type ErrorReason } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError, type ErrorCode, type ErrorReason } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { type MergeRequestDeps, mergeRequests } from '../../../../src/peer/follow/merge-requests.ts';
 import type { Report } from '../../../../src/peer/follow/reports.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { updateByClock } from '../../../../src/peer/follow/update.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 

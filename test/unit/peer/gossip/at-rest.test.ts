@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Members } from '../../../../src/consul/members.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../../src/peer/gossip/gossip.ts';
 import type { Channels } from '../../../../src/rpc/channels.ts';
-import { createWatched } from '../../../../src/watched.ts';
 
 it('a node that has nothing new to tell does nothing until the next exchange', async () => {
   const watch: Members['watch'] = async function* (signal) {

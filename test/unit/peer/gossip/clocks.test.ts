@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { parseRetention } from '../../../../src/durations.ts';
+import { parseRetention } from '../../../../src/lib/durations.ts';
 import { createClocks } from '../../../../src/peer/gossip/clocks.ts';
 import { clockDoubt, createPurger } from '../../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';

@@ -3,10 +3,10 @@ import { readApp, type View } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { NodeState } from '../../../../src/gossip/node-state.ts';
 import { createSigns } from '../../../../src/lease/signs.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import type { Fact, Kind } from '../../../../src/observed/facts.ts';
 import type { Contact } from '../../../../src/peer/gossip/contacts.ts';
 import { createMemory } from '../../../../src/peer/gossip/memory.ts';
-import { createWatched } from '../../../../src/watched.ts';
 
 type Facts = { [K in Kind]?: Fact<K> };
 

@@ -8,7 +8,7 @@ import type { Container } from '../../../../src/docker/containers.ts';
 import { type AppFinding, combineAppFindings, error, ok, warning } from '../../../../src/doctor/check.ts';
 import { volumeProblems } from '../../../../src/handlers/volumes/problems.ts';
 import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
-import type { Logger } from '../../../../src/logger.ts';
+import type { Logger } from '../../../../src/lib/logger.ts';
 import { createTeller, toldBy } from '../../../../src/observed/told.ts';
 import { createObserving } from '../../../../src/peer/gossip/observing.ts';
 

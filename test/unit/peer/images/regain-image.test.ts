@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Members } from '../../../../src/consul/members.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { imageRegainer } from '../../../../src/peer/images/images.ts';
 
 const { signal } = new AbortController();

@@ -3,8 +3,8 @@ import { projectOf } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { LockHolder } from '../../../../src/consul/lock-holder.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { tendNames } from '../../../../src/peer/proxies/container-names.ts';
 
 const NAME = 'shop_master.ddb14';

@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { formatHold, type Hold, parseHold } from '../../../../src/app/hold.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { tendHolds } from '../../../../src/peer/proxies/holds.ts';
 
 const KEY = 'covey/hold/shop';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type Sources, viewOf } from '../../../../src/cluster/view.ts';
-import type { Logger } from '../../../../src/logger.ts';
+import type { Logger } from '../../../../src/lib/logger.ts';
 import { olderLines } from '../../../../src/peer/proxies/older-lines.ts';
 
 const app = (name: string, master: string, options: string[], caddyfile = '') => ({

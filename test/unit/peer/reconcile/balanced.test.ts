@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { View } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError, type ErrorCode } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError, type ErrorCode } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { looks } from './boot-node.ts';
 
 const view = (more: object = {}, rest: Partial<View> = {}): View => ({

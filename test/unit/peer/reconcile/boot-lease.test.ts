@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { newEntry } from '../../../../src/plan/journal.ts';
 import type { Plan } from '../../../../src/plan/steps.ts';

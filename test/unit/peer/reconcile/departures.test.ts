@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { View } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { container, looks } from './boot-node.ts';
 
 const view = (

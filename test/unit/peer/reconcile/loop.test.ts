@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
 import type { View } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { app, container, loopDeps, view } from './boot-node.ts';
 
 const release = { commit: 'c' };

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { app, container, loopDeps, view } from './boot-node.ts';
 
 it('the loop looks a minute after its last look, when what was let be for a minute is due', async () => {

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { NODE_ARCHITECTURE } from '../../../../src/architecture.ts';
 import type { View } from '../../../../src/cluster/view.ts';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../../src/docker/compose/sealed.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { createReleases } from '../../../../src/peer/reconcile/releases.ts';
 import { container, looks } from './boot-node.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { KnownBackups, LastBackups } from '../../../../src/backups/last.ts';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { backups, clusterBackups } from '../../../../src/peer/schedule/backups.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { copies } from '../../../../src/peer/schedule/copies.ts';
 import { purges } from '../../../../src/peer/schedule/purges.ts';
 import { replications } from '../../../../src/peer/schedule/replication.ts';

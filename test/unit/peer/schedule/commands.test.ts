@@ -6,7 +6,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import type { View } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { commands, type UpdateByClock } from '../../../../src/peer/schedule/commands.ts';
 import { createKeys } from '../../../support/plain-kv.ts';
 

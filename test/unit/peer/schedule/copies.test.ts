@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
 import { copies, copiesOf } from '../../../../src/peer/schedule/copies.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import type { KnownBackups } from '../../../../src/backups/last.ts';
 import type { Proofs } from '../../../../src/backups/proofs.ts';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { proofs } from '../../../../src/peer/schedule/proofs.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { View } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import type { Job, Kind } from '../../../../src/peer/schedule/schedule.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const view = (): View => ({ apps: [], maintenance: new Set(), members: [] });

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { type Follow, parseFollow } from '../../../../src/app/follow.ts';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
-import { createLogger } from '../../../../src/logger.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+import { createLogger } from '../../../../src/lib/logger.ts';
+import { sleep } from '../../../../src/lib/sleep.ts';
+import { createWatched } from '../../../../src/lib/watched.ts';
 import { type TrialDeps, trials } from '../../../../src/peer/schedule/trials.ts';
-import { sleep } from '../../../../src/sleep.ts';
-import { createWatched } from '../../../../src/watched.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const app = (name: string, branch: string, until?: number, master = 'node1') => {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
-import { CoveyError } from '../../../../src/errors.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { createSigns } from '../../../../src/lease/signs.ts';
 import { formatLease } from '../../../../src/lease/value.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { ownApps } from '../../../../src/peer/takeover/lease.ts';
 import {
   followLeases,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import { admission } from '../../../../src/peer/transfers/admission.ts';
 
 const record = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', volumes: ['db'] };

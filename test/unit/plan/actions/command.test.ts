@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps, ActionOptions } from '../../../../src/plan/actions/action.ts';
 import { command } from '../../../../src/plan/actions/command.ts';
 

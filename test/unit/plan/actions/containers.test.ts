@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { bringUp, stopAll } from '../../../../src/plan/actions/containers.ts';
 import { createActions } from '../../../../src/plan/actions/table.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { drain, namesOf, requestsFor, withoutStreams } from '../../../../src/plan/actions/drain.ts';
 import { type Requests, requestsIn } from '../../../../src/proxy/caddy/requests.ts';

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { exists } from '../../../../src/docker/folder.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { createActions } from '../../../../src/plan/actions/table.ts';
 

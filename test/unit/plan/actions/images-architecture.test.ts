@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NODE_ARCHITECTURE } from '../../../../src/architecture.ts';
+import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { kindOf } from '../../../../src/plan/actions/table.ts';
 import { kept, node } from './images-node.ts';
 

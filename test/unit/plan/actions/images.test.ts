@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { NODE_ARCHITECTURE } from '../../../../src/architecture.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { build } from '../../../../src/plan/actions/images.ts';
 import { kindOf } from '../../../../src/plan/actions/table.ts';
 import { planDestroy } from '../../../../src/plan/destroy.ts';

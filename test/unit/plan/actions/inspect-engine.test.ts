@@ -1,9 +1,9 @@
 import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
+import type { Problem } from '../../../../src/lib/problem.ts';
+import { createWarning } from '../../../../src/lib/warnings.ts';
 import type { ActionDeps, ActionOptions } from '../../../../src/plan/actions/action.ts';
 import { inspect } from '../../../../src/plan/actions/inspect.ts';
-import type { Problem } from '../../../../src/problem.ts';
-import { createWarning } from '../../../../src/warnings.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const config = { services: { web: { volumes: [{ type: 'volume', volume: { subpath: 'a' } }] } } };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { releaseSchema } from '../../../../src/app/release.ts';
-import { CoveyError } from '../../../../src/errors.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
 import { createActions } from '../../../../src/plan/actions/table.ts';
 

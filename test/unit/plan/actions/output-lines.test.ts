@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { run } from '../../../../src/command.ts';
+import { run } from '../../../../src/lib/command.ts';
 import { lines } from '../../../../src/plan/actions/action.ts';
 
 it('a line larger than a gRPC message is reported shortened', async () => {

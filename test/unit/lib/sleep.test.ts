@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../src/sleep.ts';
+import { sleep } from '../../../src/lib/sleep.ts';
 
 it('a sleep ends with its time or its signal, without an error', async () => {
   const { signal } = new AbortController();

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { checkoutCommit } from '../../src/commit.ts';
+import { checkoutCommit } from '../../../src/lib/commit.ts';
 
 let checkout: string;
 let head: string;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { createWatched, type Watched } from '../../src/watched.ts';
+import { createWatched, type Watched } from '../../../src/lib/watched.ts';
 
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 

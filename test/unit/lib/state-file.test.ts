@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { mayBeLost, openStateFile } from '../../src/state-file.ts';
+import { mayBeLost, openStateFile } from '../../../src/lib/state-file.ts';
 
 const schema = z.record(z.string(), z.number());
 

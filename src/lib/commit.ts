@@ -14,7 +14,7 @@ const GIT_TIMEOUT_MS = 10_000;
  */
 export function programCommit(): string {
   if (typeof BUNDLED_COMMIT === 'string') return BUNDLED_COMMIT;
-  return checkoutCommit(fileURLToPath(new URL('..', import.meta.url)));
+  return checkoutCommit(fileURLToPath(new URL('../..', import.meta.url)));
 }
 
 /** Returns the commit of a checkout in the form of `programCommit`. */

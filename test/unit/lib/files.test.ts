@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { readIfThere, writeIfChanged, writeNew } from '../../src/files.ts';
+import { readIfThere, writeIfChanged, writeNew } from '../../../src/lib/files.ts';
 
 let folder: string;
 beforeEach(async () => {

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { formatAge, formatDuration, formatTook, parseInterval, parseRetention } from '../../src/durations.ts';
+import {
+  formatAge,
+  formatDuration,
+  formatTook,
+  parseInterval,
+  parseRetention,
+} from '../../../src/lib/durations.ts';
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;

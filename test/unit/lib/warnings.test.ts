@@ -1,7 +1,12 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { warningDetailsSchema } from '../../src/warning-schema.ts';
-import { createWarning, readProgressWarning, readWarnings, warningFields } from '../../src/warnings.ts';
+import { warningDetailsSchema } from '../../../src/lib/warning-schema.ts';
+import {
+  createWarning,
+  readProgressWarning,
+  readWarnings,
+  warningFields,
+} from '../../../src/lib/warnings.ts';
 
 const warning = createWarning('slave-down', { node: 'n2', message: 'n2 is down.', fix: 'Start it.' });
 const overTheWire = (value: unknown): unknown => JSON.parse(JSON.stringify(value));

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CoveyError } from '../../src/errors.ts';
-import { faultsIn } from '../../src/faults.ts';
+import { CoveyError } from '../../../src/lib/errors.ts';
+import { faultsIn } from '../../../src/lib/faults.ts';
 
 let state: string;
 const signal = new AbortController().signal;
@@ -57,7 +57,7 @@ describe('a fault point', () => {
 
   it('kills the process, which passes it when it is back', async () => {
     await writeFile(join(folder(), 'run:stop'), 'kill');
-    const module = JSON.stringify(new URL('../../src/faults.ts', import.meta.url).href);
+    const module = JSON.stringify(new URL('../../../src/lib/faults.ts', import.meta.url).href);
     const program = `import { faultsIn } from ${module}; await faultsIn(process.argv[1]).reach('run:stop', new AbortController().signal);`;
     const run = () =>
       execa(process.execPath, ['--input-type=module', '-e', program, state], { reject: false });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { asCoveyError, CoveyError, type ErrorCode } from '../../src/errors.ts';
+import { asCoveyError, CoveyError, type ErrorCode } from '../../../src/lib/errors.ts';
 
 describe('what was thrown', () => {
   it.each<[string, unknown, ErrorCode, string]>([

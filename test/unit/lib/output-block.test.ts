@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { withOperation } from '../../src/app/history.ts';
+import { withOperation } from '../../../src/app/history.ts';
 import {
   joinSentences,
   outputLines,
@@ -8,8 +8,8 @@ import {
   singleLine,
   withOutput,
   withoutOutput,
-} from '../../src/output-block.ts';
-import { toStatus } from '../../src/rpc/status.ts';
+} from '../../../src/lib/output-block.ts';
+import { toStatus } from '../../../src/rpc/status.ts';
 
 const CAUSE = 'web exited with 3.';
 const UNDONE = 'Everything is as it was.';

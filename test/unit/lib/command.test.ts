@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { quoted } from '../../src/command.ts';
+import { quoted } from '../../../src/lib/command.ts';
 
 test('a quoted word is one word for a shell, and just this one', () => {
   const characters = fc.constantFrom(...'ab \'"$`\\;&|<>*?~#!()[]{}\n\t=-äö');

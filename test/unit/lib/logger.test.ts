@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { createLogger } from '../../src/logger.ts';
-import { redactText } from '../../src/redact.ts';
+import { createLogger } from '../../../src/lib/logger.ts';
+import { redactText } from '../../../src/lib/redact.ts';
 
 const pem = '-----BEGIN EC PRIVATE KEY-----\nMHcCAQEE\n-----END EC PRIVATE KEY-----';
 

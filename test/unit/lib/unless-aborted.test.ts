@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { unlessAborted } from '../../src/unless-aborted.ts';
+import { unlessAborted } from '../../../src/lib/unless-aborted.ts';
 
 const never = new Promise<never>(() => {});
 
