@@ -1,3 +1,5 @@
+import { createSpoken, steps, stepsHere } from '../engine/operations/spoken.ts';
+import { runStep, type StepDeps, undoStep } from '../engine/operations/steps.ts';
 import type { Handlers } from '../rpc/handler.ts';
 import { bindUser } from './access/bindings.ts';
 import { addToken, removeToken, tokens } from './access/tokens.ts';
@@ -26,8 +28,6 @@ import { event, events } from './nodes/event.ts';
 import { forgetHere, leaveCluster, leaveHere, removeNode } from './nodes/leave.ts';
 import { nodes } from './nodes/list.ts';
 import { awaitGeneration, gossip, hello, type NodeDeps, observe } from './nodes/node.ts';
-import { createSpoken, steps, stepsHere } from './operations/spoken.ts';
-import { runStep, type StepDeps, undoStep } from './operations/steps.ts';
 import { records, settleRecords } from './records/disputes.ts';
 import { type ReleaseDeps, release } from './releases/release.ts';
 import { releases } from './releases/releases.ts';

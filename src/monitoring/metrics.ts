@@ -1,6 +1,6 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { type Observer, OPERATION_KINDS } from '../engine/operations/log.ts';
 import type { Contact, Request } from '../gossip/gossip.ts';
-import { type Observer, OPERATION_KINDS } from '../handlers/operations/log.ts';
 import type { WatchCall } from '../rpc/handler.ts';
 import { type Picture, showNode } from './node.ts';
 

@@ -1,6 +1,6 @@
 import type { Config } from '../config/schema.ts';
-import type { ActionDeps } from '../plan/actions/action.ts';
-import { createActions, type NodeActions } from '../plan/actions/table.ts';
+import type { ActionDeps } from '../engine/actions/action.ts';
+import { createActions, type NodeActions } from '../engine/actions/table.ts';
 import type { Certificates } from './certificates/certificates.ts';
 import { dockerDisk } from './doctor/disk.ts';
 import { allListeners, ports } from './doctor/ports.ts';

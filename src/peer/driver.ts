@@ -1,8 +1,8 @@
 import type { Config } from '../config/schema.ts';
+import type { MountGuard } from '../engine/mounts.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { toldBy } from '../observed/told.ts';
-import type { MountGuard } from '../plan/mounts.ts';
 import { serveDriver, volumeDriver } from '../volumes/driver.ts';
 import { lastOf } from '../volumes/snapshot-name.ts';
 import type { Store } from '../volumes/store.ts';

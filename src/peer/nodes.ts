@@ -1,8 +1,8 @@
 import { loadedSchema, savedSchema } from '../backups/contents.ts';
 import { answeredSchema, PARTS, type Part } from '../backups/proofs.ts';
+import type { Step } from '../engine/steps.ts';
 import type { StepEvent__Output } from '../generated/covey/v1/StepEvent.ts';
 import type { Nodes } from '../handlers/deps.ts';
-import type { Step } from '../plan/steps.ts';
 import type { Connection } from '../rpc/connection.ts';
 import { type Method, peerMethods } from '../rpc/proto.ts';
 import { connectionTo, type Others } from './address.ts';

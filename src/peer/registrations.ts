@@ -3,10 +3,10 @@ import { lockKey } from '../app/keys.ts';
 import { recordOf, type View } from '../cluster/view.ts';
 import type { Locks } from '../consul/lock.ts';
 import type { Registration } from '../consul/registration.ts';
+import { registerChecks } from '../engine/actions/routes.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
-import { registerChecks } from '../plan/actions/routes.ts';
 
 const AGAIN = 60_000;
 

@@ -1,4 +1,4 @@
-import { takeLease } from '../../src/handlers/operations/coordinate.ts';
+import { takeLease } from '../../src/engine/operations/coordinate.ts';
 import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../src/lease/bounds.ts';
 import { decide } from '../../src/lease/decision.ts';
 import { createKeeper, type Keeper, type LastLease, type LeaseFile } from '../../src/lease/keeper.ts';

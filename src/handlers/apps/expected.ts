@@ -1,9 +1,9 @@
 import { expectedHold } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
-import type { Survey } from '../../plan/actions/survey.ts';
-import type { Expected } from '../../plan/steps.ts';
+import type { Survey } from '../../engine/actions/survey.ts';
+import type { Operation } from '../../engine/operations/operation.ts';
+import type { Expected } from '../../engine/steps.ts';
 import type { Deps } from '../deps.ts';
-import type { Operation } from '../operations/operation.ts';
 import { operationsOf } from '../status/history.ts';
 import { lookAt } from './look.ts';
 

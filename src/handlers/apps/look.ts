@@ -2,10 +2,10 @@ import { furtherNodes, servicesOn } from '../../app/definition/balanced.ts';
 import { type HostNeeds, needsFor } from '../../app/definition/host-needs.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { type Survey, surveyResult } from '../../engine/actions/survey.ts';
+import type { Operation } from '../../engine/operations/operation.ts';
+import type { Action } from '../../engine/steps.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { type Survey, surveyResult } from '../../plan/actions/survey.ts';
-import type { Action } from '../../plan/steps.ts';
-import type { Operation } from '../operations/operation.ts';
 
 /** Where an app comes from that is not there yet, and whose it is to be. */
 type First = Extract<Action, { kind: 'survey' }>['first'];

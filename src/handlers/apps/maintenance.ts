@@ -4,13 +4,13 @@ import { APP_PREFIX, MAINTENANCE_MARK, MAINTENANCE_PREFIX } from '../../app/keys
 import { markOfChange } from '../../app/maintained.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
+import { lost } from '../../engine/journal.ts';
+import { noteOperation } from '../../engine/operations/log.ts';
 import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';
 import type { MaintenanceRequest__Output } from '../../generated/covey/v1/MaintenanceRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { lost } from '../../plan/journal.ts';
 import type { Handler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { noteOperation } from '../operations/log.ts';
 
 /** Sets or removes an app's maintenance key. */
 export function maintenance({

@@ -1,9 +1,9 @@
+import type { Operation } from '../../engine/operations/operation.ts';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { Deps } from '../deps.ts';
-import type { Operation } from '../operations/operation.ts';
 import { loadRecord } from '../records/records.ts';
 
 /** For the registries of an app, in milliseconds: an update is about to pull from them. */

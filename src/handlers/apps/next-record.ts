@@ -6,10 +6,10 @@ import { type AppRecord, formatDeployDate } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import { takesOnAll } from '../../app/tenant/takes.ts';
 import type { Member } from '../../consul/members.ts';
-import { healthResult } from '../../plan/actions/health.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
-import type { Plan } from '../../plan/steps.ts';
-import type { Committed } from '../operations/coordinate.ts';
+import { healthResult } from '../../engine/actions/health.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
+import type { Committed } from '../../engine/operations/coordinate.ts';
+import type { Plan } from '../../engine/steps.ts';
 
 /** What is to be known of the app from now on. Fields that we do not know are carried over. */
 export function nextRecord(about: {

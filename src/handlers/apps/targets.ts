@@ -1,8 +1,8 @@
 import type { Member } from '../../consul/members.ts';
+import type { Survey } from '../../engine/actions/survey.ts';
+import { volumeList } from '../../engine/choose.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Survey } from '../../plan/actions/survey.ts';
-import { volumeList } from '../../plan/choose.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 
 /**
  * The node as a live member.

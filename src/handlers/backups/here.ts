@@ -1,8 +1,8 @@
 import type { Contents } from '../../backups/contents.ts';
 import type { TryBackup } from '../../backups/proofs.ts';
+import { heard, streamed } from '../../engine/operations/progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { Handlers } from '../../rpc/handler.ts';
-import { heard, streamed } from '../operations/progress.ts';
 
 type Peer = Handlers['Peer'];
 type Report = (percent: number, detail: string) => void;

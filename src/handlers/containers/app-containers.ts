@@ -3,8 +3,8 @@ import { projectOf } from '../../app/identity.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 
 export interface Wanted {

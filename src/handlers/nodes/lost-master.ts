@@ -1,5 +1,5 @@
+import type { Existing } from '../../engine/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import type { Deps } from '../deps.ts';
 
 /** A failover from a master that is really lost is delayed by at most this long. */

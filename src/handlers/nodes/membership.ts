@@ -1,8 +1,8 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
+import { readJournal, unfinished } from '../../engine/journal.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { readJournal, unfinished } from '../../plan/journal.ts';
 import { liveNames } from '../apps/targets.ts';
 import { loadRecords } from '../records/records.ts';
 

@@ -2,8 +2,8 @@ import { identify, type Known, normaliseRepo } from '../../app/identity.ts';
 import { APP_PREFIX } from '../../app/keys.ts';
 import { readApp, readApps, type ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 
 /** All records; one that cannot be read hinders no other. */
 export interface Records {

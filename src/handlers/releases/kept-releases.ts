@@ -10,16 +10,16 @@ import {
   withRelease,
 } from '../../app/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
+import { buildResult } from '../../engine/actions/images.ts';
+import type { Survey } from '../../engine/actions/survey.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
+import type { Committed } from '../../engine/operations/coordinate.ts';
+import { pastFolders, runningOn } from '../../engine/release-steps.ts';
+import { snapshotResult } from '../../engine/results.ts';
+import type { Plan } from '../../engine/steps.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { buildResult } from '../../plan/actions/images.ts';
-import type { Survey } from '../../plan/actions/survey.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
-import { pastFolders, runningOn } from '../../plan/release-steps.ts';
-import { snapshotResult } from '../../plan/results.ts';
-import type { Plan } from '../../plan/steps.ts';
-import type { Committed } from '../operations/coordinate.ts';
 
 /** The releases of an app, from Consul's leader. Errors: `invalid` for what can't be read. */
 export async function loadReleases(

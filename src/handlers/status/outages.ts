@@ -1,10 +1,10 @@
 import { furtherNodes, majorityOf } from '../../app/definition/balanced.ts';
 import type { Member } from '../../consul/members.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { quoted } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { ifHeard } from './happen.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';

@@ -1,7 +1,7 @@
 import type { KnownBackups } from '../../backups/last.ts';
 import { OWN } from '../../backups/store.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { backupProblems } from '../backups/problems.ts';
 import { balancedRows } from './services.ts';
 

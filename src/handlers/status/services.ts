@@ -2,6 +2,7 @@ import { furtherNodes, majorityOf, servicesOn } from '../../app/definition/balan
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { recordedIn, type ViewedApp } from '../../cluster/view.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { ContainerStatus } from '../../generated/covey/v1/ContainerStatus.ts';
 import type { Member } from '../../generated/covey/v1/Member.ts';
@@ -9,7 +10,6 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Quorum__Output as Quorum } from '../../generated/covey/v1/Quorum.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { type StatusReason, statusProblem } from './reasons.ts';
 
 interface Soundness {

@@ -1,6 +1,6 @@
 import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { statusProblem } from './reasons.ts';
 
 /** Returns a problem for each app that shares a host with an app on another node. */

@@ -1,9 +1,9 @@
 import { takeoverBounds } from '../../app/definition/takeover.ts';
 import type { Member } from '../../consul/members.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { hindrance, type Situation } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
 

@@ -1,8 +1,8 @@
 import { volumesNamed, writtenVolumes } from '../../app/claims.ts';
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
 import type { Records } from '../records/records.ts';
 

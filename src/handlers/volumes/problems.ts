@@ -1,10 +1,10 @@
 import { parseDeployDate } from '../../app/record.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
 import { REMOVED, UNDONE } from '../../volumes/snapshot-name.ts';
 import { statusProblem } from '../status/reasons.ts';
 

@@ -1,11 +1,11 @@
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
+import { type Choice, type MasterSnapshots, named, newestOfEach } from '../../engine/choose.ts';
+import { planClone, planSnapshot } from '../../engine/keep.ts';
+import { planRestore, planRestoreTo } from '../../engine/restore.ts';
+import type { Plan } from '../../engine/steps.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { type Choice, type MasterSnapshots, named, newestOfEach } from '../../plan/choose.ts';
-import { planClone, planSnapshot } from '../../plan/keep.ts';
-import { planRestore, planRestoreTo } from '../../plan/restore.ts';
-import type { Plan } from '../../plan/steps.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { type Found, onMaster } from '../apps/on-master.ts';

@@ -1,5 +1,5 @@
+import type { ActionDeps } from '../../engine/actions/action.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { ActionDeps } from '../../plan/actions/action.ts';
 import { checkedNames, type SiteCertificate } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import { checkedRoot, type Root } from '../../proxy/certificates/x509.ts';

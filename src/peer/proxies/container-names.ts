@@ -3,10 +3,10 @@ import { lockKey } from '../../app/keys.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
+import { firstName, settleNames } from '../../engine/actions/names.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
-import { firstName, settleNames } from '../../plan/actions/names.ts';
 
 interface NamesDeps {
   node: string;

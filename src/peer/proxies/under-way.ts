@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { Container } from '../../docker/engine.ts';
-import { namesOf, requestsFor } from '../../plan/actions/drain.ts';
+import { namesOf, requestsFor } from '../../engine/actions/drain.ts';
 import type { CaddyRequests } from '../../proxy/caddy/caddy.ts';
 import type { Pace } from '../../proxy/cutover/asides.ts';
 import { holdId } from '../../render/haproxy/hold.ts';

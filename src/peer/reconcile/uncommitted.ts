@@ -1,15 +1,15 @@
 import { APP_PREFIX } from '../../app/keys.ts';
 import { appIn, readApp, type View, type ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import { kindOf } from '../../engine/actions/table.ts';
+import { readJournal } from '../../engine/journal.ts';
+import type { Action } from '../../engine/steps.ts';
 import { RENEWAL_DEADLINE, STOP_AFTER } from '../../lease/bounds.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { StopApps } from '../../lease/stopping.ts';
 import { sinceBoot, type Time, within } from '../../lease/time.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { kindOf } from '../../plan/actions/table.ts';
-import { readJournal } from '../../plan/journal.ts';
-import type { Action } from '../../plan/steps.ts';
 import { decide, masterOf } from './decide.ts';
 
 const LOOK = 1_000;

@@ -10,7 +10,7 @@ import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
 import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
-import { noteOperation } from '../../handlers/operations/log.ts';
+import { noteOperation } from '../../engine/operations/log.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';

@@ -1,8 +1,8 @@
 import { servicesOn } from '../../app/definition/balanced.ts';
 import { siteHosts } from '../../app/definition/sites.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
+import type { ActionDeps } from '../../engine/actions/action.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { ActionDeps } from '../../plan/actions/action.ts';
 import type { Kind } from './schedule.ts';
 
 export interface CopiesDeps {

@@ -2,6 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
 import { recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { FenceAction } from '../../engine/actions/coordinator.ts';
+import type { Existing } from '../../engine/deploy-input.ts';
+import { begunOf, readJournal } from '../../engine/journal.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
 import { reachersOf, situationOf } from '../../handlers/status/takeover-readiness.ts';
 import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../lease/bounds.ts';
@@ -12,9 +15,6 @@ import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import type { FenceAction } from '../../plan/actions/coordinator.ts';
-import type { Existing } from '../../plan/deploy-input.ts';
-import { begunOf, readJournal } from '../../plan/journal.ts';
 
 const LOOK = 500;
 

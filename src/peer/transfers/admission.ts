@@ -1,8 +1,8 @@
 import { APP_PREFIX } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
+import type { Fences } from '../../engine/fences.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Fences } from '../../plan/fences.ts';
 import type { ReceiverDeps } from '../../volumes/transfer/receive.ts';
 
 /**

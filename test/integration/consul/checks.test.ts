@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createRegistration } from '../../../src/consul/registration.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { register } from '../../../src/plan/actions/routes.ts';
-import type { Action } from '../../../src/plan/steps.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { register } from '../../../src/engine/actions/routes.ts';
+import type { Action } from '../../../src/engine/steps.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import { aWarning } from '../../support/warnings.ts';
 

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { dropOwnLines } from '../../../src/docker/compose/release-files.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { buildResult } from '../../../src/engine/actions/images.ts';
+import { createActions } from '../../../src/engine/actions/table.ts';
 import { run } from '../../../src/lib/command.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { buildResult } from '../../../src/plan/actions/images.ts';
-import { createActions } from '../../../src/plan/actions/table.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { dir, dockerConfig, project, useCompose, write } from './one-compose.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import { keptName } from '../../../src/docker/images/image-name.ts';
+import { bringUp } from '../../../src/engine/actions/containers.ts';
 import { run } from '../../../src/lib/command.ts';
-import { bringUp } from '../../../src/plan/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, service, useCompose, write } from './one-compose.ts';
 

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { startFirst } from '../../../src/engine/actions/start-first.ts';
 import { run } from '../../../src/lib/command.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { startFirst } from '../../../src/plan/actions/start-first.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
 const suffix = crypto.randomUUID().slice(0, 6);

@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { networkOf } from '../../../src/access/people.ts';
 import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
 import { type Container, makeEngine } from '../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { createActions } from '../../../src/engine/actions/table.ts';
 import { run } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../src/peer/tenants/networks.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { createActions } from '../../../src/plan/actions/table.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
 // Containers start and stop in seconds on a busy machine of two cores.

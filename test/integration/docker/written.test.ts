@@ -18,10 +18,10 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { writeSealed } from '../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../src/docker/compose/sealed.ts';
 import { removeFolders } from '../../../src/docker/git/put-away.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { fetch } from '../../../src/engine/actions/fetch.ts';
+import { remarksOf } from '../../../src/engine/actions/given-up.ts';
 import { run } from '../../../src/lib/command.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { fetch } from '../../../src/plan/actions/fetch.ts';
-import { remarksOf } from '../../../src/plan/actions/given-up.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git/git-repo.ts';
 
 useRepo();

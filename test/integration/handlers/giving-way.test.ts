@@ -5,13 +5,13 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
+import { openFences } from '../../../src/engine/fences.ts';
+import { operate } from '../../../src/engine/operations/operation.ts';
+import type { Action, ActionKind } from '../../../src/engine/steps.ts';
+import { createTurns } from '../../../src/engine/turns.ts';
 import { followRelease, standBy } from '../../../src/handlers/apps/follow-release.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { operate } from '../../../src/handlers/operations/operation.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { openFences } from '../../../src/plan/fences.ts';
-import type { Action, ActionKind } from '../../../src/plan/steps.ts';
-import { createTurns } from '../../../src/plan/turns.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 
 let consul: TestConsul;

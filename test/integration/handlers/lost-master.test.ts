@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { identify } from '../../../src/app/identity.ts';
+import { joinObservers } from '../../../src/engine/operations/log.ts';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/DestroyRequest.ts';
 import { deploy } from '../../../src/handlers/apps/deploy.ts';
 import { destroy } from '../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { joinObservers } from '../../../src/handlers/operations/log.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';

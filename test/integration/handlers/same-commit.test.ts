@@ -6,6 +6,9 @@ import { identify } from '../../../src/app/identity.ts';
 import { deployFolder } from '../../../src/app/record.ts';
 import type { KvEntry } from '../../../src/consul/kv.ts';
 import { makeGit } from '../../../src/docker/git/git.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { createActions } from '../../../src/engine/actions/table.ts';
+import type { Performer } from '../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { deploy } from '../../../src/handlers/apps/deploy.ts';
@@ -13,9 +16,6 @@ import type { Deps } from '../../../src/handlers/deps.ts';
 import { run } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { createActions } from '../../../src/plan/actions/table.ts';
-import type { Performer } from '../../../src/plan/runner.ts';
 
 /** What operators give; on nodes that are allowed to, git reads it from this machine's disk. */
 const REPO = 'https://git.example.com/hosting/shop';

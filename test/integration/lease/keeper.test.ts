@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { takeLease } from '../../../src/handlers/operations/coordinate.ts';
+import { takeLease } from '../../../src/engine/operations/coordinate.ts';
 import { createKeeper, type Keeper, openLeaseFile } from '../../../src/lease/keeper.ts';
 import { bootId, sinceBoot } from '../../../src/lease/time.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';

@@ -3,7 +3,7 @@ import { parser } from '@prometheus-io/lezer-promql';
 import { load } from 'js-yaml';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
-import { OPERATION_KINDS } from '../../../src/handlers/operations/log.ts';
+import { OPERATION_KINDS } from '../../../src/engine/operations/log.ts';
 import { parseInterval } from '../../../src/lib/durations.ts';
 import { cleanup, start } from './servers.ts';
 

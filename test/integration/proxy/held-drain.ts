@@ -1,6 +1,6 @@
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { drainOn } from '../../../src/plan/actions/drain.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { drainOn } from '../../../src/engine/actions/drain.ts';
 import { CONTAINER, type HoldNodes } from './hold-nodes.ts';
 
 /** Drains the app of n1, which runs on this machine. */

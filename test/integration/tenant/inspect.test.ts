@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../src/access/people.ts';
 import { releaseSchema } from '../../../src/app/release.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { createActions } from '../../../src/plan/actions/table.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { createActions } from '../../../src/engine/actions/table.ts';
 import { dir, type Files, fill, SECRET, useCheckout } from './one-checkout.ts';
 
 useCheckout();

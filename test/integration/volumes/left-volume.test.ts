@@ -2,9 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { clear } from '../../../src/engine/actions/clear.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { clear } from '../../../src/plan/actions/clear.ts';
 import { store, useStore } from '../../support/one-store.ts';
 
 useStore();

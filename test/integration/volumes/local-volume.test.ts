@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeEngine } from '../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { clear } from '../../../src/engine/actions/clear.ts';
 import { run } from '../../../src/lib/command.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { clear } from '../../../src/plan/actions/clear.ts';
 import { store, useStore } from '../../support/one-store.ts';
 import { warningTexts } from '../../support/warnings.ts';
 

@@ -2,9 +2,9 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { clear } from '../../../src/plan/actions/clear.ts';
-import { survey } from '../../../src/plan/actions/survey.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { clear } from '../../../src/engine/actions/clear.ts';
+import { survey } from '../../../src/engine/actions/survey.ts';
 import { reopen, store, useStore } from '../../support/one-store.ts';
 
 useStore();

@@ -2,8 +2,8 @@ import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Engine } from '../../../src/docker/engine.ts';
+import { removeAdded } from '../../../src/engine/actions/given-up.ts';
 import { run } from '../../../src/lib/command.ts';
-import { removeAdded } from '../../../src/plan/actions/given-up.ts';
 import {
   createSubvolume,
   setReadonly,

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createRegistration } from '../../../src/consul/registration.ts';
-import type { ActionDeps } from '../../../src/plan/actions/action.ts';
-import { register } from '../../../src/plan/actions/routes.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { register } from '../../../src/engine/actions/routes.ts';
 
 /** What Consul's agent is told: it tells nobody the interval of a check. */
 async function told(internalCertificates: boolean): Promise<unknown[]> {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { View } from '../../../src/cluster/view.ts';
+import { createMountGuard } from '../../../src/engine/mounts.ts';
 import { createsAsGuarded, mountsAsGuarded } from '../../../src/peer/driver.ts';
-import { createMountGuard } from '../../../src/plan/mounts.ts';
 import { parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import type { Snapshot } from '../../../src/volumes/store.ts';
 import { app, view } from './reconcile/boot-node.ts';

@@ -6,7 +6,7 @@ import { OPERATIONS_PREFIX, RELEASES_PREFIX } from '../../../../src/app/keys.ts'
 import { formatReleases } from '../../../../src/app/releases.ts';
 import { deploymentsOf } from '../../../../src/docker/folder.ts';
 import { putAwayOf } from '../../../../src/docker/git/put-away.ts';
-import { operate } from '../../../../src/handlers/operations/operation.ts';
+import { operate } from '../../../../src/engine/operations/operation.ts';
 import { releases } from '../../../../src/handlers/releases/releases.ts';
 import { kv } from '../../../support/one-consul.ts';
 import { store } from '../../../support/one-store.ts';

@@ -7,6 +7,7 @@ import { type Contents, createContents } from '../../../../src/backups/contents.
 import { createRestic } from '../../../../src/backups/restic.ts';
 import { clusterTag, createBackupStore } from '../../../../src/backups/store.ts';
 import type { AcquireLock } from '../../../../src/consul/lock.ts';
+import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
@@ -17,7 +18,6 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import type { Performer } from '../../../../src/plan/runner.ts';
 import { newKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
 import { disk } from '../../../support/one-disk.ts';

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { describeRelease, type Source } from '../../../../src/app/definition/describe.ts';
 import { identify, projectOf } from '../../../../src/app/identity.ts';
+import { joinObservers } from '../../../../src/engine/operations/log.ts';
+import type { Action } from '../../../../src/engine/steps.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
 import { deploy } from '../../../../src/handlers/apps/deploy.ts';
 import { rollback } from '../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { joinObservers } from '../../../../src/handlers/operations/log.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import type { Action } from '../../../../src/plan/steps.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;
 const repoOf = (app: string) => `https://git.example.com/${app}`;

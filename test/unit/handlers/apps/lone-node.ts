@@ -1,9 +1,9 @@
+import { joinObservers } from '../../../../src/engine/operations/log.ts';
+import type { Action } from '../../../../src/engine/steps.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { joinObservers } from '../../../../src/handlers/operations/log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import type { Action } from '../../../../src/plan/steps.ts';
 
 const NOTHING = {
   images: {},

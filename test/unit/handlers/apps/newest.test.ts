@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import type { Operation } from '../../../../src/engine/operations/operation.ts';
 import { isNewest } from '../../../../src/handlers/apps/newest.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import type { Operation } from '../../../../src/handlers/operations/operation.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const { signal } = new AbortController();

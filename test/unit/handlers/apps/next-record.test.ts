@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
+import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
+import { health } from '../../../../src/engine/actions/health.ts';
 import { findUnnamed } from '../../../../src/handlers/apps/next-record.ts';
-import type { ActionDeps } from '../../../../src/plan/actions/action.ts';
-import { health } from '../../../../src/plan/actions/health.ts';
 import { aWarning } from '../../../support/warnings.ts';
-import { plan } from '../../plan/cases.ts';
+import { plan } from '../../engine/cases.ts';
 
 const driver = 'ours';
 const volume = (name: string, target: string, writable = true) => ({

@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { limitsSchema, type Tenant } from '../../../../src/access/people.ts';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { identify, projectOf } from '../../../../src/app/identity.ts';
+import { joinObservers } from '../../../../src/engine/operations/log.ts';
+import type { Action } from '../../../../src/engine/steps.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { deploy } from '../../../../src/handlers/apps/deploy.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { joinObservers } from '../../../../src/handlers/operations/log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import type { Action } from '../../../../src/plan/steps.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 
 const limits = limitsSchema.parse({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
+import type { Existing } from '../../../../src/engine/deploy-input.ts';
 import { assertMaster, assertReplicas } from '../../../../src/handlers/apps/targets.ts';
-import type { Existing } from '../../../../src/plan/deploy-input.ts';
 
 const existing = (slave: string | null): Existing => ({
   name: 'foo_m.1',

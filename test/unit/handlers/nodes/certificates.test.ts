@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import { formatInternalRoot } from '../../../../src/app/internal-root.ts';
+import { type Context, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import type { Performer } from '../../../../src/engine/runner.ts';
+import type { Step } from '../../../../src/engine/steps.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { certificates, internalRoot, rootCertificate } from '../../../../src/handlers/nodes/certificates.ts';
-import { type Context, coordinate } from '../../../../src/handlers/operations/coordinate.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { Performer } from '../../../../src/plan/runner.ts';
-import type { Step } from '../../../../src/plan/steps.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'node2', role: 'peer' } };

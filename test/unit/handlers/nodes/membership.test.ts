@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Member } from '../../../../src/consul/members.ts';
+import { newEntry } from '../../../../src/engine/journal.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { leaveCluster, leaveHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { newEntry } from '../../../../src/plan/journal.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
 const call: CallContext = {

@@ -4,8 +4,11 @@ import { formatReleases, parseReleases } from '../../../../src/app/releases.ts';
 import { createGate, withKnown } from '../../../../src/cluster/gate.ts';
 import { viewOf } from '../../../../src/cluster/view.ts';
 import type { Lock } from '../../../../src/consul/lock.ts';
+import { newEntry } from '../../../../src/engine/journal.ts';
+import { recover } from '../../../../src/engine/operations/recover.ts';
+import type { Performer } from '../../../../src/engine/runner.ts';
+import type { Action, Plan, Step } from '../../../../src/engine/steps.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { recover } from '../../../../src/handlers/operations/recover.ts';
 import {
   lastDestroyed,
   records,
@@ -14,9 +17,6 @@ import {
 } from '../../../../src/handlers/records/disputes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { newEntry } from '../../../../src/plan/journal.ts';
-import type { Performer } from '../../../../src/plan/runner.ts';
-import type { Action, Plan, Step } from '../../../../src/plan/steps.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../src/app/releases.ts';
+import type { Plan } from '../../../../src/engine/steps.ts';
 import { rollback } from '../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import {
@@ -11,7 +12,6 @@ import {
 } from '../../../../src/handlers/releases/kept-releases.ts';
 import { assertHeld, choicesOf, findTarget } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { Plan } from '../../../../src/plan/steps.ts';
 
 const { signal } = new AbortController();
 const record = (id: string) => ({

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
+import type { Plan } from '../../../../src/engine/steps.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { assertStoppable } from '../../../../src/handlers/apps/on-master.ts';
@@ -7,7 +8,6 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { app, apps } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { Plan } from '../../../../src/plan/steps.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';

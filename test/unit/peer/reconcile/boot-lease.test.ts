@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { newEntry } from '../../../../src/engine/journal.ts';
+import type { Plan } from '../../../../src/engine/steps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
-import { newEntry } from '../../../../src/plan/journal.ts';
-import type { Plan } from '../../../../src/plan/steps.ts';
 import { loopDeps, view } from './boot-node.ts';
 
 const takeover = { after: '10s', max_age: '1h' };

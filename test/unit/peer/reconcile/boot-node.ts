@@ -3,12 +3,12 @@ import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
 import type { Compose } from '../../../../src/docker/compose/compose.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
+import { newEntry } from '../../../../src/engine/journal.ts';
+import type { Action, Plan } from '../../../../src/engine/steps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createLoop, type LoopDeps } from '../../../../src/peer/reconcile/loop.ts';
-import { newEntry } from '../../../../src/plan/journal.ts';
-import type { Action, Plan } from '../../../../src/plan/steps.ts';
 
 export const app = (name: string, master: string, more: Partial<AppRecord> = {}): ViewedApp => ({
   name,

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import type { ViewedApp } from '../../../../src/cluster/view.ts';
+import type { Action } from '../../../../src/engine/steps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createUncommitted, type Uncommitted } from '../../../../src/peer/reconcile/uncommitted.ts';
-import type { Action } from '../../../../src/plan/steps.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 import { app, journal, view } from './boot-node.ts';
 

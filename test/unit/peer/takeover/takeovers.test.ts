@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
+import { newEntry } from '../../../../src/engine/journal.ts';
+import type { Plan } from '../../../../src/engine/steps.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { createSigns } from '../../../../src/lease/signs.ts';
 import { formatLease } from '../../../../src/lease/value.ts';
@@ -10,8 +12,6 @@ import {
   type TakeoverDeps,
   takeOverWhenLost,
 } from '../../../../src/peer/takeover/takeovers.ts';
-import { newEntry } from '../../../../src/plan/journal.ts';
-import type { Plan } from '../../../../src/plan/steps.ts';
 import { followedKeys, livingMemory } from '../../../support/living-memory.ts';
 import type { Remembered } from '../../../support/memory.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';

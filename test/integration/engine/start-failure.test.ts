@@ -1,0 +1,47 @@
+import { afterEach, expect, it } from 'vitest';
+import { makeEngine } from '../../../src/docker/engine.ts';
+import { bringUp } from '../../../src/engine/actions/containers.ts';
+import { TINY_IMAGE } from '../../support/docker-tools.ts';
+import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
+
+useCompose();
+afterEach(() => compose.down(dir, project));
+
+/** Starts `web`, which waits for `first`, and returns the message of the failure. */
+async function failureOf(first: string, condition: string): Promise<string> {
+  await write(
+    'compose.yaml',
+    `services:
+  first: {image: ${TINY_IMAGE}, network_mode: none, stop_grace_period: 0s, ${first}}
+  web: {image: ${TINY_IMAGE}, network_mode: none, command: sh, depends_on: {first: {condition: ${condition}}}}`,
+  );
+  const deps = { compose, engine: makeEngine(), regainImage: async () => false };
+  const started = bringUp(deps, { folder: dir, project }, { signal: AbortSignal.timeout(100_000) });
+  const error = await started.catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: 'failed' });
+  return error.message;
+}
+
+it('a failed one-shot service puts the end of its output into the error', async () => {
+  const script = `printf '%09000d\\\\n' 0; echo column exists already; exit 3`;
+  const message = await failureOf(`command: [sh, -c, "${script}"]`, 'service_completed_successfully');
+  expect(message).toMatch(/^\w+-first-1 exited with 3\.\n {4}…0+\n {4}column exists already\n/);
+  expect(message).toContain(`service "first" didn't complete successfully`);
+  // A longer message would be cut on its way to the user.
+  expect(message.length).toBeLessThan(4_000);
+});
+
+it('an unhealthy dependency puts its output and that of its healthcheck into the error', async () => {
+  const first = `command: [sh, -c, "echo no license; sleep 99"],
+    healthcheck: {test: "echo not ready; exit 1", interval: 200ms, retries: 1}`;
+  expect(await failureOf(first, 'service_healthy')).toMatch(
+    /-first-1 is unhealthy\.\n {4}no license\nThe last health check of \S+ failed\.\n {4}not ready\n/,
+  );
+});
+
+it('a log that Docker cannot read does not hide the failure', async () => {
+  const first = 'command: [sh, -c, "exit 3"], logging: {driver: none}';
+  expect(await failureOf(first, 'service_completed_successfully')).toMatch(
+    /-first-1 exited with 3\.\n {4}\(unavailable: /,
+  );
+});

@@ -1,0 +1,176 @@
+import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { Container } from '../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../src/engine/actions/action.ts';
+import { remarksOf } from '../../../src/engine/actions/given-up.ts';
+import { createActions } from '../../../src/engine/actions/table.ts';
+import type { Action } from '../../../src/engine/steps.ts';
+import { run } from '../../../src/lib/command.ts';
+import { beside, store, useStore } from '../../support/one-store.ts';
+
+useStore();
+
+const APP = 'shop_master.ddb14';
+const DATA = 'shop_data';
+const options = {
+  signal: new AbortController().signal,
+  report: () => undefined,
+  mandate: { app: APP, fence: 1, operation: 'o' },
+};
+const row = (volume = DATA) => path.join(store.volumePath(volume), 'row');
+const read = (volume?: string) => readFile(row(volume), 'utf8');
+const inSnapshot = (name = '') => readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
+const aside = async () => (await store.snapshots()).filter(({ kind }) => kind === 'aside');
+
+/** A node with a real store; `others` are containers that are not of the app. */
+function node(others: Partial<Container>[] = []) {
+  const all = others.map((one) => ({ state: 'running', mounts: [], ...one }) as unknown as Container);
+  const engine = {
+    // Docker knows who has a volume by its name, and not who has its folder.
+    containers: async ({ project, volume }: { project?: string; volume?: string } = {}) =>
+      project !== undefined
+        ? []
+        : all.filter(({ mounts }) => volume === undefined || mounts.some((mount) => mount.volume)),
+    volumes: async () => store.list(),
+    removeVolume: async (volume: string) => void (await store.remove(volume)),
+  };
+  const mounts = { allow: () => undefined, revoke: () => undefined };
+  const actions = createActions({ engine, store, mounts, dockerConfig: '' } as unknown as ActionDeps);
+  return { all, actions };
+}
+
+const mounted = (name: string, { volume = true, writable = true, inside = '' } = {}): Partial<Container> => ({
+  name,
+  mounts: [{ volume, writable, source: path.join(store.volumePath(DATA), inside) }],
+});
+
+const snapshot: Action = { kind: 'snapshot', volumes: [DATA], project: 'shop' };
+
+beforeEach(async () => {
+  await store.create(DATA);
+  await writeFile(row(), 'before');
+});
+
+describe('the undo of a redeploy', () => {
+  it('names what it puts aside, and how it comes back', async () => {
+    const { actions } = node();
+    const result = await actions.run(snapshot, options);
+    await writeFile(row(), 'before, order 4711');
+    const remarks = remarksOf(await actions.undo(snapshot, result, options));
+    expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
+    expect(await read()).toBe('before');
+    const [kept, ...more] = await aside();
+    expect([kept?.mark, await inSnapshot(kept?.name), more]).toEqual(['undone', 'before, order 4711', []]);
+    expect(remarks).toEqual([
+      `saved volume ${DATA} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${kept?.name}\``,
+    ]);
+  });
+
+  it('that finds what it has left does not replace it', async () => {
+    const { all, actions } = node();
+    const result = await actions.run(snapshot, options);
+    all.push(...node([mounted('importer')]).all);
+    expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
+    expect([await read(), await aside()]).toEqual(['before', []]);
+  });
+
+  it.each([
+    ['a volume', {}],
+    ['its folder', { volume: false }],
+    ['a folder in it', { volume: false, inside: 'uploads' }],
+  ])('waits for a container that has %s and writes, and loses nothing of it', async (_, how) => {
+    const { all, actions } = node([mounted('importer', how)]);
+    const result = await actions.run(snapshot, options);
+    const inside = beside('container');
+    mkdirSync(inside, { recursive: true });
+    await run('mount', ['--bind', store.volumePath(DATA), inside]);
+    const log = openSync(path.join(inside, 'row'), 'a');
+    try {
+      writeSync(log, ', a row');
+      await expect(actions.undo(snapshot, result, options)).rejects.toMatchObject({
+        code: 'refused',
+        message: expect.stringContaining(`${DATA} is in use outside the app, by importer. `),
+      });
+      writeSync(log, ', another');
+      fsyncSync(log);
+      appendFileSync(path.join(inside, 'row'), ', a third');
+    } finally {
+      closeSync(log);
+      await run('umount', [inside]);
+    }
+    expect(await read()).toBe('before, a row, another, a third');
+    all.length = 0;
+    await actions.undo(snapshot, result, options);
+    expect([await read(), await inSnapshot((await aside())[0]?.name)]).toEqual([
+      'before',
+      'before, a row, another, a third',
+    ]);
+  });
+
+  it('does not wait for who only reads, and names it', async () => {
+    const { actions } = node([mounted('backup', { writable: false })]);
+    const result = await actions.run(snapshot, options);
+    await writeFile(row(), 'after');
+    expect(remarksOf(await actions.undo(snapshot, result, options))).toContainEqual(
+      expect.stringMatching(
+        /^still has the replaced data of volume .* mounted in backup\. Run `docker restart backup`$/,
+      ),
+    );
+    expect(await read()).toBe('before');
+  });
+});
+
+describe('what a release has written to volumes that were not there before it', () => {
+  const folder = '/deploy/shop';
+  const place = { volumes: ['new'], present: [], from: '' };
+  it.each<[string, Action]>([
+    ['start', { kind: 'start', folder, project: 'shop', newVolumes: ['new'] }],
+    ['script', { kind: 'script', folder, project: 'shop', script: 'x', args: [], newVolumes: ['new'] }],
+    ['adopt', { kind: 'adopt', ...place, snapshots: {}, project: 'shop' }],
+    ['restore', { kind: 'restore', ...place, snapshots: { new: 'new@x' }, kept: {}, project: 'shop' }],
+  ])('is kept when its %s is undone', async (_, action) => {
+    const { all, actions } = node();
+    await store.create('new');
+    await writeFile(row('new'), 'mail');
+    const users = node([
+      { name: 'importer', mounts: [{ volume: true, writable: true, source: row('new') }] },
+    ]);
+    all.push(...users.all);
+    await expect(actions.undo(action, undefined, options)).rejects.toThrow(
+      'new is in use outside the app, by importer',
+    );
+    expect(await read('new')).toBe('mail');
+    all.length = 0;
+    const remarks = remarksOf(await actions.undo(action, undefined, options));
+    expect(await store.exists('new')).toBe(false);
+    const [kept] = await aside();
+    expect(await inSnapshot(kept?.name)).toBe('mail');
+    expect(remarks).toEqual([expect.stringContaining(`as snapshot ${kept?.name}`)]);
+  });
+
+  it('is put back where it was somebody’s before', async () => {
+    const { actions } = node();
+    const sent = await store.snapshot(DATA);
+    await store.create('other');
+    await writeFile(row('other'), 'somebody’s');
+    await store.snapshot('other');
+    const action: Action = {
+      kind: 'adopt',
+      volumes: [DATA],
+      present: [],
+      from: '',
+      snapshots: { [DATA]: sent },
+      project: 'shop',
+    };
+    await writeFile(row(), 'came meanwhile');
+    const result = await actions.run(action, options);
+    await writeFile(row(), 'of the release');
+    await actions.undo(action, result, options);
+    expect(await read()).toBe('came meanwhile');
+    expect(await Promise.all((await aside()).map(({ name }) => inSnapshot(name)))).toContain(
+      'of the release',
+    );
+  });
+});

@@ -1,0 +1,69 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
+import { clear } from '../../../../src/engine/actions/clear.ts';
+
+/** Clears the app `shop` on a node with these volumes and containers: which volumes stay. */
+async function volumesAfter(
+  present: readonly string[],
+  containers: readonly { id: string; project: string; mounts: readonly object[] }[],
+  more: object,
+): Promise<string[]> {
+  const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-clear-'));
+  onTestFinished(() => rm(deployRoot, { recursive: true }));
+  const volumes = new Set(present);
+  const left = new Map(containers.map((one) => [one.id, one]));
+  const deps = {
+    engine: {
+      containers: async ({ project, volume }: { project?: string; volume?: string }) =>
+        [...left.values()].filter(
+          (one) =>
+            (project === undefined || one.project === project) &&
+            (volume === undefined || one.mounts.some((mount) => 'name' in mount && mount.name === volume)),
+        ),
+      stopContainer: async () => undefined,
+      removeContainer: async (id: string) => void left.delete(id),
+      volumes: async ({ project }: { project?: string }) =>
+        [...volumes].filter((volume) => project === undefined || !/^[0-9a-f]{64}$/.test(volume)),
+      removeVolume: async (volume: string) => void volumes.delete(volume),
+      removeNetworks: async () => undefined,
+    },
+    store: { provisional: async () => [], exists: async () => false, remove: async () => undefined },
+    registration: { registered: async () => [] },
+    deployRoot,
+  } as unknown as ActionDeps;
+  const action = { kind: 'clear', name: 'shop', project: 'shop', folder: '', everything: true } as const;
+  const options = {
+    signal: new AbortController().signal,
+    report: () => undefined,
+    mandate: { app: 'shop', fence: 1, operation: 'o' },
+  };
+  await clear.run(deps, { ...action, volumes: [], leftTo: '', ...more }, options);
+  return [...volumes];
+}
+
+it('leaves a volume there that another app has too, though compose made it for this one', async () => {
+  const spared = ['street-data'];
+  expect(await volumesAfter(['street-data', 'shop_cache'], [], { spared })).toEqual(spared);
+});
+
+it('takes volumes that nobody has named only where the app is destroyed, and none that others have', async () => {
+  const [own, shared, others] = ['a', 'b', 'c'].map((letter) => letter.repeat(64)) as [
+    string,
+    string,
+    string,
+  ];
+  const mounting = (id: string, project: string, ...names: string[]) => ({
+    id,
+    project,
+    dependsOn: [],
+    service: 'web',
+    oneOff: false,
+    mounts: names.map((name) => ({ volume: true, name })),
+  });
+  const containers = [mounting('1', 'shop', own, shared), mounting('2', 'blog', shared, others)];
+  expect(await volumesAfter([own, shared, others], containers, { unnamed: true })).toEqual([shared, others]);
+  expect(await volumesAfter([own, shared, others], containers, {})).toEqual([own, shared, others]);
+});

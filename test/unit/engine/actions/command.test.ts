@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest';
+import type { Container } from '../../../../src/docker/containers.ts';
+import type { ActionDeps, ActionOptions } from '../../../../src/engine/actions/action.ts';
+import { command } from '../../../../src/engine/actions/command.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+
+const options = { signal: new AbortController().signal } as ActionOptions;
+const within = { service: 'db', command: ['dump'] };
+const action = {
+  ...({ kind: 'command', project: 'shop', name: 'The dump', ...within } as const),
+  ends: { name: 'The end', service: 'db', command: ['unlock'] },
+};
+
+function node(answer: { exitCode: number; stdout?: string } | CoveyError, service = 'db') {
+  const ran: string[] = [];
+  const engine = {
+    containers: async () => [{ id: 'c1', service, state: 'running', oneOff: false } as Container],
+    exec: async (id: string, argv: readonly string[]) => {
+      ran.push([id, ...argv].join(' '));
+      if (answer instanceof CoveyError) throw answer;
+      return { stdout: '', stderr: '', ...answer };
+    },
+  };
+  return { ran, deps: { engine } as unknown as ActionDeps };
+}
+
+it('runs in the service, and its undo runs what ends it', async () => {
+  const { deps, ran } = node({ exitCode: 0 });
+  await command.run(deps, action, options);
+  expect(await command.undo?.(deps, action, undefined, options)).toEqual([]);
+  expect(ran).toEqual(['c1 dump', 'c1 unlock']);
+});
+
+it('fails as the command does', async () => {
+  const { deps } = node({ exitCode: 2, stdout: 'no such role' });
+  await expect(command.run(deps, action, options)).rejects.toThrow(
+    'The dump exited with 2.\n    no such role',
+  );
+  await expect(command.run(node({ exitCode: 0 }, 'web').deps, action, options)).rejects.toThrow(
+    'The dump cannot run, because service db is not running on this node.',
+  );
+});
+
+it('an end that fails is told of, and tried again only where Docker did not answer', async () => {
+  const { deps } = node({ exitCode: 1 });
+  expect(await command.undo?.(deps, action, undefined, options)).toEqual([
+    'could not take the app out of its backup state: The end exited with 1. There was no output.',
+  ]);
+  const away = node(new CoveyError('unavailable', 'Docker is away'));
+  await expect(command.undo?.(away.deps, action, undefined, options)).rejects.toThrow('Docker is away');
+});

@@ -1,0 +1,55 @@
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
+import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { exists } from '../../../../src/docker/folder.ts';
+import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
+import { createActions } from '../../../../src/engine/actions/table.ts';
+import { CoveyError } from '../../../../src/lib/errors.ts';
+
+let root: string;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), 'covey-fetch-'));
+});
+afterEach(() => rm(root, { recursive: true }));
+
+/** Fetches a commit whose repository has these files. */
+async function fetched(folder: string, files: Readonly<Record<string, string>>) {
+  const git = {
+    commitOf: async (dir: string) => {
+      if (await exists(dir)) return 'c';
+      throw new CoveyError('not-found', `${dir} is not a git checkout`);
+    },
+    checkout: async () => {
+      if (await exists(folder)) return;
+      await mkdir(folder);
+      for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+    },
+  };
+  const actions = createActions({ git } as unknown as ActionDeps);
+  const place = { folder, project: 'shop', repo: 'https://git.example.com/shop', branch: 'master' };
+  const mandate = { app: 'shop', fence: 1, operation: 'o' };
+  const { signal } = new AbortController();
+  const fetch = { kind: 'fetch', ...place, commit: 'c', from: '' } as const;
+  expect(await actions.run(fetch, { signal, report: () => undefined, mandate })).toEqual({ commit: 'c' });
+}
+
+it('leaves nothing that a repository brings in the place of what covey writes', async () => {
+  const folder = join(root, 'new');
+  const env = 'A=1\n# Below: what docker compose by hand needs. Written by covey.\nB=2\nC=3\n';
+  await fetched(folder, { [SEALED_FILE]: '{"services": {}}', '.env': env });
+  expect(await readdir(folder)).toEqual(['.env']);
+  expect(await readFile(join(folder, '.env'), 'utf8')).toBe('A=1\n');
+});
+
+it('leaves a release that was there as it is sealed: it may run', async () => {
+  const folder = join(root, 'there');
+  await mkdir(folder);
+  await writeSealed(folder, 'shop', { services: {} });
+  const before = await readFile(join(folder, '.env'), 'utf8');
+  await fetched(folder, {});
+  expect((await readdir(folder)).toSorted()).toEqual(['.env', SEALED_FILE]);
+  expect(await readFile(join(folder, '.env'), 'utf8')).toBe(before);
+});

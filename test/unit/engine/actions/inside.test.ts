@@ -1,0 +1,49 @@
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
+import { sealed } from '../../../../src/docker/compose/sealed.ts';
+import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
+import { createActions } from '../../../../src/engine/actions/table.ts';
+
+/** Runs update.sh in the release of a tenant, of which these containers are there. */
+async function update(write: (file: string) => Promise<void>, containers: readonly object[] = []) {
+  const folder = await mkdtemp(join(tmpdir(), 'covey-inside-'));
+  onTestFinished(() => rm(folder, { recursive: true }));
+  await write(join(folder, 'update.sh'));
+  const read = { name: 'shop', services: { web: { image: 'x' } } };
+  const seal = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
+  await writeSealed(folder, 'shop', sealed(read, seal));
+  const engine = { containers: async () => containers };
+  const { run } = createActions({ engine } as unknown as ActionDeps);
+  const action = { kind: 'inside', folder, project: 'shop', script: 'update.sh' } as const;
+  const mandate = { app: 'shop', fence: 1, operation: 'o' };
+  return run(
+    { ...action, args: [] },
+    { signal: AbortSignal.timeout(10_000), report: () => undefined, mandate },
+  );
+}
+
+const script = (file: string) => writeFile(file, 'echo done');
+const web = { id: 'w', service: 'web', oneOff: false, state: 'running' };
+
+it('a script runs nowhere but in its service', async () => {
+  const others = [
+    { ...web, state: 'exited' },
+    { ...web, oneOff: true },
+    { ...web, service: 'db' },
+  ];
+  await expect(update(script, others)).rejects.toMatchObject({
+    code: 'failed',
+    message: 'Cannot run update.sh, because service web is not running.',
+  });
+});
+
+it('one that is not there is none, and one that leads out of the repository is refused', async () => {
+  await update(async () => undefined);
+  await expect(update((file) => symlink('/etc/hostname', file), [web])).rejects.toMatchObject({
+    code: 'invalid',
+    message: expect.stringMatching(/update\.sh links to \S+, which is outside the repository/),
+  });
+});

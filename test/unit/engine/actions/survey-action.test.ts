@@ -1,0 +1,201 @@
+import { expect, it } from 'vitest';
+import type { Container } from '../../../../src/docker/engine.ts';
+import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
+import { surveyResult as result, survey } from '../../../../src/engine/actions/survey.ts';
+import { aWarning } from '../../../support/warnings.ts';
+
+/** A node that answers over these schemes, and which of them it was asked for. */
+function look(
+  schemes: readonly string[],
+  answers?: boolean,
+  containers: readonly Partial<Container>[] = [],
+  names?: { volumes: string[]; containers: string[] },
+) {
+  const asked: string[] = [];
+  const deps = {
+    engine: {
+      volumes: async () => [],
+      containers: async ({ project, volume }: { project?: string; volume?: string }) =>
+        containers
+          .filter((each) =>
+            volume === undefined
+              ? project === undefined || (each.project ?? 'shop') === project
+              : each.mounts?.some(({ name }) => name === volume),
+          )
+          .map((each) => ({ aliases: {}, ...each })),
+      container: async (name: string) => containers.find((each) => each.name === name),
+    },
+    store: {
+      list: async () => ['shop_db'],
+      exists: async (volume: string) => volume === 'shop_db',
+      volumePath: (volume: string) => `/store/${volume}`,
+      provisional: async () => [],
+      subvolumes: async () => new Map(),
+      troubles: async () => [],
+    },
+    cutover: { hold: 0, drain: 0 },
+    deployRoot: '/deploy',
+    balance: {
+      answers: async (app: string, scheme: string) => {
+        asked.push(`${app} ${scheme}`);
+        return schemes.includes(scheme);
+      },
+    },
+  } as unknown as ActionDeps;
+  const signal = new AbortController().signal;
+  const mandate = { app: 'shop', fence: 1, operation: 'o' };
+  const action = { name: 'shop', project: 'shop', volumes: [], replicas: false };
+  const run = async () =>
+    result.parse(
+      await survey.run(
+        deps,
+        { kind: 'survey', ...action, answers, names },
+        { signal, mandate, report: () => undefined },
+      ),
+    );
+  return { asked, run };
+}
+
+it('says whether the sites are answered here, if that is asked', async () => {
+  expect(await look(['http', 'https'], true).run()).toMatchObject({ answers: { http: true, https: true } });
+  expect(await look(['http'], true).run()).toMatchObject({ answers: { http: true, https: false } });
+});
+
+it('asks nobody otherwise', async () => {
+  const { asked, run } = look(['http', 'https']);
+  expect(await run()).not.toHaveProperty('answers');
+  expect(asked).toEqual([]);
+});
+
+it('says which images the services run: not what has ended, nor what somebody tries out', async () => {
+  const container = (service: string, more: Partial<Container> = {}): Partial<Container> => ({
+    id: service,
+    name: service,
+    service,
+    image: 'foo:1',
+    imageId: `sha256:${service}`,
+    mounts: [],
+    state: 'running',
+    oneOff: false,
+    dependsOn: [],
+    ...more,
+  });
+  const ended = container('task', { state: 'exited' });
+  const looping = container('loop', { state: 'restarting' });
+  const tried = container('db', { oneOff: true });
+  const { containers } = await look([], false, [container('web'), ended, looping, tried]).run();
+  const found = containers.map(({ service, imageId }) => [service, imageId]);
+  expect(found).toEqual([
+    ['web', 'sha256:web'],
+    ['task', undefined],
+    ['loop', undefined],
+    ['db', undefined],
+  ]);
+});
+
+it.each<[string, boolean, Container['aliases'], boolean?]>([
+  ['finds it', true, { one: ['db', 'db.shop'], other: ['db.shop'] }],
+  ['does not look for it, since it is a task beside the service', true, { one: ['shop-db-run-1a2b'] }, true],
+  [
+    'does not find it, since an older version has started it',
+    false,
+    { one: ['db', 'db.shop'], other: ['db'] },
+  ],
+])('it may go on beside the next release where that %s', async (_, lasting, aliases, oneOff = false) => {
+  const db = { id: 'db', name: 'db', project: 'shop', service: 'db', image: 'x:1', imageId: 'sha256:1' };
+  const running = { ...db, state: 'running', oneOff, dependsOn: [], mounts: [], aliases };
+  expect((await look([], false, [running]).run()).containers).toMatchObject([{ lasting }]);
+});
+
+it('says which names others have, and what of its own has none', async () => {
+  const unnamed = 'a'.repeat(64);
+  const mount = (name: string, target: string, writable = true) => ({
+    volume: true,
+    source: '/v',
+    name,
+    target,
+    writable,
+  });
+  const container = (name: string, project: string, mounts: Container['mounts']) => ({
+    id: name,
+    service: name,
+    image: 'x:1',
+    imageId: 'sha256:1',
+    oneOff: false,
+    name,
+    project,
+    mounts,
+  });
+  const all = [
+    container('db', 'shop', [mount('data', '/data'), mount(unnamed, '/box')]),
+    container('web', 'bakery', [mount('data', '/srv')]),
+    container('reader', 'butcher', [mount('data', '/srv', false)]),
+  ];
+  const names = { volumes: ['data', 'none'], containers: ['db', 'web', 'nobody'] };
+  expect(await look([], false, all, names).run()).toMatchObject({
+    unnamed: ['db:/box'],
+    others: [
+      { kind: 'volume', value: 'data', project: 'bakery' },
+      { kind: 'container', value: 'web', project: 'bakery' },
+    ],
+  });
+});
+
+it('names who else may write to a volume now, by its name or its path: not who reads, has ended, or is of the app', async () => {
+  const container = (name: string, project: string, by: 'name' | 'path', more: object = {}) => ({
+    id: name,
+    name,
+    project,
+    service: '',
+    image: 'x:1',
+    imageId: 'sha256:1',
+    oneOff: false,
+    state: 'running',
+    dependsOn: [],
+    mounts: [
+      {
+        volume: by === 'name',
+        name: by === 'name' ? 'shop_db' : '',
+        source: '/store/shop_db',
+        target: '/data',
+        writable: true,
+        ...more,
+      },
+    ],
+  });
+  const all = [
+    container('shop-db-1', 'shop', 'name'),
+    container('backup', '', 'name'),
+    container('importer', 'tools', 'path'),
+    container('reader', '', 'name', { writable: false }),
+    { ...container('ended', '', 'name'), state: 'exited' },
+  ];
+  const { others } = await look([], false, all, { volumes: ['shop_db'], containers: [] }).run();
+  expect(others).toEqual([
+    { kind: 'volume', value: 'shop_db', project: '', writer: 'backup' },
+    { kind: 'volume', value: 'shop_db', project: 'tools', writer: 'importer' },
+    { kind: 'volume', value: 'shop_db', project: '' },
+  ]);
+});
+
+it('warns of volumes with subvolumes inside, and of what is in the way of one', () => {
+  const found = {
+    volumes: ['db'],
+    images: {},
+    running: true,
+    replicas: {},
+    containers: [],
+    holds: false,
+    creates: false,
+  };
+  expect(survey.warnings?.(found, 'n1')).toEqual([]);
+  expect(survey.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([
+    aWarning('unclassified', { node: 'n1', message: 'n1: /x is in the way' }),
+  ]);
+  expect(survey.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } }, 'n1')).toEqual([
+    aWarning('volume-has-subvolumes', {
+      volume: 'db',
+      message: expect.stringContaining('"a", "b", "c" and others.'),
+    }),
+  ]);
+});

@@ -1,0 +1,29 @@
+import { afterEach, expect, it, vi } from 'vitest';
+import { takeLocks } from '../../../../src/engine/operations/locks.ts';
+import type { Deps } from '../../../../src/handlers/deps.ts';
+
+afterEach(() => vi.useRealTimers());
+
+it('who waits for another operation for long hears of it again before the connection is given up', async () => {
+  vi.useFakeTimers();
+  const free = Promise.withResolvers<void>();
+  const deps = {
+    node: 'node1',
+    nodes: { performer: () => ({}) },
+    acquire: async (_key: string, _value: unknown, { onWaiting }: { onWaiting(holder: object): void }) => {
+      onWaiting({ node: 'node2', operation: 'deploy', requestId: 'r', since: '', by: 'ops' });
+      await free.promise;
+      return { fence: 1, signal: new AbortController().signal, release: async () => undefined };
+    },
+  } as unknown as Deps;
+  const warnings: (string | undefined)[] = [];
+  const { signal } = new AbortController();
+  const request = { app: 'shop', kind: 'deploy', requestId: 'q', by: 'ops', wait: true, signal } as const;
+  const taking = takeLocks(deps, { ...request, emit: ({ warning }) => void warnings.push(warning) });
+  await vi.advanceTimersByTimeAsync(14 * 60_000);
+  expect(warnings).toHaveLength(3);
+  expect(new Set(warnings)).toEqual(new Set([expect.stringMatching(/^Waiting for shop, which is /)]));
+  free.resolve();
+  await taking;
+  expect(vi.getTimerCount()).toBe(0);
+});
