@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Load } from '../src/ui/drill.ts';
 import type { Operation } from '../src/ui/operations.ts';
+import type { Load } from '../src/workflows/drill.ts';
 import { ask, type Refusal } from './api.ts';
 import { Charts } from './chart.tsx';
 import { rich, t, word } from './say.ts';

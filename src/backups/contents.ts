@@ -8,8 +8,8 @@ import { type AppRecord, deployFolder, parseRecord, recordSchema } from '../app/
 import { parseReleases } from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
 import { exists } from '../docker/folder.ts';
-import { putAway } from '../docker/git/put-away.ts';
 import type { Registry } from '../docker/images/registry.ts';
+import { putAway } from '../git/put-away.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';
 import { createWarning, warningFields } from '../lib/warnings.ts';

@@ -9,7 +9,7 @@ import { type BackupStore, clusterTag, createBackupStore } from '../backups/stor
 import { createUpkeep, type RunUpkeep } from '../backups/upkeep.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
-import { sshCommand } from '../docker/git/call.ts';
+import { sshCommand } from '../git/call.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Vault } from '../secrets/vault.ts';

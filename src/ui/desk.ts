@@ -2,8 +2,8 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Connection } from '../rpc/connection.ts';
 import { clusterMethods, type Method } from '../rpc/proto.ts';
-import { type Calls, drain, drainSteps } from './drain.ts';
-import { drill, drillSteps } from './drill.ts';
+import { type Calls, drain, drainSteps } from '../workflows/drain.ts';
+import { drill, drillSteps } from '../workflows/drill.ts';
 import { createOperations, type Operations } from './operations.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
 

@@ -7,7 +7,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { readProgressWarning } from '../lib/warnings.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
-import type { Load } from './drill.ts';
+import type { Load } from '../workflows/drill.ts';
 
 /** An operation that a page has asked for, as far as it has got. */
 export interface Operation {

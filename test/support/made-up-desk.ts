@@ -1,9 +1,9 @@
 import type { Progress } from '../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import type { Desk } from '../../src/ui/desk.ts';
-import { drainSteps } from '../../src/ui/drain.ts';
 import { createOperations } from '../../src/ui/operations.ts';
 import { createTerminals } from '../../src/ui/terminals.ts';
+import { drainSteps } from '../../src/workflows/drain.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { makeTryOut } from '../../ui/try-out.ts';
+import { makeTryOut } from '../../workflows/preview.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { operate } from '../operate.ts';
 import { APP } from '../options.ts';

@@ -1,4 +1,4 @@
-import type { Drill, Phase } from '../../ui/drill-plan.ts';
+import type { Drill, Phase } from '../../workflows/drill-plan.ts';
 import { plain, table } from '../output.ts';
 
 const MB = 1_000_000;

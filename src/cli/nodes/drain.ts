@@ -2,7 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
 import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { assertSpared, type DrainPlan, type Move, planDrain, servicesOn } from '../../ui/drain-plan.ts';
+import {
+  assertSpared,
+  type DrainPlan,
+  type Move,
+  planDrain,
+  servicesOn,
+} from '../../workflows/drain-plan.ts';
 import { problems } from '../exit.ts';
 import { assertAnswerable, confirmed, operate } from '../operate.ts';
 import { YES } from '../options.ts';

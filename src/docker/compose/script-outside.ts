@@ -1,7 +1,7 @@
 import path from 'node:path';
+import { ANY_OWNER, gitConfig } from '../../git/call.ts';
 import { run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { ANY_OWNER, gitConfig } from '../git/call.ts';
 import { dockerEnvironment } from './compose.ts';
 
 const MINUTE = 60_000;

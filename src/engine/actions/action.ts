@@ -4,7 +4,7 @@ import type { Compose } from '../../docker/compose/compose.ts';
 import type { LogBounds } from '../../docker/compose/sealed.ts';
 import type { Tenancy } from '../../docker/compose/tenancy.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { Git } from '../../docker/git/git.ts';
+import type { Git } from '../../git/git.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { Requests } from '../../proxy/caddy/requests.ts';
 import type { StandIn } from '../../proxy/stand-ins.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { wantsNoSnapshots } from '../../app/definition/schedules.ts';
 import { ownUnnamed } from '../../docker/containers.ts';
-import { type Left, removeFolders } from '../../docker/git/put-away.ts';
+import { type Left, removeFolders } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';

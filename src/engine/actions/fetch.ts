@@ -5,7 +5,7 @@ import { isRepositoryAllowed } from '../../access/repositories.ts';
 import { dropOwnLines, isSealed } from '../../docker/compose/release-files.ts';
 import { markTrial } from '../../docker/compose/trial.ts';
 import { exists, placeDeployment } from '../../docker/folder.ts';
-import { removeGivenUp } from '../../docker/git/put-away.ts';
+import { removeGivenUp } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type ActionDeps, type ActionOptions, percents } from './action.ts';
 import { deployment, onNode } from './kind.ts';

@@ -1,6 +1,6 @@
 import { findIdentity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { assertBranch, assertRepo } from '../../docker/git/names.ts';
+import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
 import type { Holder } from '../../secrets/cipher.ts';

@@ -5,7 +5,7 @@ import { normaliseRepo } from '../../app/identity.ts';
 import { heard, type MergeRequest, MOST_TRIALS, type ToldRequest } from '../../app/merge-requests.ts';
 import { type RecordedApp, recordedIn, recordOf, type View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { assertBranch } from '../../docker/git/names.ts';
+import { assertBranch } from '../../git/names.ts';
 import { askToLook, HOOKS, hearOf, hookSecret } from '../../handlers/apps/follow.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';

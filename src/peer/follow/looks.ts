@@ -7,7 +7,7 @@ import type { AppRecord } from '../../app/record.ts';
 import { recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { Git } from '../../docker/git/git.ts';
+import type { Git } from '../../git/git.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { isMaintained } from '../../handlers/apps/maintenance.ts';
 import { loadRecord } from '../../handlers/records/records.ts';

@@ -3,7 +3,7 @@ import { normaliseRepo } from '../../app/identity.ts';
 import { isDone } from '../../app/merge-requests.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { recordedIn } from '../../cluster/view.ts';
-import type { Git } from '../../docker/git/git.ts';
+import type { Git } from '../../git/git.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Handlers } from '../../rpc/handler.ts';

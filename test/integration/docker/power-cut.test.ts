@@ -8,7 +8,7 @@ import { isSealed, writeSealed } from '../../../src/docker/compose/release-files
 import { placeDeployment } from '../../../src/docker/folder.ts';
 import { run } from '../../../src/lib/command.ts';
 import { writeIfChanged } from '../../../src/lib/files.ts';
-import { commit, folder, git, repo, useRepo } from './git/git-repo.ts';
+import { commit, folder, git, repo, useRepo } from '../git/git-repo.ts';
 
 useRepo();
 // Its xfs_io can end a filesystem as a power cut does, ext4 too.

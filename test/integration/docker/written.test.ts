@@ -17,12 +17,12 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { writeSealed } from '../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../src/docker/compose/sealed.ts';
-import { removeFolders } from '../../../src/docker/git/put-away.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { fetch } from '../../../src/engine/actions/fetch.ts';
 import { remarksOf } from '../../../src/engine/actions/given-up.ts';
+import { removeFolders } from '../../../src/git/put-away.ts';
 import { run } from '../../../src/lib/command.ts';
-import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git/git-repo.ts';
+import { bare, commit, folder, git, inWork, repo, useRepo, work } from '../git/git-repo.ts';
 
 useRepo();
 const { signal } = new AbortController();

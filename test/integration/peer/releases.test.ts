@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { pack } from '../../../src/docker/archive.ts';
 import { deploymentsOf } from '../../../src/docker/folder.ts';
-import { putAwayOf, removeFolders } from '../../../src/docker/git/put-away.ts';
+import { putAwayOf, removeFolders } from '../../../src/git/put-away.ts';
 import { release } from '../../../src/handlers/releases/release.ts';
 import { run } from '../../../src/lib/command.ts';
 import { connect } from '../../../src/rpc/connection.ts';

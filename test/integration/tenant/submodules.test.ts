@@ -4,10 +4,10 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isRepositoryAllowed } from '../../../src/access/repositories.ts';
-import { makeGit } from '../../../src/docker/git/git.ts';
+import { makeGit } from '../../../src/git/git.ts';
 import { run } from '../../../src/lib/command.ts';
-import { bare, commit, folder, inWork, useRepo, work } from '../docker/git/git-repo.ts';
-import { serveGit } from '../docker/git/git-web.ts';
+import { bare, commit, folder, inWork, useRepo, work } from '../git/git-repo.ts';
+import { serveGit } from '../git/git-web.ts';
 
 useRepo();
 

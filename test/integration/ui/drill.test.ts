@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Calls } from '../../../src/ui/drain.ts';
-import { drill, type Load } from '../../../src/ui/drill.ts';
+import type { Calls } from '../../../src/workflows/drain.ts';
+import { drill, type Load } from '../../../src/workflows/drill.ts';
 import { madeUpOperation } from '../../support/made-up-desk.ts';
 import { shop, startCluster } from '../cli/drill-nodes.ts';
 import { useCertificates } from '../cli/runs.ts';

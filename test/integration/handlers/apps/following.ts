@@ -8,8 +8,8 @@ import { MAINTENANCE_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.
 import { parseRecord } from '../../../../src/app/record.ts';
 import { readApp, type View } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { makeGit } from '../../../../src/docker/git/git.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
+import { makeGit } from '../../../../src/git/git.ts';
 import { guard } from '../../../../src/handlers/access/guard.ts';
 import { deploy } from '../../../../src/handlers/apps/deploy.ts';
 import { follow } from '../../../../src/handlers/apps/follow.ts';

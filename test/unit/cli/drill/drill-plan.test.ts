@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { planText, reportText } from '../../../../src/cli/drill/plan.ts';
-import { planDrill } from '../../../../src/ui/drill-plan.ts';
+import { planDrill } from '../../../../src/workflows/drill-plan.ts';
 
 const node = (name: string, masters = 0, state = 'alive', version = '1') => ({
   name,

@@ -1,8 +1,8 @@
 import { lstat, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { putAwayOf, removeFolders } from '../../../../src/docker/git/put-away.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { putAwayOf, removeFolders } from '../../../src/git/put-away.ts';
+import { run } from '../../../src/lib/command.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo } from './git-repo.ts';
 
 useRepo();

@@ -2,11 +2,11 @@ import { createHash, randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { aptInstall } from '../../../../lab/host/apt.ts';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { removeFolders } from '../../../../src/docker/git/put-away.ts';
-import { run } from '../../../../src/lib/command.ts';
-import { createCleanup } from '../../peer/support.ts';
+import { aptInstall } from '../../../lab/host/apt.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { removeFolders } from '../../../src/git/put-away.ts';
+import { run } from '../../../src/lib/command.ts';
+import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, inWork, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 

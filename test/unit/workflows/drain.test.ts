@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { type Calls, drain, drainSteps } from '../../../src/ui/drain.ts';
+import { type Calls, drain, drainSteps } from '../../../src/workflows/drain.ts';
 
 const { signal } = new AbortController();
 

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { chmod, lstat, mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { run } from '../../../../src/lib/command.ts';
-import { createCleanup } from '../../peer/support.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { run } from '../../../src/lib/command.ts';
+import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 
 const SCHEMES = new Set(['https:', 'http:', 'ssh:', 'git:', 'git+ssh:', 'ssh+git:']);
 const SCP_LIKE = /^(?:([^@:/]+)@)?([^@:/]+|\[[0-9A-Fa-f:.]+\]):(?!\/\/)(.+)$/;

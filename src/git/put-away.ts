@@ -12,12 +12,12 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run } from '../../lib/command.ts';
-import { asCoveyError } from '../../lib/errors.ts';
-import { hasCode, mountPoints, readIfThere } from '../../lib/files.ts';
-import { ENV_FILE, readSealed, removeOwnFiles } from '../compose/release-files.ts';
-import { writableMounts } from '../compose/sealed.ts';
-import { assertDeployment, deploymentsOf, discard, exists, removeDeployment } from '../folder.ts';
+import { ENV_FILE, readSealed, removeOwnFiles } from '../docker/compose/release-files.ts';
+import { writableMounts } from '../docker/compose/sealed.ts';
+import { assertDeployment, deploymentsOf, discard, exists, removeDeployment } from '../docker/folder.ts';
+import { type RunOptions, type RunOutcome, run } from '../lib/command.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { hasCode, mountPoints, readIfThere } from '../lib/files.ts';
 import { gitConfig } from './call.ts';
 import { isPointedTo } from './lfs.ts';
 

@@ -2,10 +2,10 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runScript } from '../../../../src/docker/compose/script-outside.ts';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { assertBranch } from '../../../../src/docker/git/names.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runScript } from '../../../src/docker/compose/script-outside.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { assertBranch } from '../../../src/git/names.ts';
+import { run } from '../../../src/lib/command.ts';
 import { commit, folder, git, repo, useRepo, work } from './git-repo.ts';
 
 useRepo();

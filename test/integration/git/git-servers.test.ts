@@ -1,11 +1,11 @@
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { aptInstall } from '../../../../lab/host/apt.ts';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { baseEnvironment, run } from '../../../../src/lib/command.ts';
-import { type Sshd, startSshd } from '../../../support/sshd.ts';
-import { createCleanup } from '../../peer/support.ts';
+import { aptInstall } from '../../../lab/host/apt.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { baseEnvironment, run } from '../../../src/lib/command.ts';
+import { type Sshd, startSshd } from '../../support/sshd.ts';
+import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 

@@ -2,8 +2,8 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createCopies } from '../../../../src/docker/git/copies.ts';
-import { outputOf, run } from '../../../../src/lib/command.ts';
+import { createCopies } from '../../../src/git/copies.ts';
+import { outputOf, run } from '../../../src/lib/command.ts';
 
 const APP = 'shop_master.12345';
 const signal = AbortSignal.timeout(120_000);

@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, vi } from 'vitest';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { run } from '../../../src/lib/command.ts';
 
 export const git = makeGit({ allowFile: true });
 export let folder: string;

@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { makeGit } from '../../../../src/docker/git/git.ts';
-import { baseEnvironment, run } from '../../../../src/lib/command.ts';
+import { makeGit } from '../../../src/git/git.ts';
+import { baseEnvironment, run } from '../../../src/lib/command.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 

@@ -1,8 +1,8 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { run } from '../../../../src/lib/command.ts';
-import { createCleanup } from '../../peer/support.ts';
+import { run } from '../../../src/lib/command.ts';
+import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { planDrain } from '../../../src/ui/drain-plan.ts';
+import { planDrain } from '../../../src/workflows/drain-plan.ts';
 
 const app = (name: string, master: string, slave = '', error = '', on: string[] = []) => ({
   name,

@@ -1,7 +1,7 @@
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run, withUsualModes } from '../../lib/command.ts';
-import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { exists } from '../folder.ts';
+import { exists } from '../docker/folder.ts';
+import { type RunOptions, type RunOutcome, run, withUsualModes } from '../lib/command.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { redactUrl } from './names.ts';
 
 export interface GitSettings {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Load, loaded } from '../../../src/ui/drill.ts';
+import { type Load, loaded } from '../../../src/workflows/drill.ts';
 
 const nothing: Load = { span: 1_000, requests: [], failed: [], longest: [] };
 

@@ -1,4 +1,4 @@
-import { CoveyError } from '../../lib/errors.ts';
+import { CoveyError } from '../lib/errors.ts';
 import type { Fetched } from './call.ts';
 import { redactUrl } from './names.ts';
 

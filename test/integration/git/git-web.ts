@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { baseEnvironment } from '../../../../src/lib/command.ts';
+import { baseEnvironment } from '../../../src/lib/command.ts';
 
 /** What a web server for git repositories does, other than by default. */
 interface WebSettings {

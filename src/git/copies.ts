@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { feed, outputOf, type RunOutcome, run } from '../../lib/command.ts';
-import { CoveyError } from '../../lib/errors.ts';
-import { syncFolder } from '../../lib/files.ts';
-import { withOutput } from '../../lib/output-block.ts';
-import { discard, exists } from '../folder.ts';
+import { discard, exists } from '../docker/folder.ts';
+import { feed, outputOf, type RunOutcome, run } from '../lib/command.ts';
+import { CoveyError } from '../lib/errors.ts';
+import { syncFolder } from '../lib/files.ts';
+import { withOutput } from '../lib/output-block.ts';
 import { gitConfig } from './call.ts';
 import { assertCommit } from './names.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { makeGit } from '../../../../src/docker/git/git.ts';
+import { makeGit } from '../../../src/git/git.ts';
 import { commit, git, inWork, repo, useRepo } from './git-repo.ts';
 
 useRepo();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assertBranch, assertRepo, redactUrl } from '../../../../src/docker/git/names.ts';
+import { assertBranch, assertRepo, redactUrl } from '../../../src/git/names.ts';
 
 const invalid = expect.objectContaining({ code: 'invalid' });
 
