@@ -5,7 +5,7 @@ import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import type { Lock } from '../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { actionSchema, kindOf } from './actions/table.ts';
-import { operationName, type Plan, type Step } from './steps.ts';
+import { operationName, type Plan, type Step } from './plan.ts';
 
 const step = z.object({
   id: z.string(),

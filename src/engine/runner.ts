@@ -6,8 +6,8 @@ import type { Report } from './actions/action.ts';
 import { remarksOf } from './actions/given-up.ts';
 import { kindOf } from './actions/table.ts';
 import type { Journal } from './journal.ts';
+import type { Plan, Step } from './plan.ts';
 import { type Results, snapshotResult } from './results.ts';
-import type { Plan, Step } from './steps.ts';
 
 /** One change in the life of a step, for whoever watches. */
 export interface StepChange {

@@ -1,5 +1,5 @@
 import type { Config } from '../config/schema.ts';
-import type { MountGuard } from '../engine/mounts.ts';
+import type { MountGuard } from '../engine/guards/mounts.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { toldBy } from '../observed/told.ts';

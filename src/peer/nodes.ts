@@ -1,6 +1,6 @@
 import { loadedSchema, savedSchema } from '../backups/contents.ts';
 import { answeredSchema, PARTS, type Part } from '../backups/proofs.ts';
-import type { Step } from '../engine/steps.ts';
+import type { Step } from '../engine/plan.ts';
 import type { StepEvent__Output } from '../generated/covey/v1/StepEvent.ts';
 import type { Nodes } from '../handlers/deps.ts';
 import type { Connection } from '../rpc/connection.ts';

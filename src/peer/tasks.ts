@@ -15,7 +15,7 @@ import type { ActionDeps } from '../engine/actions/action.ts';
 import { operateByItself } from '../engine/operations/operation.ts';
 import { recoverAbandoned } from '../engine/operations/recover.ts';
 import type { Git } from '../git/git.ts';
-import { takeOverByItself } from '../handlers/apps/deploy.ts';
+import { takeOverByItself } from '../handlers/apps/deploy/handler.ts';
 import { followRelease, releaseArchitecture, standBy } from '../handlers/apps/follow-release.ts';
 import { leave } from '../handlers/apps/leave.ts';
 import { backUp } from '../handlers/backups/backup.ts';

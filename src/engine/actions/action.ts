@@ -10,7 +10,7 @@ import type { Requests } from '../../proxy/caddy/requests.ts';
 import type { StandIn } from '../../proxy/stand-ins.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
-import type { MountGuard } from '../mounts.ts';
+import type { MountGuard } from '../guards/mounts.ts';
 import type { Results } from '../results.ts';
 import type { Host } from './host-ready.ts';
 

@@ -20,9 +20,9 @@ import { exists } from '../../docker/folder.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
-import { checkPreview } from '../preview-check.ts';
 import type { ActionDeps } from './action.ts';
 import { deployment, onNode } from './kind.ts';
+import { checkPreview } from './preview-check.ts';
 
 /**
  * Reads the fetched release, and finds everything that is wrong with it; beside the release in the

@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { worthAnotherRound } from '../planner/rounds.ts';
 import { snapshotResult } from '../results.ts';
-import { worthAnotherRound } from '../rounds.ts';
 import type { ActionDeps, ActionOptions, Report } from './action.ts';
 import { onNode, withSnapshots } from './kind.ts';
 

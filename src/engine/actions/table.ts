@@ -12,6 +12,7 @@ import { drain } from './drain.ts';
 import { fetch } from './fetch.ts';
 import { health } from './health.ts';
 import { build, prune, retain } from './images.ts';
+import { importVolumes } from './import-volumes.ts';
 import { inspect } from './inspect.ts';
 import type { CoordinatorKind, NodeKind } from './kind.ts';
 import { adopt, clone, restore } from './restore.ts';
@@ -20,7 +21,6 @@ import { drop, expect, send } from './send.ts';
 import { keep, promote, snapshot } from './snapshots.ts';
 import { retire, standIn, startFirst } from './start-first.ts';
 import { survey } from './survey.ts';
-import { importVolumes } from './volumes/import.ts';
 
 const ofReleases = [fetch, inspect, survey, build, prune, retain, check, certificates, register] as const;
 const ofContainers = [stop, create, start, script, command, health, drain, balance, clear] as const;

@@ -4,8 +4,8 @@ import { describeHolder } from '../../consul/lock-holder.ts';
 import type { Deps } from '../../handlers/deps.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
+import type { Step } from '../plan.ts';
 import type { Performer } from '../runner.ts';
-import type { Step } from '../steps.ts';
 import { heard } from './progress.ts';
 import type { OperationRequest } from './request.ts';
 

@@ -13,7 +13,7 @@ import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type Journal, journalOf, lost, newEntry } from '../journal.ts';
-import type { Plan } from '../steps.ts';
+import type { Plan } from '../plan.ts';
 import type { OperationRequest } from './request.ts';
 
 /**

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { lockKey } from '../../app/keys.ts';
 import type { Deps } from '../../handlers/deps.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { Action } from '../plan.ts';
 import { runStep } from '../runner.ts';
-import type { Action } from '../steps.ts';
 
 /** Does one step on the node, and gives its result. */
 export type StepHere = (title: string, action: Action) => Promise<unknown>;

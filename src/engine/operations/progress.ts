@@ -1,8 +1,8 @@
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { warningFields } from '../../lib/warnings.ts';
 import { createWatched } from '../../lib/watched.ts';
+import type { Plan } from '../plan.ts';
 import type { StepChange } from '../runner.ts';
-import type { Plan } from '../steps.ts';
 
 /** Takes what an operation says of itself. */
 export type Emit = (progress: Progress) => void;

@@ -13,8 +13,8 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
 import { kindOf } from '../actions/table.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../journal.ts';
+import type { Step } from '../plan.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../runner.ts';
-import type { Step } from '../steps.ts';
 import { coordinate } from './coordinate.ts';
 import { noteOperation } from './log.ts';
 

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext } from '../../rpc/handler.ts';
-import type { OperationName } from '../steps.ts';
+import type { OperationName } from '../plan.ts';
 import type { Emit } from './progress.ts';
 
 /** What an operation is asked for. */

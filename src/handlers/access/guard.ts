@@ -9,14 +9,14 @@ import {
 } from '../../access/rules.ts';
 import { createSight, type Sight, withTexts } from '../../access/sight.ts';
 import { identify } from '../../app/identity.ts';
+import { findApp, findAppOf, loadRecords, noApp, type Records, recordsOf } from '../../cluster/records.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, Handlers } from '../../rpc/handler.ts';
 import { assertOwn } from '../apps/ownership.ts';
-import { findApp, findAppOf, loadRecords, noApp, type Records, recordsOf } from '../records/records.ts';
 import { ifHeard } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
 import { redactForTenant, seenApp, seenError } from './seen.ts';

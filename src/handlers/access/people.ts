@@ -2,12 +2,12 @@ import type { TokenRecord, User } from '../../access/people.ts';
 import { parseToken, parseUser } from '../../access/people.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { sumOf } from '../../app/tenant/takes.ts';
+import { recordsOf } from '../../cluster/records.ts';
 import type { Kv, KvEntry, KvOp } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { TenantUse } from '../../generated/covey/v1/TenantUse.ts';
 import type { Token } from '../../generated/covey/v1/Token.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { recordsOf } from '../records/records.ts';
 import { ifHeard } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
 

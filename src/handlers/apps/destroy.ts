@@ -1,15 +1,15 @@
 import { sparedVolumes, sparingOthers } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
-import { planDestroy } from '../../engine/destroy.ts';
+import { findAppOf, loadRecords } from '../../cluster/records.ts';
 import { operate } from '../../engine/operations/operation.ts';
 import { streamed } from '../../engine/operations/progress.ts';
 import { askedBy } from '../../engine/operations/request.ts';
+import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { createLostMasterCheck } from '../nodes/lost-master.ts';
-import { findAppOf, loadRecords } from '../records/records.ts';
 import { lookAt } from './look.ts';
 import { assertMasterAlive, assertMasterLost, liveNames } from './targets.ts';
 

@@ -2,18 +2,18 @@ import { needsOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import { idsOf } from '../../app/releases.ts';
+import { loadRecord } from '../../cluster/records.ts';
+import { pastFrom, releasesOrNew } from '../../cluster/releases.ts';
 import { buildResult } from '../../engine/actions/images.ts';
 import { operateByItself } from '../../engine/operations/operation.ts';
 import { prepareByItself, type StepHere } from '../../engine/operations/prepare-by-itself.ts';
-import { sealOf, titleOfTaking } from '../../engine/release-steps.ts';
+import { sealOf, titleOfTaking } from '../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Deps } from '../deps.ts';
-import { loadRecord } from '../records/records.ts';
-import { pastFrom, releasesOrNew } from '../releases/kept-releases.ts';
 import { ifHeard } from '../status/happen.ts';
 import { lacksMembers } from '../status/services.ts';
-import { lookUpArchitecture } from './architectures.ts';
+import { lookUpArchitecture } from './deploy/architectures.ts';
 
 /**
  * Brings the services of an app that this node has besides its master to the release that is

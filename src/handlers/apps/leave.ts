@@ -3,14 +3,14 @@ import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import { idsOf } from '../../app/releases.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import { loadRecords } from '../../cluster/records.ts';
+import { pastFrom, releasesOrNew } from '../../cluster/releases.ts';
 import { type Operation, operateByItself } from '../../engine/operations/operation.ts';
-import type { Action } from '../../engine/steps.ts';
+import type { Action } from '../../engine/plan.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { Deps } from '../deps.ts';
 import { isOfBackup, knownOf } from '../records/disputes.ts';
-import { loadRecords } from '../records/records.ts';
-import { pastFrom, releasesOrNew } from '../releases/kept-releases.ts';
 import { lookAt } from './look.ts';
 
 /**

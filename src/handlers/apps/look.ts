@@ -4,7 +4,7 @@ import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { type Survey, surveyResult } from '../../engine/actions/survey.ts';
 import type { Operation } from '../../engine/operations/operation.ts';
-import type { Action } from '../../engine/steps.ts';
+import type { Action } from '../../engine/plan.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 
 /** Where an app comes from that is not there yet, and whose it is to be. */

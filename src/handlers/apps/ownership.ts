@@ -6,13 +6,13 @@ import type { AppRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { excess, type Takes } from '../../app/tenant/takes.ts';
+import { known, loadRecord, loadRecords, type Records } from '../../cluster/records.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Deps } from '../deps.ts';
-import { known, loadRecord, loadRecords, type Records } from '../records/records.ts';
 
 /** The tenant whose app it is. */
 export interface Owner extends Tenant {

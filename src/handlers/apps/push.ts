@@ -3,13 +3,13 @@ import type { Tenant } from '../../access/people.ts';
 import { assertRoom } from '../../access/rules.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
 import { formatPushed, isPushed, type Pushed, parsePushed } from '../../app/pushed.ts';
+import { assertReadable, loadRecords, type Records } from '../../cluster/records.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { assertReadable, loadRecords, type Records } from '../records/records.ts';
 import { identityFor, leftBy } from './ownership.ts';
 import { liveMember, liveNames, placesOf } from './targets.ts';
 

@@ -1,7 +1,7 @@
 import type { Member } from '../../consul/members.ts';
 import type { Survey } from '../../engine/actions/survey.ts';
-import { volumeList } from '../../engine/choose.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
+import { volumeList } from '../../engine/planner/snapshot-choice.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**

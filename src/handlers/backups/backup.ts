@@ -5,10 +5,12 @@ import { idsOf } from '../../app/releases.ts';
 import type { Saved } from '../../backups/contents.ts';
 import { noteBackup, recordUploadStart } from '../../backups/last.ts';
 import { noBackupStore } from '../../backups/store.ts';
-import { planSnapshot } from '../../engine/keep.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import { releasesOrNew } from '../../cluster/releases.ts';
 import { operate } from '../../engine/operations/operation.ts';
 import { type Emit, streamed } from '../../engine/operations/progress.ts';
 import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
+import { planSnapshot } from '../../engine/planner/snapshot.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -18,8 +20,6 @@ import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { planOnMaster } from '../apps/on-master.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, loadRecords } from '../records/records.ts';
-import { releasesOrNew } from '../releases/kept-releases.ts';
 
 type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 

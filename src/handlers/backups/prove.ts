@@ -1,10 +1,11 @@
 import { PROOF_LOCK } from '../../app/keys.ts';
 import { type Answered, noteProof, PARTS, type Part } from '../../backups/proofs.ts';
 import { noBackupStore } from '../../backups/store.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
 import { heard, streamed } from '../../engine/operations/progress.ts';
 import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -12,7 +13,6 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { Handlers } from '../../rpc/handler.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, loadRecords } from '../records/records.ts';
 
 type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 

@@ -3,7 +3,7 @@ import { projectOf } from '../../app/identity.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 

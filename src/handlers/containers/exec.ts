@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { ExecSession } from '../../docker/exec.ts';
@@ -7,7 +8,6 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, loadRecords } from '../records/records.ts';
 import { containersOf, nodeMeant } from './app-containers.ts';
 
 /** Runs a command in a container of an app, on the app's master or the node that is named. */

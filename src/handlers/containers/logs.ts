@@ -1,10 +1,10 @@
+import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, loadRecords } from '../records/records.ts';
 import { containersOf, nodeMeant } from './app-containers.ts';
 import { eventOf, type FollowDeps, followLogs, LONGEST_TAIL, readBounds } from './follow-logs.ts';
 import { inOrder } from './merge.ts';

@@ -1,4 +1,4 @@
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Deps } from '../deps.ts';
 

@@ -14,17 +14,18 @@ import {
 import { formatKnown, type Known, lastRevision, nextRevision, parseKnown } from '../../app/known.ts';
 import { type AppRecord, formatRecord, parseDeployDate, parseRecord } from '../../app/record.ts';
 import { formatReleases, withRelease } from '../../app/releases.ts';
+import { releasesOrNew } from '../../cluster/releases.ts';
 import { type Dispute, readApp, type View } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { type Survey, surveyResult } from '../../engine/actions/survey.ts';
-import { volumeList } from '../../engine/choose.ts';
 import { readJournal } from '../../engine/journal.ts';
 import { noteOperation } from '../../engine/operations/log.ts';
 import { prepareByItself } from '../../engine/operations/prepare-by-itself.ts';
-import { runningOn } from '../../engine/release-steps.ts';
+import type { Action } from '../../engine/plan.ts';
+import { runningOn } from '../../engine/planner/release-steps.ts';
+import { volumeList } from '../../engine/planner/snapshot-choice.ts';
 import { runStep, warningsOf } from '../../engine/runner.ts';
-import type { Action } from '../../engine/steps.ts';
 import type { DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts';
 import type { DisputedVolume } from '../../generated/covey/v1/DisputedVolume.ts';
 import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
@@ -34,7 +35,6 @@ import type { Handlers } from '../../rpc/handler.ts';
 import { leftBy } from '../apps/ownership.ts';
 import { liveMember, liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
-import { releasesOrNew } from '../releases/kept-releases.ts';
 import { statusProblem } from '../status/reasons.ts';
 
 /** Longest wait for this node to go by what was settled, in milliseconds. */

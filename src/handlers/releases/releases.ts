@@ -2,8 +2,10 @@ import { projectOf } from '../../app/identity.ts';
 import { RELEASES_PREFIX } from '../../app/keys.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { findRelease, idsOf, movedTo, type PastRelease, parseReleases } from '../../app/releases.ts';
-import type { Choice } from '../../engine/choose.ts';
-import type { DeployInput, Existing } from '../../engine/deploy-input.ts';
+import { findApp, loadRecords } from '../../cluster/records.ts';
+import { loadReleases } from '../../cluster/releases.ts';
+import type { DeployInput, Existing } from '../../engine/planner/deploy-input.ts';
+import type { Choice } from '../../engine/planner/snapshot-choice.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import type { PastRelease as PastReleaseMessage } from '../../generated/covey/v1/PastRelease.ts';
 import type { ReleasesReply } from '../../generated/covey/v1/ReleasesReply.ts';
@@ -13,8 +15,6 @@ import type { Handlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, loadRecords } from '../records/records.ts';
-import { loadReleases } from './kept-releases.ts';
 
 export function releases(deps: Deps): Handlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {

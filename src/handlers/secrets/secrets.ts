@@ -1,5 +1,6 @@
 import { findIdentity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { assertReadable, known, loadRecords, noApp } from '../../cluster/records.ts';
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
@@ -7,7 +8,6 @@ import type { Holder } from '../../secrets/cipher.ts';
 import { SECRET_NAME } from '../../secrets/kept.ts';
 import { MOST_BYTES } from '../../secrets/vault.ts';
 import type { Deps } from '../deps.ts';
-import { assertReadable, known, loadRecords, noApp } from '../records/records.ts';
 
 export type SecretsDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
 

@@ -1,10 +1,10 @@
+import { findApp, recordsOf } from '../../cluster/records.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, recordsOf } from '../records/records.ts';
 import { statusProblem } from './reasons.ts';
 
 /** What an app of this master runs, and what registries have by now. */

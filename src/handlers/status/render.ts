@@ -1,4 +1,5 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { loadRecords } from '../../cluster/records.ts';
 import type { Quarantined } from '../../cluster/served.ts';
 import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import type { RenderRequest__Output } from '../../generated/covey/v1/RenderRequest.ts';
@@ -6,7 +7,6 @@ import { CoveyError } from '../../lib/errors.ts';
 import { difference, type Texts } from '../../proxy/texts.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { loadRecords } from '../records/records.ts';
 
 /** What this node's proxies would have by the records, what they have, and what was refused. */
 export type ShowProxies = (

@@ -2,7 +2,7 @@ import { furtherNodes, majorityOf, servicesOn } from '../../app/definition/balan
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { recordedIn, type ViewedApp } from '../../cluster/view.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { ContainerStatus } from '../../generated/covey/v1/ContainerStatus.ts';
 import type { Member } from '../../generated/covey/v1/Member.ts';

@@ -1,5 +1,6 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
+import { type Records, recordsOf } from '../../cluster/records.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
@@ -12,7 +13,6 @@ import { proofRows } from '../backups/backups.ts';
 import { backupProblems, proofProblems } from '../backups/problems.ts';
 import type { Deps } from '../deps.ts';
 import { disputeProblems } from '../records/disputes.ts';
-import { type Records, recordsOf } from '../records/records.ts';
 import {
   clockProblems,
   divergedNotices,

@@ -1,4 +1,5 @@
 import { projectOf } from '../../app/identity.ts';
+import { noApp } from '../../cluster/records.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
@@ -7,7 +8,6 @@ import type { SiteTraffic, SiteTraffic__Output as Told } from '../../generated/c
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { noApp } from '../records/records.ts';
 
 /**
  * What an app's sites were asked on this node, and what it used there: when the last number's time

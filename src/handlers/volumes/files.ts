@@ -1,5 +1,6 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
+import { findApp, loadRecords, noApp } from '../../cluster/records.ts';
 import { recordOf } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
@@ -9,7 +10,6 @@ import { assertMasterAlive, liveNames } from '../apps/targets.ts';
 import { chosen } from '../backups/restore.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
-import { findApp, loadRecords, noApp } from '../records/records.ts';
 import { fullSnapshotName, ownVolumes } from './own-volumes.ts';
 
 /** What a volume of an app holds, or held, or its release has, on the app's master. */

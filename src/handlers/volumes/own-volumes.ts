@@ -1,10 +1,10 @@
 import { volumesNamed, writtenVolumes } from '../../app/claims.ts';
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Records } from '../../cluster/records.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
-import type { Records } from '../records/records.ts';
 
 /**
  * Full names of volumes that the app's master has snapshots of, asked for by short or full name;

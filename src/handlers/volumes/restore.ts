@@ -1,9 +1,14 @@
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
-import { type Choice, type MasterSnapshots, named, newestOfEach } from '../../engine/choose.ts';
-import { planClone, planSnapshot } from '../../engine/keep.ts';
-import { planRestore, planRestoreTo } from '../../engine/restore.ts';
-import type { Plan } from '../../engine/steps.ts';
+import type { Plan } from '../../engine/plan.ts';
+import { planRestore, planRestoreTo } from '../../engine/planner/restore.ts';
+import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
+import {
+  type Choice,
+  type MasterSnapshots,
+  named,
+  newestOfEach,
+} from '../../engine/planner/snapshot-choice.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';

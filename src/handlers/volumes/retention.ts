@@ -1,14 +1,14 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
 import { retentionOn, snapshotted, volumesOfEach } from '../../app/definition/schedules.ts';
+import { namedByReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { Retention } from '../../generated/covey/v1/Retention.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
-import { namedByReleases } from '../releases/kept-releases.ts';
 
 /**
  * What a purge would remove now on the nodes that have snapshots of the apps, by app, volume and

@@ -1,5 +1,6 @@
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
+import { loadRecords } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { keptName } from '../../docker/images/image-name.ts';
@@ -16,7 +17,6 @@ import {
 import type { Deps } from '../deps.ts';
 import { noNode } from '../nodes/membership.ts';
 import type { NodeDeps } from '../nodes/node.ts';
-import { loadRecords } from '../records/records.ts';
 
 /** The snapshots that this node has of an app's volumes, and which of some images. */
 export function snapshotsHere({

@@ -1,12 +1,12 @@
 import { replicateEvery } from '../../app/definition/schedules.ts';
-import type { Existing } from '../../engine/deploy-input.ts';
+import { findApp, recordsOf } from '../../cluster/records.ts';
+import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { findApp, recordsOf } from '../records/records.ts';
 import { troubleFix } from './problems.ts';
 import { retentionOfAll } from './retention.ts';
 

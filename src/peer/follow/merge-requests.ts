@@ -1,10 +1,10 @@
 import { identify, normaliseRepo } from '../../app/identity.ts';
 import { askedTrials, isPending, type MergeRequest } from '../../app/merge-requests.ts';
+import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
 import { type RecordedApp, recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../git/git.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
-import { findApp, loadRecord, loadRecords } from '../../handlers/records/records.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';

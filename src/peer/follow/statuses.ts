@@ -1,9 +1,9 @@
 import type { Follow, OpenStatus, Waiting } from '../../app/follow.ts';
 import { isPending } from '../../app/merge-requests.ts';
 import type { AppRecord } from '../../app/record.ts';
+import { loadRecord } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
-import { loadRecord } from '../../handlers/records/records.ts';
 import { withoutOutput } from '../../lib/output-block.ts';
 import { type Report, siteOf, type TellServer } from './reports.ts';
 

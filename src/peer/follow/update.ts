@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../app/identity.ts';
+import { loadRecord } from '../../cluster/records.ts';
+import { loadReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { isMaintained } from '../../handlers/apps/maintenance.ts';
-import { loadRecord } from '../../handlers/records/records.ts';
-import { loadReleases } from '../../handlers/releases/kept-releases.ts';
 import { operationsOf } from '../../handlers/status/history.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';

@@ -1,6 +1,7 @@
 import { projectOf } from '../../app/identity.ts';
 import type { Origins } from '../../app/origins.ts';
 import { deployFolder } from '../../app/record.ts';
+import { loadReleases } from '../../cluster/releases.ts';
 import { recordOf, type View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { readSealed } from '../../docker/compose/release-files.ts';
@@ -8,7 +9,6 @@ import { imagesIn } from '../../docker/compose/sealed.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { digestsIn, isPinned, keptId } from '../../docker/images/image-name.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
-import { loadReleases } from '../../handlers/releases/kept-releases.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { sleep } from '../../lib/sleep.ts';

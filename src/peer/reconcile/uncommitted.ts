@@ -3,7 +3,7 @@ import { appIn, readApp, type View, type ViewedApp } from '../../cluster/view.ts
 import type { Kv } from '../../consul/kv.ts';
 import { kindOf } from '../../engine/actions/table.ts';
 import { readJournal } from '../../engine/journal.ts';
-import type { Action } from '../../engine/steps.ts';
+import type { Action } from '../../engine/plan.ts';
 import { RENEWAL_DEADLINE, STOP_AFTER } from '../../lease/bounds.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { StopApps } from '../../lease/stopping.ts';

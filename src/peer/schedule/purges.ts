@@ -1,9 +1,9 @@
 import { retentionOn, snapshotted } from '../../app/definition/schedules.ts';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
+import { namedByReleases } from '../../cluster/releases.ts';
 import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { namedByReleases } from '../../handlers/releases/kept-releases.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { written } from '../../lib/state-file.ts';

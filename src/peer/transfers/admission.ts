@@ -1,7 +1,7 @@
 import { APP_PREFIX } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Fences } from '../../engine/fences.ts';
+import type { Fences } from '../../engine/guards/fences.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { ReceiverDeps } from '../../volumes/transfer/receive.ts';
 

@@ -1,7 +1,7 @@
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { ActionDeps } from '../../engine/actions/action.ts';
-import type { Fences } from '../../engine/fences.ts';
+import type { Fences } from '../../engine/guards/fences.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RawProtocol } from '../../rpc/listener.ts';
 import { acceptStreams, openStream, volumeProtocol } from '../../rpc/streams.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { noApp } from '../../../src/cluster/records.ts';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { AppReply } from '../../../src/generated/covey/v1/AppReply.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
-import { noApp } from '../../../src/handlers/records/records.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
 import { at, covey, messages, shop, start, useCertificates } from './runs.ts';

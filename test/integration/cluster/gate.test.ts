@@ -8,7 +8,7 @@ import { createGate, withKnown } from '../../../src/cluster/gate.ts';
 import type { Sources } from '../../../src/cluster/view.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { createMembers } from '../../../src/consul/members.ts';
-import { openFences } from '../../../src/engine/fences.ts';
+import { openFences } from '../../../src/engine/guards/fences.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
 import { writeBack } from '../../../src/handlers/records/disputes.ts';
 import { createLogger } from '../../../src/lib/logger.ts';

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createRegistration } from '../../../src/consul/registration.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { register } from '../../../src/engine/actions/routes.ts';
-import type { Action } from '../../../src/engine/steps.ts';
+import type { Action } from '../../../src/engine/plan.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import { aWarning } from '../../support/warnings.ts';
 

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
 import { createLocks, type Lock } from '../../../src/consul/lock.ts';
 import { journalOf, newEntry, readJournal } from '../../../src/engine/journal.ts';
-import { type Action, type Plan, registerAction, type Step } from '../../../src/engine/steps.ts';
+import { type Action, type Plan, registerAction, type Step } from '../../../src/engine/plan.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 
 const APP = 'foo_master.12345';

@@ -7,7 +7,7 @@ import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { createActions } from '../../../src/engine/actions/table.ts';
-import type { Action } from '../../../src/engine/steps.ts';
+import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 

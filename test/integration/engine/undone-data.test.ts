@@ -6,7 +6,7 @@ import type { Container } from '../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { remarksOf } from '../../../src/engine/actions/given-up.ts';
 import { createActions } from '../../../src/engine/actions/table.ts';
-import type { Action } from '../../../src/engine/steps.ts';
+import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
 import { beside, store, useStore } from '../../support/one-store.ts';
 

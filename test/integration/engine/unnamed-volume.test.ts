@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { makeEngine } from '../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { createActions } from '../../../src/engine/actions/table.ts';
-import type { Action } from '../../../src/engine/steps.ts';
+import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
 import { compose, dir, project, service, useCompose, write } from '../docker/one-compose.ts';
 

@@ -5,7 +5,7 @@ import { joinObservers } from '../../../src/engine/operations/log.ts';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/DestroyRequest.ts';
-import { deploy } from '../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroy } from '../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';

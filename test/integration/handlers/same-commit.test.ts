@@ -11,7 +11,7 @@ import type { Performer } from '../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { makeGit } from '../../../src/git/git.ts';
-import { deploy } from '../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { run } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';

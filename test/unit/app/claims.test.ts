@@ -3,7 +3,7 @@ import { sharedFolders, takenNames } from '../../../src/app/claims.ts';
 import { describeRelease } from '../../../src/app/definition/describe.ts';
 import { projectOf } from '../../../src/app/identity.ts';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
-import { nextRecord } from '../../../src/handlers/apps/next-record.ts';
+import { nextRecord } from '../../../src/handlers/apps/deploy/next-record.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 const driver = 'anybox/buttervolume:latest';

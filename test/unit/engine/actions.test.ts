@@ -6,7 +6,7 @@ import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import type { Container, Engine } from '../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { createActions } from '../../../src/engine/actions/table.ts';
-import type { Action } from '../../../src/engine/steps.ts';
+import type { Action } from '../../../src/engine/plan.ts';
 import type { Store } from '../../../src/volumes/store.ts';
 
 let folder: string;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { createActions } from '../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { actionOf, type Case, ids, plan } from './cases.ts';
+import { actionOf, type Case, ids, plan } from './planner/cases.ts';
 
 describe('the certificates of the sites', () => {
   const domains = ['a.example.com', 'A.example.com:443', 'b.example.com'];

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { journalOf, newEntry, readJournal } from '../../../src/engine/journal.ts';
-import type { Step } from '../../../src/engine/steps.ts';
+import type { Step } from '../../../src/engine/plan.ts';
 import { plainKv } from '../../support/plain-kv.ts';
 
 const LOCK = 'lock/app/shop';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
 import type { Survey } from '../../../src/engine/actions/survey.ts';
-import type { DeployInput } from '../../../src/engine/deploy-input.ts';
-import { planDeploy } from '../../../src/engine/planner.ts';
+import { planDeploy } from '../../../src/engine/planner/deploy.ts';
+import type { DeployInput } from '../../../src/engine/planner/deploy-input.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 type Role = 'leader' | 'replica' | undefined;

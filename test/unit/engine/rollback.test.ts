@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
 import type { PastRelease } from '../../../src/app/releases.ts';
-import type { DeployInput, Existing } from '../../../src/engine/deploy-input.ts';
-import { planDeploy } from '../../../src/engine/planner.ts';
-import type { Action, ActionKind, Plan } from '../../../src/engine/steps.ts';
+import type { Action, ActionKind, Plan } from '../../../src/engine/plan.ts';
+import { planDeploy } from '../../../src/engine/planner/deploy.ts';
+import type { DeployInput, Existing } from '../../../src/engine/planner/deploy-input.ts';
 import { assertSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import { aWarning, warningTexts } from '../../support/warnings.ts';
 

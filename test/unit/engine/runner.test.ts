@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Action, Plan, Step } from '../../../src/engine/plan.ts';
 import {
   finishStep,
   type Performer,
@@ -6,7 +7,6 @@ import {
   runPlan,
   type StepChange,
 } from '../../../src/engine/runner.ts';
-import type { Action, Plan, Step } from '../../../src/engine/steps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { aWarning } from '../../support/warnings.ts';
 

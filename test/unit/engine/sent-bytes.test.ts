@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { type Action, newSteps } from '../../../src/engine/plan.ts';
 import { sentBytes } from '../../../src/engine/runner.ts';
-import { type Action, newSteps } from '../../../src/engine/steps.ts';
 
 test('what all steps sent is counted, and one that failed after the commit counts as none', () => {
   const steps = newSteps('node3');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { View } from '../../../src/cluster/view.ts';
-import { createMountGuard } from '../../../src/engine/mounts.ts';
+import { createMountGuard } from '../../../src/engine/guards/mounts.ts';
 import { createsAsGuarded, mountsAsGuarded } from '../../../src/peer/driver.ts';
 import { parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import type { Snapshot } from '../../../src/volumes/store.ts';

@@ -7,7 +7,7 @@ import { type Compose, makeCompose } from '../../../../src/docker/compose/compos
 import { makeEngine } from '../../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';

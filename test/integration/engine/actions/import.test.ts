@@ -6,7 +6,7 @@ import type { Engine } from '../../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { surveyResult } from '../../../../src/engine/actions/survey.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';

@@ -11,7 +11,7 @@ import type { Container } from '../../../../src/docker/engine.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
 import { makeGit } from '../../../../src/git/git.ts';
 import { guard } from '../../../../src/handlers/access/guard.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { follow } from '../../../../src/handlers/apps/follow.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deploy } from '../../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { useConsul } from '../../../support/one-consul.ts';
 import { useStore } from '../../../support/one-store.ts';
 import { followedApp } from './following.ts';

@@ -6,7 +6,7 @@ import { type PastRelease, parseReleases } from '../../../../src/app/releases.ts
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { rollback } from '../../../../src/handlers/apps/rollback.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 import { store, useStore } from '../../../support/one-store.ts';

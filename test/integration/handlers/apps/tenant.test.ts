@@ -5,6 +5,7 @@ import { limitsSchema, networkOf, type Tenant } from '../../../../src/access/peo
 import { identify } from '../../../../src/app/identity.ts';
 import { APP_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
+import { loadRecords } from '../../../../src/cluster/records.ts';
 import type { View } from '../../../../src/cluster/view.ts';
 import { makeCompose } from '../../../../src/docker/compose/compose.ts';
 import { type Container, makeEngine } from '../../../../src/docker/engine.ts';
@@ -15,9 +16,8 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { makeGit } from '../../../../src/git/git.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { loadRecords } from '../../../../src/handlers/records/records.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';

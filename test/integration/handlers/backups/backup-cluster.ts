@@ -11,7 +11,7 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy.ts';
+import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { backup } from '../../../../src/handlers/backups/backup.ts';
 import { restoreFromAny } from '../../../../src/handlers/backups/restore.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';

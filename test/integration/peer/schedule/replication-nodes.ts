@@ -7,7 +7,7 @@ import { type View, viewOf } from '../../../../src/cluster/view.ts';
 import { loadConfig } from '../../../../src/config/load.ts';
 import { createKv, type Kv } from '../../../../src/consul/kv.ts';
 import { createLocks, type Locks } from '../../../../src/consul/lock.ts';
-import { openFences } from '../../../../src/engine/fences.ts';
+import { openFences } from '../../../../src/engine/guards/fences.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { replications } from '../../../../src/peer/schedule/replication.ts';

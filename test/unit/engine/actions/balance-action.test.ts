@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { BalanceState } from '../../../../src/cluster/view.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { balanceSeen } from '../../../../src/engine/actions/balance.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 
 type Balance = Extract<Action, { kind: 'balance' }>;
 

@@ -6,7 +6,7 @@ import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const options = {

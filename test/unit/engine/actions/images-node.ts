@@ -8,7 +8,7 @@ import type { Container } from '../../../../src/docker/engine.ts';
 import { keptName } from '../../../../src/docker/images/image-name.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 

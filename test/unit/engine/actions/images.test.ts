@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { build } from '../../../../src/engine/actions/images.ts';
 import { kindOf } from '../../../../src/engine/actions/table.ts';
-import { planDestroy } from '../../../../src/engine/destroy.ts';
-import { planDeploy } from '../../../../src/engine/planner.ts';
+import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
-import { type App, actionOf, identity, ids, input, record } from '../cases.ts';
+import { type App, actionOf, identity, ids, input, record } from '../planner/cases.ts';
 import { kept, type Node, node, OF_ANOTHER } from './images-node.ts';
 
 const [OLD, BEFORE, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2', 'sha256:3'] as const;

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { hookWarnings } from '../../../../src/engine/actions/containers.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const options = {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { type Context, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Action, Step } from '../../../../src/engine/steps.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 
 const { signal } = new AbortController();

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { emitPlan, emitStep, streamed } from '../../../../src/engine/operations/progress.ts';
-import type { Plan, Step } from '../../../../src/engine/steps.ts';
+import type { Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { OperationEvent } from '../../../../src/engine/operations/log.ts';
-import { takeOverByItself } from '../../../../src/handlers/apps/deploy.ts';
+import { takeOverByItself } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 

@@ -1,5 +1,5 @@
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { loadSwarm, refuseSwarmClashes } from '../../../../src/handlers/apps/clashes.ts';
+import { loadSwarm, refuseSwarmClashes } from '../../../../src/engine/claims/clashes.ts';
 import type { Claimant } from '../../../../src/render/haproxy/clashes.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { formatInternalRoot } from '../../../../src/app/internal-root.ts';
 import { type Context, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import type { Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Step } from '../../../../src/engine/steps.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { certificates, internalRoot, rootCertificate } from '../../../../src/handlers/nodes/certificates.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';

@@ -6,8 +6,8 @@ import { viewOf } from '../../../../src/cluster/view.ts';
 import type { Lock } from '../../../../src/consul/lock.ts';
 import { newEntry } from '../../../../src/engine/journal.ts';
 import { recover } from '../../../../src/engine/operations/recover.ts';
+import type { Action, Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import type { Action, Plan, Step } from '../../../../src/engine/steps.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import {
   lastDestroyed,

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../src/app/releases.ts';
-import type { Plan } from '../../../../src/engine/steps.ts';
-import { rollback } from '../../../../src/handlers/apps/rollback.ts';
-import type { Deps } from '../../../../src/handlers/deps.ts';
 import {
   committing,
   loadReleases,
   namedByReleases,
   releasesOrNew,
-} from '../../../../src/handlers/releases/kept-releases.ts';
+} from '../../../../src/cluster/releases.ts';
+import type { Plan } from '../../../../src/engine/plan.ts';
+import { rollback } from '../../../../src/handlers/apps/rollback.ts';
+import type { Deps } from '../../../../src/handlers/deps.ts';
 import { assertHeld, choicesOf, findTarget } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { Plan } from '../../../../src/engine/steps.ts';
+import type { Plan } from '../../../../src/engine/plan.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { assertStoppable } from '../../../../src/handlers/apps/on-master.ts';

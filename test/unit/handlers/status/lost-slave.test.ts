@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { identify } from '../../../../src/app/identity.ts';
 import { type AppRecord, formatRecord } from '../../../../src/app/record.ts';
-import { nextRecord } from '../../../../src/handlers/apps/next-record.ts';
+import { nextRecord } from '../../../../src/handlers/apps/deploy/next-record.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 

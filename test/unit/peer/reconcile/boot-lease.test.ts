@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { newEntry } from '../../../../src/engine/journal.ts';
-import type { Plan } from '../../../../src/engine/steps.ts';
+import type { Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { loopDeps, view } from './boot-node.ts';

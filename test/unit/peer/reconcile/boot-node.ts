@@ -4,7 +4,7 @@ import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
 import type { Compose } from '../../../../src/docker/compose/compose.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { newEntry } from '../../../../src/engine/journal.ts';
-import type { Action, Plan } from '../../../../src/engine/steps.ts';
+import type { Action, Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import type { ViewedApp } from '../../../../src/cluster/view.ts';
-import type { Action } from '../../../../src/engine/steps.ts';
+import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createUncommitted, type Uncommitted } from '../../../../src/peer/reconcile/uncommitted.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import { newEntry } from '../../../../src/engine/journal.ts';
-import type { Plan } from '../../../../src/engine/steps.ts';
+import type { Plan } from '../../../../src/engine/plan.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { createSigns } from '../../../../src/lease/signs.ts';
 import { formatLease } from '../../../../src/lease/value.ts';

@@ -1,0 +1,101 @@
+import { asksForCertificates, hasOwnPorts, upstreamsOf } from '../../app/definition/sites.ts';
+import type { AppRecord } from '../../app/record.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import type { Survey } from '../actions/survey.ts';
+import type { Step, Steps } from '../plan.ts';
+
+/** An app that is about to be stopped. */
+interface Cutover {
+  project: string;
+  /** What runs, and what runs after it: the same where the release stays. */
+  old: AppRecord;
+  next: AppRecord;
+  /** What the node has where it runs, and the one where it will. */
+  survey: Survey;
+  nextSurvey: Survey;
+  inMaintenance: boolean;
+}
+
+/**
+ * Before the stop, where requests would be answered both before and after: new ones wait, and those
+ * under way end. What the next master needs to take them has to be there before.
+ */
+export function addHold(steps: Steps, cutover: Cutover): void {
+  if (!canHold(cutover)) return;
+  const { project, old, next } = cutover;
+  const { master: from } = old;
+  const { master: to } = next;
+  const longer = Math.min(MOST, Math.ceil(cutover.survey.slowStop ?? 0));
+  const hold = { kind: 'hold', to, ...(longer > 0 && { longer }) } as const;
+  steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
+  steps.add(from, 'wait for in-flight requests', {
+    kind: 'drain',
+    project,
+    sites: upstreamsOf(old),
+    ...(old.volumes.length > 0 && { flush: true }),
+  });
+}
+
+/** So many seconds more requests wait for a slow stop: browsers give up after 5 minutes. */
+const MOST = 240;
+
+/** Warns if the plan stops containers that have a long `stop_grace_period`. */
+export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): Problem[] {
+  if (slowStop === 0 || !steps.some(({ action }) => action.kind === 'stop')) return [];
+  const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
+  if (slowStop <= MOST) return [createWarning('slow-stop', { message })];
+  return [
+    createWarning('slow-stop', {
+      message: `${message} Requests that are held for ${MOST} s longer than \`cutover.hold\` get the maintenance page.`,
+      fix: `To avoid that, set \`stop_grace_period\` to at most ${MOST + 10}s.`,
+    }),
+  ];
+}
+
+/** Warns if a site requires client certificates, which a proxy cannot forward to another one. */
+export function certificateWarnings(
+  steps: readonly Step[],
+  { old, next }: { old: AppRecord; next: AppRecord },
+): Problem[] {
+  const isSame = old.master === next.master && old.caddyfile === next.caddyfile;
+  if (isSame || !steps.some(({ action }) => action.kind === 'hold')) return [];
+  if (![old, next].some(({ caddyfile }) => asksForCertificates(caddyfile))) return [];
+  const clients =
+    old.master === next.master
+      ? 'that connects while the app is stopped'
+      : `that is connected to ${old.master}`;
+  const message = `The app's site requests client certificates, which cannot be forwarded. A client with a certificate ${clients} gets status 421 once and must reconnect. Browsers do that automatically.`;
+  return [createWarning('client-certificates', { message })];
+}
+
+function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boolean {
+  const hasSite = ({ caddyfile }: AppRecord) => caddyfile.trim() !== '';
+  // Where only one of the two has a site, its visitors would wait for nothing.
+  const isServed =
+    hasSite(old) === hasSite(next) &&
+    (hasSite(old) || [old, next].every(({ haproxy }) => hasOwnPorts(haproxy)));
+  return isServed && survey.running && !inMaintenance && survey.holds && nextSurvey.holds;
+}
+
+/** Containers of others on the node that may write to a volume which is replaced, or put back. */
+export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Survey, 'others'>): Problem[] {
+  const kept = new Set(steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])));
+  const replaced = new Set(
+    steps.flatMap(({ action }) =>
+      action.kind === 'restore' || action.kind === 'adopt' ? action.present : [],
+    ),
+  );
+  return others.flatMap(({ kind, value, writer }) => {
+    if (kind !== 'volume' || writer === undefined || !(kept.has(value) || replaced.has(value))) return [];
+    const effect = replaced.has(value)
+      ? 'The volume cannot be replaced while it runs, so the operation will fail and be undone.'
+      : 'If the operation fails, the undo waits for this container to exit, and the app is down until then.';
+    return createWarning('volume-in-use', {
+      volume: value,
+      subject: writer,
+      message: `Container ${writer} does not belong to the app and can write to volume ${value}. ${effect}`,
+      fix: `Wait for the container to exit, or run \`docker stop ${writer}\`.`,
+    });
+  });
+}

@@ -1,0 +1,147 @@
+import { newSteps, type Plan, type ReleaseSources, type Steps } from '../plan.ts';
+import {
+  addFurther,
+  addFurtherClear,
+  addMasterIn,
+  assertMembers,
+  balanceWarnings,
+  isAnsweredElsewhere,
+} from './balanced.ts';
+import { certificateWarnings, stopWarnings, writerWarnings } from './cutover.ts';
+import type { DeployInput } from './deploy-input.ts';
+import { addImportCheck, assertVolumeDrivers, driverWarnings, volumesToImport } from './driver-change.ts';
+import { addData, arrivingVolumes } from './release-data.ts';
+import {
+  addAdmit,
+  addClear,
+  addPrune,
+  addReadiness,
+  addSlave,
+  addStart,
+  knownOf,
+  runningOn,
+  sealOf,
+} from './release-steps.ts';
+import { addNewest } from './restore.ts';
+import { addRetire, addStartFirst, startFirstOf, startFirstWarnings } from './start-first.ts';
+import { warningsOf } from './warnings.ts';
+
+/**
+ * The steps that bring an app to a release which was fetched and inspected: a new one or an earlier
+ * one, here or elsewhere, with new images or its own, on its data, snapshots or replicas.
+ */
+export function planDeploy(input: DeployInput): Plan {
+  const { identity, folder, record, survey, images, data, target } = input;
+  const { name, project } = identity;
+  const { master } = record;
+  const old = input.existing?.record;
+
+  assertMembers(input);
+  assertVolumeDrivers(input);
+  const found = swapOf(input);
+  const startFirst = typeof found === 'object' ? found : undefined;
+  const steps = newSteps(input.coordinator);
+  addAdmit(steps, input, master);
+  addSlave(steps, input);
+  const giver = images && images.node !== master && !input.insecure ? images.node : undefined;
+  const built = steps.add(master, titleOf(images, giver), {
+    kind: 'build',
+    folder,
+    project,
+    images: survey.images,
+    reuse: { ...images?.ids },
+    ids: { ...images?.services, ...(startFirst?.isPart && runningOn(survey, startFirst.services)) },
+    ...(giver && { giver }),
+    ...(images?.architecture && { sourceArchitecture: images.architecture }),
+    // Who takes over by itself must not wait for a registry.
+    ...(data.from === 'replicas' && data.fence && { missing: true }),
+    ...(input.newest && { newest: true }),
+    ...(startFirst?.isPart && { services: [...startFirst.services] }),
+    ...sealOf(record),
+  });
+  steps.add(master, 'validate the proxy configuration', {
+    kind: 'check',
+    name,
+    record: JSON.stringify(record),
+  });
+  addImportCheck(steps, input);
+  addFurther(steps, input, built);
+  const kept = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
+  steps.commit('record the release in Consul');
+  if (startFirst) addRetire(steps, input, startFirst);
+  if (data.from === 'snapshots') addNewest(steps, { ...input, choices: data.choices });
+  if (old) addClear(steps, input, old);
+  addFurtherClear(steps, input);
+  addPrune(steps, input, built);
+  addReadiness(steps, input, built);
+  return {
+    app: name,
+    operation: target ? 'rollback' : 'deploy',
+    steps: steps.list,
+    warnings: [
+      ...warningsOf(input),
+      ...driverWarnings(input),
+      ...(isAnsweredElsewhere(input) ? [] : stopWarnings(steps.list, input.oldSurvey ?? survey)),
+      ...(old ? certificateWarnings(steps.list, { old, next: record }) : []),
+      ...balanceWarnings(input),
+      ...startFirstWarnings(input, found),
+      ...writerWarnings(steps.list, survey),
+    ],
+    ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
+    sources: { images: built, data: kept },
+  };
+}
+
+function titleOf(images: DeployInput['images'], giver: string | undefined): string {
+  if (!images || images.areLost) return 'build the images';
+  return giver ? `copy the images from ${giver}` : 'reuse the existing images';
+}
+
+const runsScript = ({ update, release }: DeployInput): boolean => update && release.hasUpdateScript;
+
+/** What of the release can be started beside what runs, since all else stays; or why not. */
+function swapOf(input: DeployInput): ReturnType<typeof startFirstOf> {
+  const { data, survey, images, release } = input;
+  const found = startFirstOf(input);
+  if (typeof found !== 'object') return found;
+  if (runsScript(input)) return 'update.sh runs';
+  // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
+  if (input.record.trial) return 'the app is a preview';
+  if (volumesToImport(input).length > 0) return 'a volume is copied to BTRFS';
+  if (input.newest && found.isPart) return 'the other services get newer images too';
+  if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
+  const staying = survey.containers.filter(({ service }) => release.swap?.kept.includes(service));
+  const others = staying.filter(({ service, image, imageId }) => {
+    const wanted = images?.services?.[service] ?? images?.ids[image];
+    return wanted !== undefined && wanted !== (imageId ?? survey.images[image]);
+  });
+  if (others.length === 0) return found;
+  return `the target release has another image of ${others.map(({ service }) => service).join(', ')}`;
+}
+
+/** Stops what runs, and starts the release in its place. */
+function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'] {
+  const { identity, folder, record, release, survey } = input;
+  const arriving = arrivingVolumes(input);
+  const newVolumes = release.volumes
+    .map((volume) => volume.full)
+    .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
+  const data = addData(steps, input);
+  const update = { script: 'update.sh', args: ['-r', identity.repoUrl, '-b', identity.branch] };
+  // A tenant's runs in a container of the app, so that has to run.
+  const isInside = runsScript(input) && Boolean(record.owner);
+  if (runsScript(input) && !isInside)
+    steps.add(record.master, 'run update.sh', {
+      kind: 'script',
+      folder,
+      project: identity.project,
+      ...update,
+      newVolumes,
+      ...(input.existing?.record.master === record.master && { inherits: true }),
+    });
+  // What update.sh does to the data nobody knows.
+  const known = runsScript(input) ? {} : knownOf(input, newVolumes);
+  addStart(steps, input, { newVolumes, known, script: isInside ? update : undefined });
+  addMasterIn(steps, input);
+  return data;
+}

@@ -1,0 +1,90 @@
+import { externalVolumes } from '../../app/claims.ts';
+import { deploymentOf } from '../../app/record.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning } from '../../lib/warnings.ts';
+import type { Survey } from '../actions/survey.ts';
+import { newSteps, type Plan, registerAction } from '../plan.ts';
+import type { Existing } from './deploy-input.ts';
+import { notCleanedWarning } from './warnings.ts';
+
+export interface DestroyInput {
+  coordinator: string;
+  root: string;
+  project: string;
+  existing: Existing;
+  /** Volumes that other apps have by names of their own: they stay. */
+  spared?: readonly string[];
+  live: readonly string[];
+  /** What the master holds of the app now; null: the master is lost, and has no part in it. */
+  survey: Survey | null;
+}
+
+/** Stops the app, removes its record, then what it left on every live node. Snapshots stay. */
+export function planDestroy(input: DestroyInput): Plan {
+  const { project, existing, survey, spared = [] } = input;
+  const { name, record } = existing;
+  const left = [...spared, ...externalVolumes(record)];
+  const steps = newSteps(input.coordinator);
+  if (survey !== null) {
+    const { images, running } = survey;
+    const place = deploymentOf(input.root, name, project, record);
+    steps.add(record.master, 'stop the containers', { kind: 'stop', ...place, images, running });
+    steps.add(record.master, 'deregister the Consul health checks', registerAction(name, undefined, record));
+  }
+  steps.commit("remove the app's record from Consul");
+  for (const node of [...input.live].sort())
+    steps.add(node, 'remove the containers, volumes and directories', {
+      kind: 'clear',
+      folder: '',
+      project,
+      name,
+      everything: true,
+      // After a reboot Docker does not know any more whose a volume of our driver is.
+      volumes: [...record.volumes, ...(record.balanced?.volumes ?? [])],
+      leftTo: '',
+      past: [],
+      // An older record does not tell which volumes are external, also by such a name.
+      ...(record.outside && { unnamed: true }),
+      ...(left.length > 0 && { spared: left }),
+    });
+  // Any node may have images: one that was away when its part ended has let go of none.
+  for (const node of [...input.live].sort())
+    steps.add(node, "remove the app's images", { kind: 'prune', project, keep: [], everything: true });
+  const missing = [record.master, record.slave].flatMap((node) =>
+    node && !input.live.includes(node) ? [node] : [],
+  );
+  return {
+    app: name,
+    operation: 'destroy',
+    steps: steps.list,
+    warnings: [...deletionWarnings(input, left), ...missing.map((node) => notCleanedWarning(node, name))],
+  };
+}
+
+/** Warns of the volumes outside the BTRFS store. Only volumes in the store leave a snapshot. */
+function deletionWarnings(
+  { existing: { record }, survey }: DestroyInput,
+  spared: readonly string[],
+): Problem[] {
+  // Without the master, only the other nodes of a multi-node app have volumes to delete.
+  if (survey === null && !record.balanced) return [];
+  const deleted = (what: string, object: Pick<Problem, 'volume' | 'subject'> = {}) =>
+    createWarning('volume-deleted', {
+      ...object,
+      message: `${what} is deleted without a snapshot.`,
+      fix: 'Copy any data that you still need before you destroy the app.',
+    });
+  // An older record does not list these volumes.
+  if (!record.outside) return [deleted('Any volume of the app that is not replicated')];
+  const inStore = record.balanced?.volumes ?? [];
+  const declared = record.outside.volumes.filter((volume) => !inStore.includes(volume));
+  const volumes = new Set([...declared, ...Object.keys(survey?.outsideStore ?? {})]);
+  return [
+    ...[...volumes]
+      .filter((volume) => !spared.includes(volume))
+      .map((volume) => deleted(`Volume ${volume} is not replicated, so it`, { volume })),
+    ...(survey?.unnamed ?? record.unnamed ?? []).map((subject) =>
+      deleted(`The anonymous volume at ${subject}`, { subject }),
+    ),
+  ];
+}

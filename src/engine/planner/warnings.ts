@@ -1,0 +1,184 @@
+import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
+import { type AppRecord, parseDeployDate } from '../../app/record.ts';
+import type { PastRelease } from '../../app/releases.ts';
+import { formatAge } from '../../lib/durations.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { createWarning, hasReason, readWarnings } from '../../lib/warnings.ts';
+import type { DeployInput } from './deploy-input.ts';
+import { arrivingVolumes } from './release-data.ts';
+import { goneVolumes, short } from './release-steps.ts';
+import { olderReplicas, restoredWarning } from './restore.ts';
+import { type Choice, volumeList } from './snapshot-choice.ts';
+
+/** Returns warnings about the data and the redundancy that a deploy loses or lacks. */
+export function warningsOf(input: DeployInput): Problem[] {
+  const { existing, record, live, target } = input;
+  const { slave } = record;
+  const old = existing?.record;
+  const left = old && !target ? leftVolumes(input, old) : [];
+  const dropped = old && old.slave !== slave && old.slave !== record.master ? old.slave : null;
+  // `deployWarnings` has a more specific warning for the volumes that this move leaves behind.
+  const isReplaced = (warning: Problem) =>
+    hasReason(warning, 'data-not-replicated') && left.includes(warning.volume ?? '');
+  return [
+    ...(old && input.data.from === 'replicas' ? takeoverWarnings(input, old) : []),
+    ...(old && target ? rollbackWarnings(input, old, target) : []),
+    ...(old && !target ? deployWarnings(input, old, left) : []),
+    ...(old?.slave && !slave ? [withoutSlave(old.slave, record)] : []),
+    ...(dropped && !live.includes(dropped) ? [notCleanedWarning(dropped, input.identity.name)] : []),
+    ...imageWarnings(input),
+    ...readWarnings(input.release).filter((warning) => !isReplaced(warning)),
+    ...(slave && !live.includes(slave) ? [slaveDown(slave)] : []),
+  ];
+}
+
+export const notCleanedWarning = (node: string, app: string): Problem =>
+  createWarning('node-not-cleaned', {
+    node,
+    message: `${node} is down, so the containers and data of ${app} are not removed from it now.`,
+  });
+
+const slaveDown = (node: string): Problem =>
+  createWarning('slave-down', {
+    node,
+    message: `The slave ${node} is down, so it does not receive this release now.`,
+  });
+
+/** The user may only have forgotten to name the slave. */
+function withoutSlave(former: string, { master, volumes }: AppRecord): Problem {
+  const loss =
+    volumes.length > 0 ? `there is no replica of ${volumeList(volumes)}` : 'the app cannot fail over';
+  return createWarning('slave-removed', {
+    node: former,
+    message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
+    fix: `To keep a slave, deploy with \`--slave ${former === master ? 'NODE' : former}\`.`,
+  });
+}
+
+/** Warns if the release may not run with the same images as before, or not on every node. */
+function imageWarnings({ record, live, further, target, images, insecure }: DeployInput): Problem[] {
+  const { master, slave } = record;
+  const isRebuilt = images ? images.areLost : target !== undefined;
+  const others = [slave, ...furtherNodes(record).filter((node) => node in further)];
+  const isSpread = others.some((node) => node !== null && node !== master && live.includes(node));
+  const rebuilt = createWarning('images-rebuilt', {
+    node: master,
+    message: `${master} is missing images of the ${target ? 'target' : 'running'} release, and no other node can send them. They are built again and may differ.`,
+  });
+  const notShared = createWarning('images-not-shared', {
+    message:
+      'The peers have no certificates, so they cannot send images to each other. Each node builds or pulls its own, and they may differ.',
+  });
+  return [
+    ...(isRebuilt && (target || !insecure) ? [rebuilt] : []),
+    ...(insecure && (isSpread || (isRebuilt && !target)) ? [notShared] : []),
+  ];
+}
+
+/** Volumes that do not come along to another master. */
+function leftVolumes({ record, oldSurvey, release, data }: DeployInput, old: AppRecord): string[] {
+  const others =
+    data.from === 'replicas'
+      ? release.volumes.filter((volume) => !volume.replicated).map((volume) => volume.full)
+      : (oldSurvey?.volumes ?? []).filter((volume) => !old.volumes.includes(volume));
+  const staying = ownVolumesOn(old.master, record);
+  return others.filter((volume) => !staying.includes(volume));
+}
+
+function deployWarnings({ record }: DeployInput, old: AppRecord, left: readonly string[]): Problem[] {
+  return [
+    ...goneVolumes(record, old).map((volume) => removed(volume, 'is no longer declared')),
+    ...left.map((volume) =>
+      createWarning('volume-not-moved', {
+        node: old.master,
+        volume,
+        message: `Volume ${volume} is not replicated: it is removed from ${old.master}, and starts empty on ${record.master}.`,
+      }),
+    ),
+  ];
+}
+
+const removed = (volume: string, cause: string): Problem =>
+  createWarning('volume-removed', {
+    volume,
+    message: `Volume ${volume} ${cause}, so it is removed. A snapshot of it stays.`,
+  });
+
+/** Reports the age of each replica, and what happens to the old master's data. */
+function takeoverWarnings(input: DeployInput, old: AppRecord): Problem[] {
+  const { record, survey, now } = input;
+  const { master } = record;
+  const warnings = arrivingVolumes(input).flatMap((volume) => {
+    const replica = survey.replicas[volume];
+    if (!replica) return [];
+    return createWarning('failover-data-loss', {
+      node: master,
+      volume,
+      subject: replica.snapshot,
+      message: `The newest replica of volume ${volume} on ${master} is ${formatAge(now - replica.at)} (${replica.snapshot}). The app loses all later writes.`,
+    });
+  });
+  if (old.slave && old.slave !== master) {
+    const message = `The app's slave is ${old.slave}, which may have newer replicas than ${master}.`;
+    warnings.push(createWarning('failover-other-replica', { node: old.slave, message }));
+  }
+  const message = `${old.master} is down. When it returns, its copy of the app is stopped, and its data is saved as a snapshot that \`covey status\` lists.`;
+  return [...warnings, createWarning('failover-old-master', { node: old.master, message })];
+}
+
+/** Names both releases of a rollback, and what happens to each volume. */
+function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastRelease): Problem[] {
+  const { identity, record, data, survey, live } = input;
+  const choices = data.from === 'snapshots' ? data.choices : [];
+  const others = record.volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
+  const staying = others.filter((volume) => survey.volumes.includes(volume));
+  const empty = others.filter((volume) => !survey.volumes.includes(volume));
+  const allSkipped = createWarning('volume-skipped', {
+    message: 'The data is not rolled back, so the older release must be able to read it.',
+  });
+  const skipped = (volume: string) =>
+    createWarning('volume-skipped', {
+      volume,
+      message: `Volume ${volume} is not rolled back with the release: it keeps its current data.`,
+    });
+  return [
+    createWarning('release-rolled-back', {
+      subject: target.record.deploy_id ?? '',
+      message: `${identity.name} is rolled back from ${describeCommit(old)} to ${describeCommit(target.record)}.`,
+    }),
+    ...choices.map((choice) => rolledBack(choice, input)),
+    ...(data.from === 'volumes' ? [allSkipped] : staying.map(skipped)),
+    ...empty.map((volume) => startsEmpty(volume, input, target)),
+    ...goneVolumes(record, old).map((volume) => removed(volume, 'is not declared by the target release')),
+    ...olderReplicas({ record, choices, live }),
+  ];
+}
+
+function startsEmpty(volume: string, { data, identity }: DeployInput, { ended }: PastRelease): Problem {
+  const snapshot = data.from === 'volumes' ? ended?.snapshots[volume] : undefined;
+  return createWarning('volume-starts-empty', {
+    volume,
+    message: `Volume ${volume} does not exist, so the release starts with an empty one.`,
+    ...(snapshot !== undefined && {
+      fix: `To get its data back, run \`covey restore ${identity.name} --snapshot ${snapshot}\` afterwards.`,
+    }),
+  });
+}
+
+function describeCommit({ commit, deploy_date }: AppRecord): string {
+  const at = parseDeployDate(deploy_date);
+  const day = at === null ? '' : ` (deployed ${new Date(at).toISOString().slice(0, 19)}Z)`;
+  return `${commit === undefined ? 'an unknown commit' : short(commit)}${day}`;
+}
+
+function rolledBack(choice: Choice, { identity, survey, now }: DeployInput): Problem {
+  const warning = restoredWarning(choice, now);
+  if (!survey.volumes.includes(choice.volume)) return warning;
+  const { at } = choice.snapshot;
+  const lost = at === null ? 'its current data' : `the writes since ${new Date(at / 1000).toISOString()}`;
+  return {
+    ...warning,
+    message: `${warning.message} The app loses ${lost}.`,
+    fix: `The current data is saved as a snapshot first. To get it back, run \`covey rollback ${identity.name}\` again.`,
+  };
+}

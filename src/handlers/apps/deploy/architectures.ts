@@ -1,0 +1,89 @@
+import { furtherNodes } from '../../../app/definition/balanced.ts';
+import type { AppRecord } from '../../../app/record.ts';
+import type { PastRelease } from '../../../app/releases.ts';
+import { CoveyError } from '../../../lib/errors.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import { createWarning } from '../../../lib/warnings.ts';
+import type { Nodes } from '../../deps.ts';
+
+const LOOKUP_TIMEOUT_MS = 3_000;
+
+/** Returns a node's CPU architecture, or undefined if it is unreachable or too old to report it. */
+export async function lookUpArchitecture(
+  nodes: Pick<Nodes, 'architecture'>,
+  node: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    const bounded = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)]);
+    return (await nodes.architecture(node, bounded)) || undefined;
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
+
+/** Adds the architecture to images that were stored without one, if their node is live. */
+export async function withArchitecture(
+  nodes: Pick<Nodes, 'architecture'>,
+  images: PastRelease['images'],
+  { live, signal }: { live: readonly string[]; signal: AbortSignal },
+): Promise<PastRelease['images']> {
+  if (images.architecture !== undefined || !live.includes(images.node)) return images;
+  const architecture = await lookUpArchitecture(nodes, images.node, signal);
+  return architecture === undefined ? images : { ...images, architecture };
+}
+
+/**
+ * Compares the CPU architectures of the nodes in a release's placement. A node that cannot run the
+ * master's images builds or pulls its own, which a slave cannot do when a failover needs it most.
+ * @returns warnings for the plan
+ * @throws CoveyError `refused` for a new pair of master and slave with different architectures
+ */
+export async function checkArchitectures(
+  nodes: Pick<Nodes, 'architecture'>,
+  { record, old, live }: { record: AppRecord; old: AppRecord | undefined; live: readonly string[] },
+  signal: AbortSignal,
+): Promise<Problem[]> {
+  const { master, slave } = record;
+  const further = furtherNodes(record);
+  const involved = new Set([master, slave, old?.master, ...further]);
+  const asked = live.filter((node) => involved.has(node));
+  if (asked.length < 2) return [];
+  // An unreachable slave does not block a deploy, and checks each image itself later.
+  const lookUp = (node: string) => lookUpArchitecture(nodes, node, signal);
+  const found = new Map(await Promise.all(asked.map(async (node) => [node, await lookUp(node)] as const)));
+  const differs = (node: string) =>
+    Boolean(found.get(node) && found.get(master)) && found.get(node) !== found.get(master);
+  const named = (node: string) => `${node} (${found.get(node)})`;
+
+  const warnings: Problem[] = [];
+  const warn = (fields: Pick<Problem, 'node' | 'subject' | 'message' | 'fix'>) =>
+    warnings.push(createWarning('architecture-differs', fields));
+  if (slave && differs(slave)) {
+    const message = `The slave ${named(slave)} cannot run the images of the master ${named(master)}.`;
+    const hint = `Choose a slave with the architecture ${found.get(master)}.`;
+    const isExistingPair = [master, slave].every((node) => node === old?.master || node === old?.slave);
+    if (!isExistingPair) throw new CoveyError('refused', message, { hint });
+    warn({
+      node: slave,
+      subject: 'slave',
+      message: `${message} A failover has to build or pull them first.`,
+      fix: hint,
+    });
+  }
+  if (old && differs(old.master)) {
+    warn({
+      node: master,
+      subject: 'master',
+      message: `The app moves from ${named(old.master)} to ${named(master)}. Its images are built or pulled again, and may differ.`,
+      fix: 'Check that its data files are portable between these architectures.',
+    });
+  }
+  for (const node of further.filter(differs))
+    warn({
+      node,
+      message: `${named(node)} cannot run the images of ${named(master)}, so it builds or pulls its own.`,
+    });
+  return warnings;
+}

@@ -1,0 +1,78 @@
+import type { ActionOptions } from '../../engine/actions/action.ts';
+import { actionSchema, type NodeActions } from '../../engine/actions/table.ts';
+import type { Fences } from '../../engine/guards/fences.ts';
+import type { Turns } from '../../engine/guards/turns.ts';
+import { heard, streamed } from '../../engine/operations/progress.ts';
+import type { Action } from '../../engine/plan.ts';
+import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
+import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
+import { CoveyError } from '../../lib/errors.ts';
+import type { Faults } from '../../lib/faults.ts';
+import type { StreamHandler } from '../../rpc/handler.ts';
+
+export interface StepDeps {
+  actions: NodeActions;
+  fences: Fences;
+  faults: Faults;
+  turns: Turns;
+  /** Hears of each step before it is done, and on whose behalf. */
+  watch(app: string, by: string, action: Action, undoes: boolean): void;
+}
+
+/** Does one action of an operation on this node. */
+export function runStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
+  return perform(deps, false, async (action, _result, options) => {
+    await deps.faults.reach(`run:${action.kind}`, options.signal);
+    const result = await deps.actions.run(action, options);
+    await deps.faults.reach(`ran:${action.kind}`, options.signal);
+    return result;
+  });
+}
+
+/** Undoes one action on this node. */
+export function undoStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
+  return perform(deps, true, async (action, result, options) => {
+    await deps.faults.reach(`undo:${action.kind}`, options.signal);
+    return deps.actions.undo(action, result, options);
+  });
+}
+
+function perform(
+  { fences, turns, watch }: StepDeps,
+  undoes: boolean,
+  work: (action: Action, result: unknown, options: ActionOptions) => Promise<unknown>,
+): StreamHandler<StepRequest__Output, StepEvent> {
+  return (request, context) =>
+    streamed(async (emit) => {
+      const { app, fence, operationId: operation } = request;
+      const action = readAction(request.action);
+      await fences.pass(app, fence);
+      const given = request.result === '' ? undefined : JSON.parse(request.result);
+      // What is empty nobody passes on.
+      let last = { percent: -1, detail: 'still in progress' };
+      const say = () => emit({ ...last, result: '' });
+      const result = await heard(say, (said) =>
+        turns.take({ app, fence, undoes }, context.signal, (signal) => {
+          watch(app, context.caller.name, action, undoes);
+          return work(action, given, {
+            signal,
+            report: (percent, detail) => {
+              last = { percent, detail };
+              said();
+              say();
+            },
+            mandate: { app, fence, operation },
+          });
+        }),
+      );
+      emit({ percent: 100, detail: '', result: result === undefined ? '' : JSON.stringify(result) });
+    });
+}
+
+function readAction(text: string): Action {
+  const parsed = actionSchema.safeParse(JSON.parse(text));
+  if (parsed.success) return parsed.data;
+  throw new CoveyError('invalid', 'The coordinator requested a step that this peer does not support.', {
+    hint: 'Upgrade all nodes to the same version of covey.',
+  });
+}

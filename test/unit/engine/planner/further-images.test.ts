@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import type { Survey } from '../../../../src/engine/actions/survey.ts';
+import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { actionOf, identity, ids, input, record } from './cases.ts';
+
+const survey: Survey = {
+  volumes: [],
+  images: { web: 'sha256:2' },
+  running: true,
+  replicas: {},
+  containers: [],
+  holds: false,
+  creates: false,
+};
+const releases = ['sha256:0', 'sha256:1'].map((id, index) => ({
+  record: record({ master: 'n1' }, `r${index}`),
+  images: { node: 'n1', ids: { [`web${index}`]: id } },
+  ended: null,
+}));
+
+/** The plan of a deploy on n1 where n2 stays one of the app's nodes, and n3 is none any more. */
+function spread(known: typeof releases) {
+  const given = input({ before: { master: 'n1' }, after: { master: 'n1' } });
+  const on = (...nodes: string[]) => ({ balanced: { nodes, services: ['web'], hosts: [] } });
+  const { existing } = given;
+  return planDeploy({
+    ...given,
+    existing: existing && { ...existing, record: { ...existing.record, ...on('n1', 'n2', 'n3') } },
+    record: { ...given.record, ...on('n1', 'n2') },
+    further: { n2: survey, n3: survey },
+    releases: known,
+  });
+}
+
+describe('the nodes besides the master', () => {
+  it('take the images from the master, and let go of those before once the new ones are recorded', () => {
+    const plan = spread(releases);
+    const all = ids(plan);
+    expect(all.slice(0, all.indexOf('build@n2') + 1)).toEqual([
+      ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2'],
+    ]);
+    expect(actionOf(plan, 'build@n2')).toMatchObject({
+      from: 'build@n1',
+      giver: 'n1',
+      services: ['web'],
+      // what runs there keeps its images until then
+      images: survey.images,
+    });
+    expect(all.slice(all.indexOf('clear@n3') + 1)).toEqual(['prune@n1', 'prune@n2', 'prune@n3']);
+    // one of them may have been the master, and have what a rollback needs
+    expect(actionOf(plan, 'prune@n2')?.keep).toEqual(['sha256:0', 'sha256:1']);
+  });
+
+  it('have none before where nothing is known of the app', () => {
+    expect(ids(spread([])).filter((id) => /^prune@n[23]/.test(id))).toEqual([]);
+  });
+});
+
+it('master and slave keep what it takes to go back without git, the newest of each commit', () => {
+  const places = { master: 'n1', slave: 'n2' };
+  const given = input({ before: places, after: places });
+  const past = ['c1', 'c1', 'c2', given.release.commit].map((commit, index) => ({
+    record: { ...record(places, `r${index}`), commit },
+    images: { node: 'n1', ids: {} },
+    ended: null,
+  }));
+  const { existing } = given;
+  const old = existing && { ...existing, record: { ...existing.record, commit: 'c3' } };
+  const plan = planDeploy({ ...given, existing: old, releases: past });
+  const names = ['r1', 'r2', 'old'].map((id) => `${identity.name}-${id}`);
+  for (const node of ['n1', 'n2'] as const) expect(actionOf(plan, `clear@${node}`)?.past).toEqual(names);
+  const moved = planDeploy({ ...input({ before: places, after: { master: 'n2' } }), releases: past });
+  expect(actionOf(moved, 'clear@n1')?.past).toEqual([]);
+});
+
+it('a slave lets go of the images before once it has the new ones', () => {
+  const places = { master: 'n1', slave: 'n2' };
+  const plan = planDeploy({ ...input({ before: places, after: places }), releases });
+  expect(ids(plan).slice(-3)).toEqual(['prune@n1', 'build-ready@n2', 'prune-ready@n2']);
+});

@@ -1,0 +1,139 @@
+import { describe, expect, it } from 'vitest';
+import { stayingWarnings } from '../../../../src/app/outside.ts';
+import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
+import { warningFields } from '../../../../src/lib/warnings.ts';
+import { aWarning } from '../../../support/warnings.ts';
+import { actionOf, full, identity, input, plan } from './cases.ts';
+
+describe('a deploy', () => {
+  it('keeps snapshots of what was and of what will be', () => {
+    const changed = plan({
+      before: { master: 'n1', volumes: ['a', 'b'] },
+      after: { master: 'n1', volumes: ['b', 'c'] },
+    });
+    expect(actionOf(changed, 'snapshot@n1')?.volumes).toEqual(full(['a', 'b', 'c']));
+  });
+
+  it('may take back only volumes that were not there', () => {
+    const each = plan({
+      before: { master: 'n1', volumes: ['a'] },
+      after: { master: 'n1', volumes: ['a', 'b', 'c'], local: ['cache', 'tmp'] },
+      held: full(['a', 'c', 'tmp']),
+    });
+    expect(actionOf(each, 'start@n1')?.newVolumes).toEqual(full(['b', 'cache']));
+  });
+
+  it('removes and warns of volumes that are no longer declared, here and on the slave that stays', () => {
+    const each = plan({
+      before: { master: 'n1', slave: 'n2', volumes: ['a', 'b'] },
+      after: { master: 'n1', slave: 'n2', volumes: ['b'] },
+    });
+    const folder = `/deploy/${identity.name}-new`;
+    expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['a']), folder });
+    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, volumes: full(['a']), folder });
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
+  });
+
+  it.each([
+    ['external', { external: [{ name: full(['a'])[0] ?? '', use: 'alone' as const }], volumes: [] }],
+    ['no longer replicated', { external: [], volumes: full(['a']) }],
+  ])('leaves a volume that the release uses on, though it is %s', (_, its) => {
+    const given = input({ before: { master: 'n1', volumes: ['a', 'b'] }, after: { master: 'n1' } });
+    const outside = { networks: [], folders: [], ...its };
+    const each = planDeploy({ ...given, record: { ...given.record, outside } });
+    expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['b']) });
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_b` })]);
+  });
+
+  it('leaves an external volume on the node that the app leaves, though compose made it for the app', () => {
+    const given = input({ before: { master: 'n1' }, after: { master: 'n2' } });
+    const external = [{ name: full(['a'])[0] ?? '', use: 'alone' as const }];
+    const record = { ...given.record, outside: { volumes: [], external, networks: [], folders: [] } };
+    expect(actionOf(planDeploy({ ...given, record }), 'clear@n1')).toMatchObject({ spared: full(['a']) });
+  });
+
+  it('removes everything from a slave that is none any more', () => {
+    const each = plan({
+      before: { master: 'n1', slave: 'n2', volumes: ['a'] },
+      after: { master: 'n1', slave: 'n3', volumes: ['a'] },
+    });
+    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: true, folder: '', volumes: full(['a']) });
+  });
+
+  it('moves the volumes that both releases declare, and says which are there already', () => {
+    const each = plan({
+      before: { master: 'n1', volumes: ['a', 'b'] },
+      after: { master: 'n2', volumes: ['b', 'c'], local: ['cache'] },
+      held: full(['b']),
+    });
+    // Again and again while the app runs, and once when it stands still.
+    expect(actionOf(each, 'send-first@n1' as 'send@n1')).toMatchObject({ volumes: full(['b']), rounds: 5 });
+    expect(actionOf(each, 'send@n1')).toMatchObject({ volumes: full(['b']), to: 'n2', rounds: 1 });
+    expect(actionOf(each, 'adopt@n2')).toMatchObject({
+      volumes: full(['b']),
+      from: 'send@n1',
+      present: full(['b']),
+    });
+    expect(actionOf(each, 'start@n2')?.newVolumes).toEqual(full(['c', 'cache']));
+    expect(actionOf(each, 'clear@n1')).toMatchObject({
+      everything: true,
+      folder: '',
+      volumes: full(['a', 'b']),
+    });
+    expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
+  });
+
+  it('warns of volumes that are not replicated: they do not move', () => {
+    const before = { master: 'n1', volumes: ['a'], local: ['cache'] };
+    const moved = plan({ before, after: { ...before, master: 'n2' } });
+    expect(moved.warnings).toEqual([
+      aWarning('volume-not-moved', {
+        volume: `${identity.project}_cache`,
+        message: expect.stringContaining('removed from n1, and starts empty on n2'),
+      }),
+    ]);
+    expect(plan({ before, after: before }).warnings).toEqual([]);
+  });
+
+  it('does not say of a volume that goes now that it stays behind when the app moves', () => {
+    const before = { master: 'n1', local: ['cache'] };
+    const [cache = ''] = full(['cache']);
+    const outside = { volumes: [cache], external: [], networks: [], folders: ['/srv/inbox'] };
+    const warnings = stayingWarnings(outside, 'ours');
+    const warned = (master: string) => {
+      const given = input({ before, after: { ...before, master } });
+      return planDeploy({
+        ...given,
+        release: { ...given.release, ...warningFields(warnings), driver: 'ours' },
+      }).warnings;
+    };
+    expect(warned('n1')).toEqual(warnings);
+    expect(warned('n2')).toEqual([aWarning('volume-not-moved'), warnings[1]]);
+  });
+
+  it('says that there is no replica any more where the slave is left out, and how to keep it', () => {
+    const before = { master: 'n1', slave: 'n2', volumes: ['a'] };
+    const forgotten = plan({ before, after: { master: 'n1', volumes: ['a'] } });
+    expect(forgotten.warnings).toEqual([
+      aWarning('slave-removed', {
+        node: 'n2',
+        message: expect.stringContaining(`no replica of volume ${identity.project}_a`),
+        fix: expect.stringContaining('--slave n2'),
+      }),
+    ]);
+    expect(plan({ before, after: { master: 'n2', volumes: ['a'] } }).warnings).toEqual([
+      aWarning('slave-removed', { node: 'n2', fix: expect.stringContaining('--slave NODE') }),
+    ]);
+    expect(plan({ before, after: { ...before, slave: 'n3' } }).warnings).toEqual([]);
+  });
+
+  it('leaves the old master its folder where it becomes the slave, and nothing live', () => {
+    const each = plan({
+      before: { master: 'n1', slave: 'n2', volumes: ['a'] },
+      after: { master: 'n2', slave: 'n1', volumes: ['a'] },
+    });
+    const folder = `/deploy/${identity.name}-new`;
+    expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: true, folder, volumes: full(['a']) });
+    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, folder, volumes: [] });
+  });
+});

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import type { AppRecord } from '../../../../../src/app/record.ts';
+import { checkArchitectures } from '../../../../../src/handlers/apps/deploy/architectures.ts';
+import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { warningTexts } from '../../../../support/warnings.ts';
+
+/** `older` runs a version that reports no architecture. */
+const ARCHITECTURES: Record<string, string> = { x1: 'amd64', x2: 'amd64', arm: 'arm64', older: '' };
+const live = [...Object.keys(ARCHITECTURES), 'unreachable'];
+const nodes = {
+  architecture: async (node: string) =>
+    ARCHITECTURES[node] ?? Promise.reject(new CoveyError('unavailable', `${node} is unreachable`)),
+};
+const on = (master: string, slave: string | null = null, more = {}) =>
+  ({ master, slave, ...more }) as AppRecord;
+const check = (record: AppRecord, old?: AppRecord) =>
+  checkArchitectures(nodes, { record, old, live }, new AbortController().signal);
+
+it.each([
+  ['a new app', on('x1', 'arm'), undefined],
+  ['a new slave', on('x1', 'arm'), on('x1', 'x2')],
+  ['a move that makes the old master the slave', on('arm', 'x1'), on('x1', 'x2')],
+])('rejects a slave of another architecture for %s', async (_name, record, old) => {
+  await expect(check(record, old)).rejects.toMatchObject({
+    code: 'refused',
+    message: expect.stringMatching(/^The slave \w+ \(a\w+64\) cannot run the images of the master/),
+  });
+});
+
+it.each([
+  ['an existing pair', on('x1', 'arm'), on('x1', 'arm'), 'The slave arm (arm64) cannot run'],
+  ['a move', on('arm'), on('x1'), 'moves from x1 (amd64) to arm (arm64)'],
+  [
+    'a further node',
+    on('x1', null, { balanced: { nodes: ['x1', 'x2', 'arm'] } }),
+    undefined,
+    'arm (arm64) cannot',
+  ],
+])('warns of different architectures in %s', async (_name, record, old, warning) => {
+  expect(warningTexts(await check(record, old))).toEqual([expect.stringContaining(warning)]);
+});
+
+it.each(['x2', 'older', 'unreachable'])('accepts the slave %s without a warning', async (slave) => {
+  expect(await check(on('x1', slave))).toEqual([]);
+});
