@@ -1,9 +1,17 @@
 import { identify, type Known, normaliseRepo } from '../app/identity.ts';
 import { APP_PREFIX } from '../app/keys.ts';
+import type { AppRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
-import type { Existing } from '../engine/planner/deploy-input.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readApp, readApps, type ViewedApp } from './view.ts';
+
+/** A record, its key and its version in Consul. */
+export interface Existing {
+  name: string;
+  record: AppRecord;
+  /** Consul's ModifyIndex. */
+  index: number;
+}
 
 /** All records; one that cannot be read hinders no other. */
 export interface Records {

@@ -1,22 +1,8 @@
 import { RELEASES_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
-import {
-  formatReleases,
-  idsOf,
-  originsOf,
-  type PastRelease,
-  parseReleases,
-  snapshotsOfReleases,
-  withRelease,
-} from '../app/releases.ts';
+import { type PastRelease, parseReleases, snapshotsOfReleases } from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
-import { buildResult } from '../engine/actions/images.ts';
-import type { Survey } from '../engine/actions/survey.ts';
-import type { Committed } from '../engine/operations/coordinate.ts';
-import type { Plan } from '../engine/plan.ts';
-import type { Existing } from '../engine/planner/deploy-input.ts';
-import { pastFolders, runningOn } from '../engine/planner/release-steps.ts';
-import { snapshotResult } from '../engine/results.ts';
+import { pastFolders } from '../engine/planner/release-steps.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
@@ -73,44 +59,4 @@ export async function namedByReleases(
   } catch {
     return null; // who asks says that nothing is purged, and a rollback says what is wrong
   }
-}
-
-/** A record to be committed, with the releases that it then has. */
-export function committing(about: {
-  plan: Plan;
-  record: AppRecord;
-  existing: Existing | undefined;
-  releases: readonly PastRelease[];
-  /** What ran until now. */
-  survey: Pick<Survey, 'images' | 'containers'>;
-}): Committed {
-  const { plan, record, existing, releases, survey } = about;
-  const { images: built = '', data = { from: '', snapshots: {} } } = plan.sources ?? {};
-  return {
-    record,
-    releases: (results) => {
-      // A master of version 0.1.0 does not tell: a rollback builds them anew.
-      const made = buildResult.safeParse(results.get(built)).data;
-      const { images: ids = {}, services, architecture } = made ?? {};
-      const images = {
-        node: record.master,
-        ids,
-        ...(services && { services }),
-        ...(architecture && { architecture }),
-      };
-      const origins = originsOf(idsOf(images), made?.origins ?? {}, releases);
-      const kept = snapshotResult.safeParse(results.get(data.from)).data?.snapshots ?? {};
-      const leaving = existing && {
-        record: existing.record,
-        images: { node: existing.record.master, ids: survey.images, services: runningOn(survey) },
-        ended: { at: Date.now(), snapshots: { ...data.snapshots, ...kept } },
-      };
-      return formatReleases(
-        withRelease(releases, {
-          leaving,
-          arriving: { record, images: { ...images, ...(Object.keys(origins).length > 0 && { origins }) } },
-        }),
-      );
-    },
-  };
 }

@@ -16,6 +16,11 @@ export type ViewedApp = { name: string; index: number } & ({ record: AppRecord }
 /** One whose record can be read. */
 export type RecordedApp = Extract<ViewedApp, { record: AppRecord }>;
 
+/** Returns the names of the members that are alive. */
+export function liveNames(members: readonly Member[]): string[] {
+  return members.filter((member) => member.state === 'alive').map((member) => member.name);
+}
+
 type Apps = Pick<View, 'apps'>;
 
 export const recordedIn = ({ apps }: { apps: readonly ViewedApp[] }): readonly RecordedApp[] =>

@@ -159,7 +159,7 @@ export function newEntry(about: {
 }): JournalEntry {
   const { plan, ...rest } = about;
   const { operation, steps } = plan;
-  return { operation, steps, ...rest, begun: [], results: {}, committed: false, revision: 0 };
+  return { operation, steps: [...steps], ...rest, begun: [], results: {}, committed: false, revision: 0 };
 }
 
 /** Goes on with an entry, be it a new one or what an earlier operation left. */

@@ -34,19 +34,19 @@ export type OperationName = z.output<typeof operationName>;
 
 /** An operation as data: it prints, it is streamed, it is undone from its end to its beginning. */
 export interface Plan {
-  app: string;
-  operation: OperationName;
-  steps: Step[];
-  warnings: Problem[];
+  readonly app: string;
+  readonly operation: OperationName;
+  readonly steps: readonly Readonly<Step>[];
+  readonly warnings: readonly Problem[];
   /** Of a restore: the snapshots that it puts in place. */
-  restores?: readonly string[];
+  readonly restores?: readonly string[];
   /** Of a rollback: the deploy id of the release that it goes back to. */
-  target?: string;
+  readonly target?: string;
   /** Of a rollback: the deploy id of the release that it goes back from. */
-  current?: string;
-  expected?: Expected;
+  readonly current?: string;
+  readonly expected?: Expected;
   /** Of what commits a release: where what is kept of it gets the images and the data from. */
-  sources?: ReleaseSources;
+  readonly sources?: ReleaseSources;
 }
 
 /** What a move is expected to take; absent: not known. */

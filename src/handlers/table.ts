@@ -26,7 +26,7 @@ import { event, events } from './nodes/event.ts';
 import { forgetHere, leaveCluster, leaveHere, removeNode } from './nodes/leave.ts';
 import { nodes } from './nodes/list.ts';
 import { awaitGeneration, gossip, hello, type NodeDeps, observe } from './nodes/node.ts';
-import { createSpoken, steps, stepsHere } from './operations/progress-log.ts';
+import { createProgressLog, steps, stepsHere } from './operations/progress-log.ts';
 import { runStep, type StepDeps, undoStep } from './operations/run-step.ts';
 import { records, settleRecords } from './records/disputes.ts';
 import { type ReleaseDeps, release } from './releases/release.ts';
@@ -48,9 +48,9 @@ import { volumes } from './volumes/volumes.ts';
 
 /** Every operation that a peer answers. */
 export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders: ReleaseDeps): Handlers {
-  const spoken = createSpoken();
+  const progressLog = createProgressLog();
   // The others have no id that somebody else could ask by.
-  const { remembered } = spoken;
+  const { remembered } = progressLog;
   const operations = {
     Deploy: remembered(deploy(cluster)),
     Destroy: remembered(destroy(cluster)),
@@ -123,7 +123,7 @@ export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders:
       Observe: observe(cluster),
       Retention: retentionHere(node),
       Snapshots: snapshotsHere(node),
-      Steps: stepsHere(spoken),
+      Steps: stepsHere(progressLog),
       Traffic: trafficHere(node),
       Outdated: outdatedHere(node),
       VolumeFiles: filesHere(node),

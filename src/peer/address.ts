@@ -1,8 +1,6 @@
 import type { Members } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { Channels } from '../rpc/channels.ts';
-import type { Connection } from '../rpc/connection.ts';
 
 /** The node's address is the one that Consul advertises: another in the settings is a mistake. */
 export function assertSameAddress(advertised: string, configured: string): void {
@@ -14,31 +12,6 @@ export function assertSameAddress(advertised: string, configured: string): void 
       hint: "Correct `address` or `interface` in /etc/covey/covey.yml, or Consul's `bind_addr`.",
     },
   );
-}
-
-/** The IP of a node. Errors: `not-found` where no member has that name. */
-export async function addressOf(
-  node: string,
-  address: (node: string) => Promise<string | undefined>,
-): Promise<string> {
-  const found = await address(node);
-  if (found !== undefined) return found;
-  throw new CoveyError('not-found', `No node is named ${node}.`, {
-    hint: 'Run `covey nodes` to list the nodes.',
-  });
-}
-
-/** Where the peers of other nodes are. */
-export interface Others {
-  channels: Channels;
-  port: number;
-  /** IP of a member; undefined: none has that name. */
-  address: (node: string) => Promise<string | undefined>;
-}
-
-/** The peer of a node. Errors: `not-found` where no member has that name. */
-export async function connectionTo({ channels, port, address }: Others, node: string): Promise<Connection> {
-  return channels.to({ name: node, address: await addressOf(node, address), port });
 }
 
 /** IP of a member by name, asked anew each time: a node may come back with another address. */

@@ -1,4 +1,4 @@
-import { lockKey } from '../app/keys.ts';
+import { CRON_PREFIX, FOLLOW_PREFIX, lockKey, MAINTENANCE_PREFIX } from '../app/keys.ts';
 import { withKnown } from '../cluster/gate.ts';
 import { createServed } from '../cluster/served.ts';
 import type { Sources, View } from '../cluster/view.ts';
@@ -8,10 +8,25 @@ import { makeCompose } from '../docker/compose/compose.ts';
 import { type Container, makeEngine } from '../docker/engine.ts';
 import { deploymentsOf, sweepDeployments } from '../docker/folder.ts';
 import { createRegistry } from '../docker/images/registry.ts';
+import {
+  certificateSteps,
+  cleanupSteps,
+  containerSteps,
+  createActions,
+  imageSteps,
+  proxySteps,
+  registrationSteps,
+  releaseSteps,
+  surveySteps,
+  tenantSteps,
+  transferSteps,
+  volumeSteps,
+} from '../engine/actions/table.ts';
 import { openFences } from '../engine/guards/fences.ts';
 import { createMountGuard } from '../engine/guards/mounts.ts';
 import { createTurns } from '../engine/guards/turns.ts';
 import { joinObservers } from '../engine/operations/log.ts';
+import { remotePerformer } from '../engine/operations/remote-steps.ts';
 import { createCopies } from '../git/copies.ts';
 import { makeGit } from '../git/git.ts';
 import { putAwayOf } from '../git/put-away.ts';
@@ -30,6 +45,7 @@ import { createWatched } from '../lib/watched.ts';
 import { isLoopback } from '../monitoring/server.ts';
 import { toldBy } from '../observed/told.ts';
 import { createChannels } from '../rpc/channels.ts';
+import { createPeerClients } from '../rpc/peer-client.ts';
 import { clusterMethods } from '../rpc/proto.ts';
 import { serve } from '../rpc/server.ts';
 import { openLiveTls } from '../rpc/tls.ts';
@@ -38,7 +54,6 @@ import { clockDoubt, createPurger, openPurgeTimes } from '../volumes/purge.ts';
 import { openReplicas } from '../volumes/replicas.ts';
 import { openStore, type Snapshot } from '../volumes/store.ts';
 import { startAccess } from './access.ts';
-import { createNodeActions } from './actions.ts';
 import { addressBook, checkAddress } from './address.ts';
 import { createNodeBackups } from './backups.ts';
 import { createCertificates } from './certificates/certificates.ts';
@@ -46,7 +61,9 @@ import { heldCertificates } from './certificates/held.ts';
 import { tlsPathsOf } from './certificates/renewal.ts';
 import { closeAll } from './close-all.ts';
 import { createNodeConsul, freeSessions } from './consul.ts';
+import { dockerDisk } from './doctor/disk.ts';
 import { examiner, tended } from './doctor/examiner.ts';
+import { allListeners, ports } from './doctor/ports.ts';
 import { startDriver } from './driver.ts';
 import { createFollows } from './follow/follows.ts';
 import { createHooks } from './follow/hooks.ts';
@@ -62,7 +79,6 @@ import { outdatedOn } from './images/outdated.ts';
 import { createLogin } from './login/login.ts';
 import { createMembership } from './membership.ts';
 import { createMonitoring } from './monitoring.ts';
-import { createNodes } from './nodes.ts';
 import { createNodePages } from './pages.ts';
 import { createProofs } from './proofs/proofs.ts';
 import { bindAddressChecks } from './proxies/bind-addresses.ts';
@@ -199,7 +215,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const driver = await startDriver(config, { store, mounts, remakes, gossip, logger });
 
   const address = addressBook(members);
-  const nodes = createNodes({ channels, port, address });
+  const peer = createPeerClients({ channels, port, address });
   const about = { config, encrypted: tls !== undefined, channels, port, address };
   const certificates = createCertificates({ ...about, kv, members, proxies, logger });
   const secrets = createSecrets({ ...about, kv, members, view: view.get, engine, changes, logger });
@@ -248,24 +264,59 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const copies = createCopies(config.deploy);
   const pushed = createPushed({ node, kv, copies, channels, port, address, logger });
   const git = pushed.read(makeGit({ sshFolder: config.git.ssh }));
-  const actions = createNodeActions(config, {
-    node,
-    address,
-    engine,
-    compose,
-    git,
-    store,
-    registration,
-    mounts,
-    tenants,
-    takeRelease: releases.take,
-    takeImages,
-    regainImage,
-    transfers,
-    certificates,
-    secrets,
-    proxies,
-  });
+  const { deploy: deployRoot, health, cutover } = config;
+  const actions = createActions([
+    releaseSteps.bind({
+      git,
+      takeRelease: releases.take,
+      compose,
+      engine,
+      deployRoot,
+      driver: config.driver.name,
+    }),
+    surveySteps.bind({
+      engine,
+      store,
+      cutover,
+      deployRoot,
+      driver: config.driver.name,
+      balance: proxies.balance,
+      host: {
+        listeners: allListeners,
+        haproxySockets: (until) => ports({ config, engine }).socketsOf('haproxy', until),
+        dockerDisk: () => dockerDisk(engine),
+        missingSecrets: secrets.files.missing,
+      },
+    }),
+    imageSteps.bind({
+      node,
+      address,
+      compose,
+      engine,
+      tenants,
+      takeImages,
+      logBounds: config.containerLogs.maxSize === 'off' ? undefined : config.containerLogs,
+    }),
+    containerSteps.bind({ compose, engine, store, mounts, regainImage, dockerConfig, health, cutover }),
+    proxySteps.bind({
+      engine,
+      store,
+      health,
+      cutover,
+      caddyContainer: config.caddyContainer,
+      checkRoutes: proxies.check,
+      proxiesIdle: proxies.idle,
+      caddyRequests: proxies.requests,
+      balance: proxies.balance,
+      standIn: proxies.standIn,
+    }),
+    certificateSteps.bind({ takeCertificates: certificates.take }),
+    registrationSteps.bind({ registration, internalCertificates: config.certificates === 'internal' }),
+    tenantSteps.bind({ engine, tenants }),
+    volumeSteps.bind({ engine, store, mounts }),
+    transferSteps.bind({ store, handOff: transfers.handOff, isPinned: transfers.isPinned }),
+    cleanupSteps.bind({ engine, store, registration, deployRoot, isShared: transfers.isShared }),
+  ]);
   const proofs = createProofs({
     node,
     deployRoot: config.deploy,
@@ -315,7 +366,9 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     fenceOfNobody: locks.fenceOfNobody,
     members: () => members.list(),
     membership,
-    nodes,
+    peer,
+    performerFor: (operation) => remotePerformer(peer, operation),
+    appKeyPrefixes: [MAINTENANCE_PREFIX, CRON_PREFIX, FOLLOW_PREFIX],
     memory,
     problemTimes,
     loads: pastLoads.reply,
@@ -341,7 +394,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       served,
       view: view.get,
       show: proxies.show,
-      examine: examiner({ config, tls, engine, compose, store, consul, members, nodes, certificates }, [
+      examine: examiner({ config, tls, engine, compose, store, consul, members, peer, certificates }, [
         ...ofApps,
         secrets.files.check,
       ]),

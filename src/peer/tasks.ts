@@ -11,7 +11,7 @@ import type { Registration } from '../consul/registration.ts';
 import type { Compose } from '../docker/compose/compose.ts';
 import type { Container, Engine } from '../docker/engine.ts';
 import { readDeployments } from '../docker/folder.ts';
-import type { ActionDeps } from '../engine/actions/action.ts';
+import type { RegainImage } from '../engine/actions/containers.ts';
 import { operateByItself } from '../engine/operations/operation.ts';
 import { recoverAbandoned } from '../engine/operations/recover.ts';
 import type { Git } from '../git/git.ts';
@@ -95,7 +95,7 @@ export interface TaskDeps {
   compose: Compose;
   git: Git;
   pushed: Pick<PushedCommits, 'kind'>;
-  regainImage: ActionDeps['regainImage'];
+  regainImage: RegainImage;
   store: Store;
   view: Watched<View | undefined>;
   /** Set when a volume has come or gone. */

@@ -8,7 +8,7 @@ import { fromServiceError, isNeverStarted } from './status.ts';
 import type { Keys } from './tls.ts';
 
 /** Limits of one call. An aborted signal cancels it on the server too. */
-interface CallOptions {
+export interface CallOptions {
   signal?: AbortSignal;
   /** Unary calls: the whole call, in milliseconds. Default 10 s, once the connection stands. */
   deadline?: number;

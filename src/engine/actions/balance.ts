@@ -3,8 +3,10 @@ import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import type { BalanceState } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { ActionDeps, ActionOptions } from './action.ts';
-import { untilQuiet } from './drain.ts';
+import type { BalanceControl } from '../../proxy/balance.ts';
+import type { ActionOptions } from './action.ts';
+import { type InFlightDeps, untilQuiet } from './drain.ts';
+import type { HealthTimes } from './health.ts';
 import { onNode } from './kind.ts';
 
 /**
@@ -28,16 +30,21 @@ const schema = z.object({
 });
 type Wanted = Omit<z.output<typeof schema>, 'kind' | 'in'>;
 
+interface BalanceDeps extends InFlightDeps {
+  balance: BalanceControl;
+  health: HealthTimes;
+}
+
 /** @param seen until all have asked, in milliseconds; changed by tests */
 export const balanceSeen = (seen: number) => {
   const set = (
-    { balance: control, health }: ActionDeps,
+    { balance: control, health }: BalanceDeps,
     name: string,
     state: BalanceState | undefined,
     signal: AbortSignal,
   ) => tellCaddy(name, health, signal, (bounded) => control.set(name, state, bounded));
 
-  const takeOut = async (deps: ActionDeps, { name, project }: Wanted, options: ActionOptions) => {
+  const takeOut = async (deps: BalanceDeps, { name, project }: Wanted, options: ActionOptions) => {
     const { signal } = options;
     await set(deps, name, { out: 'leaving' }, signal);
     // Time itself is meant: nobody tells who has asked.
@@ -47,7 +54,7 @@ export const balanceSeen = (seen: number) => {
     await untilQuiet(deps, { project }, options);
   };
 
-  const putIn = async (deps: ActionDeps, { name, record, index }: Wanted, { signal }: ActionOptions) => {
+  const putIn = async (deps: BalanceDeps, { name, record, index }: Wanted, { signal }: ActionOptions) => {
     const { balance: control, health } = deps;
     const state = record === '' ? undefined : { record: parseRecord(name, record), index };
     await set(deps, name, state, signal);
@@ -66,7 +73,7 @@ export const balanceSeen = (seen: number) => {
 
   return onNode({
     schema,
-    run: (deps, action, options) => (action.in ? putIn : takeOut)(deps, action, options),
+    run: (deps: BalanceDeps, action, options) => (action.in ? putIn : takeOut)(deps, action, options),
     undo: async (deps, action, _result, options) => {
       if (action.in) return takeOut(deps, action, options);
       try {
@@ -89,7 +96,7 @@ export const balance = balanceSeen(SEEN);
  */
 export async function tellCaddy(
   app: string,
-  { timeout }: ActionDeps['health'],
+  { timeout }: HealthTimes,
   signal: AbortSignal,
   tell: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { wantsNoSnapshots } from '../../app/definition/schedules.ts';
+import type { Registration } from '../../consul/registration.ts';
 import { ownUnnamed } from '../../docker/containers.ts';
 import { type Left, removeFolders } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -10,9 +11,16 @@ import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import { DIVERGED, REMOVED } from '../../volumes/snapshot-name.ts';
 import { isMadeOf, isUnchangedSince, removeKept } from '../../volumes/unchanged.ts';
-import type { ActionDeps } from './action.ts';
 import { removeContainers } from './containers.ts';
+import type { VolumeDeps } from './given-up.ts';
 import { deployment, onNode } from './kind.ts';
+
+interface ClearDeps extends VolumeDeps {
+  registration: Registration;
+  deployRoot: string;
+  /** Returns whether another node is known to have the snapshot too. */
+  isShared(snapshot: string, node: string): boolean;
+}
 
 const clearResult = z.object({
   left: z.array(z.object({ place: z.string(), mounted: z.array(z.string()).optional() })),
@@ -50,7 +58,7 @@ export const clear = onNode({
   }),
   app: 'leaves',
   run: async (
-    deps,
+    deps: ClearDeps,
     { name, project, folder, everything, volumes, leftTo, past = [], spared = [], unnamed = false, copies },
     { signal, report },
   ) => {
@@ -118,7 +126,7 @@ function keptDirectoryWarning({ place, mounted }: Left): Problem {
  * whose driver was forgotten. One that can't be copied stays. Undefined: nothing is to keep.
  */
 async function keepCopy(
-  { engine, store }: Pick<ActionDeps, 'engine' | 'store'>,
+  { engine, store }: VolumeDeps,
   volume: string,
   signal: AbortSignal,
 ): Promise<{ warning: Problem; stays: boolean } | undefined> {
@@ -160,7 +168,7 @@ function heldBy(volume: string, holders: readonly { name: string }[]): CoveyErro
  * tried again and again: while the volume is held, one snapshot of it is enough.
  */
 async function keepState(
-  { store, isShared }: Pick<ActionDeps, 'store' | 'isShared'>,
+  { store, isShared }: ClearDeps,
   volume: string,
   { leftTo, isHeld, signal }: { leftTo: string; isHeld: boolean; signal: AbortSignal },
 ): Promise<void> {

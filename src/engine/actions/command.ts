@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { onNode } from './kind.ts';
@@ -25,7 +26,7 @@ export const command = onNode({
     ...within,
     ends: z.object({ name: z.string(), ...within }).optional(),
   }),
-  run: async ({ engine }, { kind: _, ends: __, ...what }, { signal }) => {
+  run: async ({ engine }: { engine: Engine }, { kind: _, ends: __, ...what }, { signal }) => {
     await runInService(engine, what, { signal, timeoutMs: LONGEST });
   },
   undo: async ({ engine }, { project, ends }, _result, { signal }) => {

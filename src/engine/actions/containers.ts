@@ -16,11 +16,28 @@ import type { Problem } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
 import { images } from '../results.ts';
-import { type ActionDeps, type ActionOptions, lines } from './action.ts';
-import { removeAdded } from './given-up.ts';
+import { type ActionOptions, lines } from './action.ts';
+import { removeAdded, type VolumeDeps } from './given-up.ts';
 import { isMissing } from './images.ts';
 import { deployment, onNode, services } from './kind.ts';
 import { settleNames } from './names.ts';
+
+/** Fetches a release's lost image from any node that has it. Returns false if none does. */
+export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;
+
+export interface ComposeDeps {
+  compose: Compose;
+  engine: Engine;
+}
+
+interface StartDeps extends ComposeDeps, VolumeDeps {
+  regainImage: RegainImage;
+}
+
+interface ScriptDeps extends ComposeDeps, VolumeDeps {
+  /** The directory with the operator's Docker login. */
+  dockerConfig: string;
+}
 
 /** Containers and images are named as version 1 of compose did: `hasUnderscores`. */
 const underscores = z.boolean().optional();
@@ -45,7 +62,7 @@ export const stop = onNode({
     underscores,
     services,
   }),
-  run: async ({ engine }, { project }, options) => {
+  run: async ({ engine }: StartDeps, { project }, options) => {
     const warnings = await stopContainers(engine, project, options);
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
@@ -74,7 +91,11 @@ export const start = onNode({
     services,
   }),
   app: 'starts',
-  run: async (deps, { kind: _, newVolumes: __, inherits: ___, ...release }, { signal, report }) => {
+  run: async (
+    deps: StartDeps,
+    { kind: _, newVolumes: __, inherits: ___, ...release },
+    { signal, report },
+  ) => {
     await removeGone(deps, release, signal);
     await bringUp(deps, release, { signal, onLine: lines(report) });
   },
@@ -92,7 +113,11 @@ export const script = onNode({
     inherits,
   }),
   app: 'starts',
-  run: async ({ compose, dockerConfig }, { folder, script: name, args, project }, { signal, report }) => {
+  run: async (
+    { compose, dockerConfig }: ScriptDeps,
+    { folder, script: name, args, project },
+    { signal, report },
+  ) => {
     if (!(await exists(join(folder, name)))) return;
     const call = { folder, script: name, args, project, dockerConfig, signal, onLine: lines(report) };
     await compose.withSecrets(folder, project, () => runScript(call), { signal });
@@ -111,7 +136,11 @@ export const inside = onNode({
     script: z.string(),
     args: z.array(z.string()),
   }),
-  run: async ({ engine }, { folder, project, script: name, args }, { signal, report }) => {
+  run: async (
+    { engine }: { engine: Engine },
+    { folder, project, script: name, args },
+    { signal, report },
+  ) => {
     const text = await readReleaseFile(folder, name);
     if (text === undefined) return;
     const service = scriptService(await readSealed(folder));
@@ -132,7 +161,7 @@ export const inside = onNode({
 
 /** Compose leaves alone what has gone behind a profile, and that would count as broken. */
 async function removeGone(
-  { compose, engine }: Pick<ActionDeps, 'compose' | 'engine'>,
+  { compose, engine }: ComposeDeps,
   { folder, project }: { folder: string; project: string },
   signal: AbortSignal,
 ): Promise<void> {
@@ -149,7 +178,7 @@ async function removeGone(
 
 /** Stops all containers of a project; they stay. Returns a warning for each failed hook. */
 export async function stopContainers(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   project: string,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<Problem[]> {
@@ -188,7 +217,7 @@ const SHORT_GRACE = 2;
  * where the release before comes back. Resolves with what `remarksOf` reads.
  */
 export async function takeBack(
-  deps: Pick<ActionDeps, 'engine' | 'store'>,
+  deps: VolumeDeps,
   {
     project,
     newVolumes,
@@ -208,7 +237,7 @@ export async function takeBack(
 
 /** Removes all containers of a project, running or not, but those that are to stay: stopped. */
 export async function removeContainers(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   project: string,
   signal: AbortSignal,
   stays: (container: Container) => boolean = () => false,
@@ -219,7 +248,9 @@ export async function removeContainers(
 }
 
 /** What a release is started with. */
-interface Node extends Pick<ActionDeps, 'compose' | 'regainImage'> {
+interface Node {
+  compose: Compose;
+  regainImage: RegainImage;
   engine: Pick<Engine, 'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage'>;
 }
 

@@ -1,8 +1,11 @@
 import { z } from 'zod';
+import type { Compose } from '../../docker/compose/compose.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { type ActionDeps, lines } from './action.ts';
+import { lines } from './action.ts';
 import { takeBack } from './containers.ts';
+import type { VolumeDeps } from './given-up.ts';
 import { deployment, onNode, withSnapshots } from './kind.ts';
+import type { IncomingVolumeDeps } from './restore.ts';
 
 /**
  * Creates the containers of an app before it comes from its master, so that `start` only has to
@@ -24,7 +27,11 @@ export const create = onNode({
     scripted: z.boolean(),
   }),
   fill: withSnapshots,
-  run: async ({ compose, engine, store, mounts }, action, { signal, report }) => {
+  run: async (
+    { compose, engine, store, mounts }: IncomingVolumeDeps & { compose: Compose },
+    action,
+    { signal, report },
+  ) => {
     const { folder, project, volumes, snapshots, scripted } = action;
     const provisional = await store.provisional();
     for (const [volume, snapshot] of Object.entries(snapshots)) {
@@ -52,7 +59,7 @@ export const create = onNode({
 
 /** What has been put in the place of a provisional volume is not ours to remove. */
 async function removeAll(
-  { engine, store }: Pick<ActionDeps, 'engine' | 'store'>,
+  { engine, store }: VolumeDeps,
   {
     project,
     volumes,

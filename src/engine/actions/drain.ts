@@ -4,13 +4,25 @@ import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { upstreamName } from '../../app/stand-ins.ts';
 import { connectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Requests } from '../../proxy/caddy/requests.ts';
-import type { ActionDeps, ActionOptions } from './action.ts';
-import { sites, untilUp } from './health.ts';
+import type { Store } from '../../volumes/store.ts';
+import type { ActionOptions } from './action.ts';
+import { type CutoverTimes, type HealthDeps, sites, untilUp } from './health.ts';
 import { onNode } from './kind.ts';
 
-type QuietDeps = Pick<ActionDeps, 'engine' | 'caddyContainer' | 'proxiesIdle' | 'caddyRequests' | 'cutover'>;
+/** Dependencies for waiting until Caddy has no requests in flight to an app. */
+export interface InFlightDeps {
+  engine: Engine;
+  cutover: CutoverTimes;
+  /** The name of Caddy's container. */
+  caddyContainer: string;
+  /** Resolves once Caddy has released its previous configuration. */
+  proxiesIdle(): Promise<void>;
+  /** Returns Caddy's in-flight requests. @throws CoveyError `unavailable` */
+  caddyRequests(signal: AbortSignal): Promise<Requests[]>;
+}
 
 /** From one look to the next, in milliseconds. */
 const POLL = 50;
@@ -37,7 +49,11 @@ export const drainOn = (network: string) =>
     light: true,
     // Without a hold requests go on coming, and to wait for their end would only take time.
     fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
-    run: async (deps, { project, flush, aside: heldFor = 0 }, options) => {
+    run: async (
+      deps: InFlightDeps & HealthDeps & { store: Store },
+      { project, flush, aside: heldFor = 0 },
+      options,
+    ) => {
       const ended = new AbortController();
       if (flush) flushMeanwhile(deps.store, options, ended.signal);
       try {
@@ -66,7 +82,7 @@ export const drain = drainOn(CLUSTER_NETWORK);
 
 /** Nobody waits for its end: the less is left when the stop comes the better. */
 function flushMeanwhile(
-  store: ActionDeps['store'],
+  store: Store,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   ended: AbortSignal,
 ): void {
@@ -82,7 +98,7 @@ function flushMeanwhile(
  * to be the one that asks for them.
  */
 async function untilAnswered(
-  { engine, caddyRequests, cutover }: QuietDeps,
+  { engine, caddyRequests, cutover }: InFlightDeps,
   { project, network, heldFor }: { project: string; network: string; heldFor: number },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
@@ -100,7 +116,7 @@ async function untilAnswered(
  * it has no connection to them either. Those that it keeps it closes with the configuration before.
  */
 export async function untilQuiet(
-  { engine, caddyContainer, proxiesIdle, caddyRequests, cutover }: QuietDeps,
+  { engine, caddyContainer, proxiesIdle, caddyRequests, cutover }: InFlightDeps,
   about: { project: string; network?: string; only?: readonly string[] },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {

@@ -5,10 +5,28 @@ import { isRepositoryAllowed } from '../../access/repositories.ts';
 import { dropOwnLines, isSealed } from '../../docker/compose/release-files.ts';
 import { markTrial } from '../../docker/compose/trial.ts';
 import { exists, placeDeployment } from '../../docker/folder.ts';
+import type { Git } from '../../git/git.ts';
 import { removeGivenUp } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { type ActionDeps, type ActionOptions, percents } from './action.ts';
+import { type ActionOptions, percents } from './action.ts';
 import { deployment, onNode } from './kind.ts';
+
+/**
+ * Copies the `.git` directory of another node's release into the new directory `into`. A peer of
+ * version 0.1.0 sends the complete release. Fails if it is missing or the transfer is interrupted.
+ */
+export type TakeRelease = (
+  node: string,
+  release: { app: string; folder: string },
+  into: string,
+  options: ActionOptions,
+) => Promise<void>;
+
+interface FetchDeps {
+  git: Git;
+  takeRelease: TakeRelease;
+  deployRoot: string;
+}
 
 const schema = z.object({
   ...deployment,
@@ -48,7 +66,7 @@ type Fetched = z.output<typeof fetchResult>;
 export const fetch = onNode({
   schema,
   beforePlan: true,
-  run: async (deps, action, options): Promise<Fetched> => {
+  run: async (deps: FetchDeps, action, options): Promise<Fetched> => {
     const found = await obtained(deps, action, options);
     if (action.hosts) await markTrial(action.folder, action.hosts);
     return { ...found, ...(action.bounds && { isBounded: true }) };
@@ -66,7 +84,7 @@ export const fetch = onNode({
   },
 });
 
-async function obtained(deps: ActionDeps, action: Fetch, options: ActionOptions): Promise<Fetched> {
+async function obtained(deps: FetchDeps, action: Fetch, options: ActionOptions): Promise<Fetched> {
   // Whoever gives it has kept to the bounds.
   if (action.from !== '') return take(deps, action, options);
   const { repo, branch, folder, bounds } = action;
@@ -84,11 +102,7 @@ async function obtained(deps: ActionDeps, action: Fetch, options: ActionOptions)
 }
 
 /** From the first node that has a release of the commit; undefined: none has. */
-async function takeRan(
-  deps: ActionDeps,
-  action: Fetch,
-  options: ActionOptions,
-): Promise<Fetched | undefined> {
+async function takeRan(deps: FetchDeps, action: Fetch, options: ActionOptions): Promise<Fetched | undefined> {
   const { ran, commit } = action;
   if (ran?.commit !== commit) return undefined;
   for (const from of ran.nodes) {
@@ -107,7 +121,7 @@ async function takeRan(
  * have written into its own. Git holds all that comes against the commit.
  */
 async function take(
-  { git, takeRelease }: ActionDeps,
+  { git, takeRelease }: FetchDeps,
   { branch, commit, folder, from, release = basename(folder) }: Fetch,
   options: ActionOptions,
 ): Promise<Fetched> {
@@ -142,7 +156,7 @@ async function take(
   return { commit };
 }
 
-async function isAt(git: ActionDeps['git'], folder: string, commit: string): Promise<boolean> {
+async function isAt(git: Git, folder: string, commit: string): Promise<boolean> {
   try {
     return (await git.commitOf(folder)) === commit;
   } catch (thrown) {

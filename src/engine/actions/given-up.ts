@@ -1,18 +1,23 @@
 import { z } from 'zod';
 import type { Container } from '../../docker/containers.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { UNDONE } from '../../volumes/snapshot-name.ts';
+import type { Store } from '../../volumes/store.ts';
 import { keepOnlyCopy, removeKept } from '../../volumes/unchanged.ts';
-import type { ActionDeps } from './action.ts';
 
-type Deps = Pick<ActionDeps, 'engine' | 'store'>;
+/** Docker and the volume store: enough to find, replace and remove a node's volumes. */
+export interface VolumeDeps {
+  engine: Engine;
+  store: Store;
+}
 
 /** What people have to know of an undo, to be read behind the name of its node. */
 export const remarksOf = (result: unknown): string[] => z.array(z.string()).safeParse(result).data ?? [];
 
 /** A container would go on writing to the volume that is replaced. Errors: `refused`. */
 export async function assertUnused(
-  deps: Deps,
+  deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
@@ -28,7 +33,7 @@ export async function assertUnused(
  * by it, and is what it resolves with, for `remarksOf`. Errors: `refused`.
  */
 async function awaitUsers(
-  deps: Deps,
+  deps: VolumeDeps,
   volumes: readonly string[],
   { signal, readersToo }: { signal: AbortSignal; readersToo: boolean },
 ): Promise<string[]> {
@@ -53,7 +58,7 @@ async function awaitUsers(
  * @param app where this node is its master, of whose snapshots `covey restore` takes one
  */
 export async function putBack(
-  deps: Deps,
+  deps: VolumeDeps,
   snapshots: readonly (readonly [volume: string, snapshot: string])[],
   { signal, app }: { signal: AbortSignal; app?: string },
 ): Promise<string[]> {
@@ -78,7 +83,7 @@ export async function putBack(
  * @param known those that Docker has to forget too, once no container has them any more
  */
 export async function removeAdded(
-  deps: Deps,
+  deps: VolumeDeps,
   volumes: readonly string[],
   known: readonly string[],
   signal: AbortSignal,
@@ -99,7 +104,7 @@ const keptAs = (volume: string, snapshot: string) =>
 
 /** Volume -> the running containers that may write to it: an undo waits for those of others. */
 export async function writersOf(
-  deps: Deps,
+  deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<Map<string, Container[]>> {
@@ -116,7 +121,7 @@ export async function writersOf(
 
 /** The containers that run with the volumes, by Docker's name of it or by its path. */
 async function usersOf(
-  { engine, store }: Deps,
+  { engine, store }: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<{ volume: string; users: Container[] }[]> {
@@ -140,7 +145,7 @@ async function usersOf(
 const mountsIn = (folder: string, { mounts }: Container) =>
   mounts.filter(({ source }) => source === folder || source.startsWith(`${folder}/`));
 
-function onlyReads({ store }: Pick<Deps, 'store'>, volume: string, container: Container): boolean {
+function onlyReads({ store }: Pick<VolumeDeps, 'store'>, volume: string, container: Container): boolean {
   const mounts = mountsIn(store.volumePath(volume), container);
   return mounts.length > 0 && mounts.every(({ writable }) => !writable);
 }

@@ -10,10 +10,31 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
-import type { ActionDeps, ActionOptions } from './action.ts';
+import type { ActionOptions } from './action.ts';
 import { patienceOf, untilHanging } from './hanging.ts';
 import { deployment, onNode } from './kind.ts';
 import { firstName } from './names.ts';
+
+/** In milliseconds. */
+export interface HealthTimes {
+  /** How long containers may take to become healthy. */
+  timeout: number;
+  /** How long a container without a healthcheck must keep running. */
+  steady: number;
+}
+
+/** In milliseconds. 0 disables the wait. */
+export interface CutoverTimes {
+  /** How long new requests are held while an app is stopped. */
+  hold: number;
+  /** How long in-flight requests may take before an app is stopped. */
+  drain: number;
+}
+
+export interface HealthDeps {
+  engine: Engine;
+  health: HealthTimes;
+}
 
 /** Polls Docker this often, in milliseconds. */
 const POLL = 100;
@@ -52,7 +73,7 @@ export const health = onNode({
   }),
   light: true,
   fill: (action, { waited }) => (waited === undefined ? action : { ...action, waited }),
-  run: async (deps, { waited, known = {}, ...action }, options) => {
+  run: async (deps: HealthDeps & { cutover: CutoverTimes }, { waited, known = {}, ...action }, options) => {
     const { hold } = deps.cutover;
     const patience = patienceOf(hold, waited);
     const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
@@ -73,7 +94,7 @@ export const health = onNode({
  * @throws CoveyError `failed` where one has ended, is not up in time, or hangs while requests wait
  */
 export async function untilUp(
-  { engine, health: { timeout, steady } }: Pick<ActionDeps, 'engine' | 'health'>,
+  { engine, health: { timeout, steady } }: HealthDeps,
   awaited: Awaited,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   network = CLUSTER_NETWORK,

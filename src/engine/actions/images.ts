@@ -1,17 +1,44 @@
 import { z } from 'zod';
 import { type Origins, originsSchema } from '../../app/origins.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import type { Members } from '../../docker/compose/members.ts';
 import { dropOwnLines, isSealed, readSealed } from '../../docker/compose/release-files.ts';
-import { tenantOf } from '../../docker/compose/sealed.ts';
-import type { Container } from '../../docker/engine.ts';
+import { type LogBounds, tenantOf } from '../../docker/compose/sealed.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import { builtName, digestsIn, keptName, keptRepository } from '../../docker/images/image-name.ts';
 import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { images } from '../results.ts';
-import { type ActionDeps, type ActionOptions, lines } from './action.ts';
+import { type ActionOptions, lines } from './action.ts';
+import type { Tenants } from './admit.ts';
 import { deployment, onNode, services } from './kind.ts';
+
+/**
+ * Takes images from another node, by the names that they have there; only layers that this node
+ * lacks cross. Resolves with the bytes that came. Errors: `not-found` the other node lacks one,
+ * `refused` no room on Docker's disk, `unavailable`, `failed`.
+ */
+export type TakeImages = (
+  node: string,
+  names: readonly string[],
+  options: Pick<ActionOptions, 'signal' | 'report'>,
+) => Promise<{ bytes: number }>;
+
+interface BuildDeps {
+  /** The name of this node. */
+  node: string;
+  /** Returns a node's IP address, or undefined if Consul has no such member. */
+  address(node: string): Promise<string | undefined>;
+  compose: Compose;
+  engine: Engine;
+  tenants: Pick<Tenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
+  /** Undefined if the peers have no certificates, which image transfers require. */
+  takeImages: TakeImages | undefined;
+  /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
+  logBounds: LogBounds | undefined;
+}
 
 /** The images of a release: by their names in the compose files, and by service. */
 export const buildResult = z.object({
@@ -28,7 +55,7 @@ export const buildResult = z.object({
 });
 
 /** What the repository says of the images of a release: by service. */
-type Declared = Awaited<ReturnType<ActionDeps['compose']['images']>>;
+type Declared = Awaited<ReturnType<Compose['images']>>;
 /** Service -> id. */
 type Ids = Readonly<Record<string, string>>;
 
@@ -73,7 +100,7 @@ export const build = onNode({
     const source = made.architecture && { sourceArchitecture: made.architecture };
     return { ...action, ids: { ...made.services, ...action.ids }, ...source };
   },
-  run: async (deps, action, options) => {
+  run: async (deps: BuildDeps, action, options) => {
     const { compose, engine, logBounds } = deps;
     const { folder, project, reuse } = action;
     const { signal } = options;
@@ -176,7 +203,7 @@ export const build = onNode({
 
 /** Where members are. One whose node Consul has forgotten nobody reaches. */
 async function membersAt(
-  { node, address }: ActionDeps,
+  { node, address }: BuildDeps,
   { services, nodes }: { services: string[]; nodes: string[] },
 ): Promise<Members> {
   const known = await Promise.all(nodes.map(async (each) => [each, await address(each)] as const));
@@ -186,7 +213,7 @@ async function membersAt(
 
 /** The names that compose gave to what it built: nobody needs them beside those that keep it. */
 async function spareNames(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   about: { project: string; declared: Declared; ids: Ids; signal: AbortSignal },
 ): Promise<string[]> {
   const { project, declared, ids, signal } = about;
@@ -213,7 +240,7 @@ async function goByNames(containers: readonly Pick<Container, 'workingDir'>[]): 
 
 /** Takes images from the giver, if that has any to give. Gives those that came. */
 async function take(
-  { takeImages }: ActionDeps,
+  { takeImages }: BuildDeps,
   { project, giver, giverOnly }: z.output<typeof schema>,
   wanted: readonly (readonly [service: string, id: string])[],
   options: ActionOptions,
@@ -236,7 +263,7 @@ async function take(
  * @throws CoveyError `not-found` if only the giver's own images will do
  */
 async function unusableServices(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   { project, giverOnly, sourceArchitecture }: z.output<typeof schema>,
   { declared, ids }: { declared: Declared; ids: Ids },
   { signal, report }: ActionOptions,
@@ -271,7 +298,7 @@ function assertPinned(declared: Declared, services: readonly string[]): void {
 
 /** Pulls or builds the images of these services. */
 async function made(
-  { compose, engine, tenants }: ActionDeps,
+  { compose, engine, tenants }: BuildDeps,
   { folder, project, missing, newest }: z.output<typeof schema>,
   { declared, others, tenant }: { declared: Declared; others: readonly string[]; tenant: string | undefined },
   { signal, report }: ActionOptions,
@@ -315,7 +342,7 @@ async function made(
 const STRICT_SINCE = 24;
 
 /** @throws CoveyError `refused` where a build could ask what only the node reaches */
-async function assertBuildsStrictly(engine: ActionDeps['engine'], signal: AbortSignal): Promise<void> {
+async function assertBuildsStrictly(engine: Engine, signal: AbortSignal): Promise<void> {
   const { version } = await engine.version({ signal });
   if (Number.parseInt(version, 10) >= STRICT_SINCE) return;
   const message = `Cannot build a tenant's image on this node, because Docker ${version} lets a build access addresses that only the node can reach.`;
@@ -342,7 +369,7 @@ export const retain = onNode({
   }),
   light: true,
   leftToOthers: true,
-  run: async ({ engine }, { project, except = [] }, { signal }) => {
+  run: async ({ engine }: { engine: Engine }, { project, except = [] }, { signal }) => {
     const containers = (await engine.containers({ project, signal })).filter(
       ({ id }) => !except.includes(id),
     );
@@ -377,7 +404,11 @@ export const prune = onNode({
       ...(left.length > 0 && { names: left }),
     };
   },
-  run: async ({ engine }, { project, keep, names = [], everything }, { signal, report }) => {
+  run: async (
+    { engine }: { engine: Engine },
+    { project, keep, names = [], everything },
+    { signal, report },
+  ) => {
     const used = (await engine.containers({ project, signal })).map(({ imageId }) => imageId);
     const kept = new Set([...keep, ...used].map((id) => keptName(project, id)));
     const built = everything ? Object.values(await engine.builtNames(project, { signal })) : [];

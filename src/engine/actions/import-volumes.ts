@@ -4,8 +4,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { mountPoints } from '../../lib/files.ts';
 import { originsOf } from '../../volumes/unchanged.ts';
 import { assertCopyable } from '../../volumes/whole.ts';
-import type { ActionDeps } from './action.ts';
-import { assertUnused } from './given-up.ts';
+import { assertUnused, type VolumeDeps } from './given-up.ts';
 import { onNode } from './kind.ts';
 
 const schema = z.object({
@@ -21,7 +20,6 @@ const schema = z.object({
 });
 
 type ImportAction = z.output<typeof schema>;
-type ImportDeps = Pick<ActionDeps, 'engine' | 'store'>;
 
 /**
  * Replaces volumes of Docker's `local` driver by store volumes with the same name and data. For
@@ -34,7 +32,7 @@ type ImportDeps = Pick<ActionDeps, 'engine' | 'store'>;
  */
 export const importVolumes = onNode({
   schema,
-  run: async (deps, action, { signal, report }) => {
+  run: async (deps: VolumeDeps, action, { signal, report }) => {
     const { engine, store } = deps;
     for (const { name, copyOnWrite } of action.volumes) {
       const local = await engine.localVolume(name, { signal });
@@ -88,7 +86,7 @@ export const importVolumes = onNode({
 
 /** Whether the store's volume comes from this plan's copy. An older copy may lack later writes. */
 async function isImported(
-  { store }: ImportDeps,
+  { store }: VolumeDeps,
   volume: string,
   { label, snapshotOnly }: ImportAction,
 ): Promise<boolean> {
@@ -109,7 +107,7 @@ async function assertReplaceable(directory: string, storeRoot: string, signal: A
 }
 
 async function removeLocal(
-  { engine, store }: ImportDeps,
+  { engine, store }: VolumeDeps,
   volume: string,
   signal: AbortSignal,
 ): Promise<void> {
@@ -120,7 +118,7 @@ async function removeLocal(
 
 /** Returns the containers that mount a volume. Errors: `refused` if one is not the app's. */
 async function ownContainers(
-  { engine }: ImportDeps,
+  { engine }: VolumeDeps,
   volume: string,
   { project }: ImportAction,
   signal: AbortSignal,

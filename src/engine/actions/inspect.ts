@@ -9,6 +9,7 @@ import { formatRefusal, refusedTo } from '../../app/tenant/refusal.ts';
 import { takesOf } from '../../app/tenant/takes.ts';
 import { assertServiceJson } from '../../consul/service-rules.ts';
 import { openCheckout } from '../../docker/compose/checkout.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import {
   dropOwnLines,
   filesAmong,
@@ -16,13 +17,20 @@ import {
   readServiceJson,
 } from '../../docker/compose/release-files.ts';
 import { scriptService } from '../../docker/compose/script-inside.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { exists } from '../../docker/folder.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
-import type { ActionDeps } from './action.ts';
 import { deployment, onNode } from './kind.ts';
 import { checkPreview } from './preview-check.ts';
+
+interface InspectDeps {
+  compose: Compose;
+  engine: Engine;
+  /** The name of covey's volume driver. */
+  driver: string;
+}
 
 /**
  * Reads the fetched release, and finds everything that is wrong with it; beside the release in the
@@ -46,7 +54,7 @@ export const inspect = onNode({
       .object({ name: z.string(), limits: limitsSchema, taken: z.array(z.string()), ran: z.boolean() })
       .optional(),
   }),
-  run: async ({ compose, engine, driver }, step, { signal }) => {
+  run: async ({ compose, engine, driver }: InspectDeps, step, { signal }) => {
     const { folder, project, commit, before, owned, nodes, isOld = true } = step;
     const warnings = owned ? await judged(compose, { folder, project, driver, owned, signal }) : [];
     const serviceJson = await readServiceJson(folder);
@@ -87,7 +95,7 @@ export const inspect = onNode({
  * commit that has already run gets warnings instead, so that it can still move and fail over.
  */
 async function checkEngineVersion(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   config: unknown,
   { isOld, signal }: { isOld: boolean; signal: AbortSignal },
 ): Promise<Problem[]> {
@@ -113,7 +121,7 @@ async function hasScript(folder: string): Promise<boolean> {
  * @throws CoveyError `denied` with all that it may not have
  */
 async function judged(
-  compose: ActionDeps['compose'],
+  compose: Compose,
   about: {
     folder: string;
     project: string;
@@ -134,7 +142,7 @@ async function judged(
 
 /** Undefined where nobody can read it any more: then nothing is known of what has changed. */
 async function readBefore(
-  compose: ActionDeps['compose'],
+  compose: Compose,
   folder: string,
   project: string,
   signal: AbortSignal,

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Problem } from '../../lib/problem.ts';
 import { type Results, snapshotsOf } from '../results.ts';
-import type { ActionDeps, ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
+import type { ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
 
 /** A deployment of an app on a node: a folder below the deploy root, and its compose project. */
 export const deployment = { folder: z.string(), project: z.string() };
@@ -10,7 +10,7 @@ export const deployment = { folder: z.string(), project: z.string() };
 export const services = z.array(z.string()).optional();
 
 /** An action is plain data, which its `kind` tells from others. */
-type ActionSchema = z.ZodObject<{ kind: z.ZodLiteral<string> }>;
+export type ActionSchema = z.ZodObject<{ kind: z.ZodLiteral<string> }>;
 
 /** What is to be known of a kind besides how it is done. What does not hold is left out. */
 interface Traits<A> {
@@ -36,12 +36,12 @@ interface Traits<A> {
 }
 
 /** A kind of step that a node does. `run` and `undo` may be called twice without harm. */
-export interface NodeKind<A> extends Traits<A> {
+export interface NodeKind<A, Deps = unknown> extends Traits<A> {
   by: 'node';
   /** Its result is plain data, which the journal keeps and later steps are filled in from. */
-  run(deps: ActionDeps, action: A, options: ActionOptions): Promise<unknown>;
+  run: (deps: Deps, action: A, options: ActionOptions) => Promise<unknown>;
   /** Undoes what `run` did, began or never did; resolves with what `remarksOf` reads. */
-  undo: ((deps: ActionDeps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
+  undo: ((deps: Deps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
   /** Completes it when its turn comes. Undefined: it is left out. Errors: `failed`. */
   fill?(action: A, given: Given): A | undefined;
   /** An app can do without it: an older peer does not know it, and refuses it. */
@@ -68,10 +68,10 @@ export interface Given {
 
 type Defined<S, K> = { schema: S } & K;
 
-/** Defines a kind of step that a node does. */
-export function onNode<S extends ActionSchema>(
-  kind: Defined<S, Omit<NodeKind<z.output<S>>, 'by'>>,
-): Defined<S, NodeKind<z.output<S>>> {
+/** Defines a kind of step that runs on a node. The first parameter of `run` declares its needs. */
+export function onNode<S extends ActionSchema, Deps>(
+  kind: Defined<S, Omit<NodeKind<z.output<S>, Deps>, 'by'>>,
+): Defined<S, NodeKind<z.output<S>, Deps>> {
   return { by: 'node', ...kind };
 }
 

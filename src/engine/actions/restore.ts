@@ -1,10 +1,17 @@
 import { z } from 'zod';
 import { assertSnapshotName, REMOVED } from '../../volumes/snapshot-name.ts';
+import type { Store } from '../../volumes/store.ts';
 import { isUnchangedSince } from '../../volumes/unchanged.ts';
+import type { MountGuard } from '../guards/mounts.ts';
 import { snapshotsOf } from '../results.ts';
 import { removeContainers, stopContainers } from './containers.ts';
-import { assertUnused, putBack, removeAdded } from './given-up.ts';
+import { assertUnused, putBack, removeAdded, type VolumeDeps } from './given-up.ts';
 import { onNode, withSnapshots } from './kind.ts';
+
+export interface IncomingVolumeDeps extends VolumeDeps {
+  /** Allows mounting volumes here before the record names this node as their master. */
+  mounts: Pick<MountGuard, 'allow' | 'revoke'>;
+}
 
 /** Volume -> snapshot. */
 const snapshots = z.record(z.string(), z.string());
@@ -38,7 +45,7 @@ export const restore = onNode({
     const pairs = Object.entries(of.volumes).map(([volume, other]) => [volume, taken[other] ?? '']);
     return { ...filled, snapshots: Object.fromEntries(pairs) };
   },
-  run: async (deps, { snapshots, kept }, { signal, report }) => {
+  run: async (deps: VolumeDeps, { snapshots, kept }, { signal, report }) => {
     const { store } = deps;
     await assertUnused(deps, Object.keys(snapshots), signal);
     for (const [volume, snapshot] of Object.entries(snapshots)) {
@@ -86,7 +93,7 @@ export const adopt = onNode({
     project: z.string().optional(),
   }),
   fill: withSnapshots,
-  run: async (deps, { volumes, snapshots }, { signal, report }) => {
+  run: async (deps: IncomingVolumeDeps, { volumes, snapshots }, { signal, report }) => {
     const { store, mounts } = deps;
     await assertUnused(deps, Object.keys(snapshots), signal);
     const kept: Record<string, string> = {};
@@ -115,6 +122,6 @@ export const adopt = onNode({
 /** A writable copy of a volume. */
 export const clone = onNode({
   schema: z.object({ kind: z.literal('clone'), volume: z.string(), to: z.string() }),
-  run: async ({ store }, { volume, to }, { signal }) => store.clone(volume, to, { signal }),
+  run: async ({ store }: { store: Store }, { volume, to }, { signal }) => store.clone(volume, to, { signal }),
   undo: null, // it is made whole or not at all, and what is there may be somebody else's
 });

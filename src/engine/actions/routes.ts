@@ -1,11 +1,31 @@
 import { z } from 'zod';
-import { parseRecord } from '../../app/record.ts';
-import { fromServiceJson, ownedBy } from '../../consul/registration.ts';
+import { type AppRecord, parseRecord } from '../../app/record.ts';
+import { fromServiceJson, ownedBy, type Registration } from '../../consul/registration.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { ActionDeps } from './action.ts';
 import { onNode } from './kind.ts';
+
+interface CheckDeps {
+  /** Validates an app's routes with this node's proxies. Errors: `invalid`. */
+  checkRoutes(name: string, record: AppRecord, signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * Copies another node's certificates for the hosts, and returns the outcome for each one that it
+ * has. Errors: `failed`, `refused` if the node does not share certificates, `unavailable`.
+ */
+export type TakeCertificates = (
+  node: string,
+  hosts: readonly string[],
+  signal: AbortSignal,
+) => Promise<{ host: string; issuer: string; outcome: string }[]>;
+
+interface RegisterDeps {
+  registration: Registration;
+  /** Sites use certificates of the cluster's own CA, which the Consul agent does not trust. */
+  internalCertificates: boolean;
+}
 
 /** Seconds between two checks of a site. */
 const CHECK_INTERVAL = 60;
@@ -13,7 +33,7 @@ const CHECK_INTERVAL = 60;
 /** Lets the node's own Caddy and HAProxy judge the app's part of the configuration. */
 export const check = onNode({
   schema: z.object({ kind: z.literal('check'), name: z.string(), record: z.string() }),
-  run: async ({ checkRoutes }, { name, record }, { signal }) =>
+  run: async ({ checkRoutes }: CheckDeps, { name, record }, { signal }) =>
     checkRoutes(name, parseRecord(name, record), signal),
   undo: null,
 });
@@ -27,7 +47,11 @@ export const certificates = onNode({
   schema: z.object({ kind: z.literal('certificates'), node: z.string(), hosts: z.array(z.string()) }),
   light: true,
   optional: true,
-  run: async ({ takeCertificates }, { node, hosts }, { signal, report }) => {
+  run: async (
+    { takeCertificates }: { takeCertificates: TakeCertificates },
+    { node, hosts },
+    { signal, report },
+  ) => {
     try {
       const taken = await takeCertificates(node, hosts, signal);
       for (const { host, issuer, outcome } of taken) report(-1, `${host} (${issuer}): ${outcome}`);
@@ -59,7 +83,7 @@ export const register = onNode({
     definitionBefore: z.string(),
   }),
   light: true,
-  run: async (deps, { name, urls, definition, definitionBefore }, { signal }) => {
+  run: async (deps: RegisterDeps, { name, urls, definition, definitionBefore }, { signal }) => {
     const refused = await registerChecks(deps, name, { urls, definition }, signal);
     await clearOriginal(deps, name, definition || definitionBefore, signal);
     return { refused };
@@ -80,7 +104,7 @@ export const register = onNode({
 
 /** As the action `register`. Gives why the agent refuses the definition, where it does. */
 export async function registerChecks(
-  { registration, internalCertificates }: Pick<ActionDeps, 'registration' | 'internalCertificates'>,
+  { registration, internalCertificates }: RegisterDeps,
   name: string,
   { urls, definition }: { urls: readonly string[] | null; definition: string },
   signal: AbortSignal,
@@ -111,7 +135,7 @@ export async function registerChecks(
 
 /** The original registered a service.json as it was: under another ID, without a mark. */
 async function clearOriginal(
-  { registration }: Pick<ActionDeps, 'registration'>,
+  { registration }: RegisterDeps,
   name: string,
   definition: string,
   signal: AbortSignal,

@@ -1,8 +1,22 @@
 import { z } from 'zod';
+import type { Store } from '../../volumes/store.ts';
 import { worthAnotherRound } from '../planner/rounds.ts';
 import { snapshotResult } from '../results.ts';
-import type { ActionDeps, ActionOptions, Report } from './action.ts';
+import type { ActionOptions, Report } from './action.ts';
 import { onNode, withSnapshots } from './kind.ts';
+
+/** Sends a volume, or a snapshot of it. Resolves once the other node has stored it. */
+export type HandOff = (
+  volume: string,
+  to: string,
+  options: ActionOptions & { snapshot?: string | undefined; passing?: boolean | undefined },
+) => Promise<{ snapshot: string; bytes: number }>;
+
+interface DropDeps {
+  store: Store;
+  /** Returns whether a running or future transfer needs the snapshot. */
+  isPinned(snapshot: string): boolean;
+}
 
 const snapshots = z.record(z.string(), z.string());
 
@@ -35,7 +49,7 @@ export const send = onNode({
     return { ...withSnapshots(action, given), ...(landsFor && { landsFor }) };
   },
   run: async (
-    { handOff },
+    { handOff }: { handOff: HandOff },
     { volumes, to, rounds, snapshots: given = {}, passing, landsFor = {} },
     options,
   ) => {
@@ -69,7 +83,7 @@ export const expect = onNode({
     from: z.string(),
   }),
   fill: withSnapshots,
-  run: async (_deps, { snapshots }) => ({ snapshots }),
+  run: async (_deps: DropDeps, { snapshots }) => ({ snapshots }),
   undo: async (deps, _action, result, options) => {
     // Without a result nothing has been sent yet.
     if (result !== undefined) await remove(deps, snapshotResult.parse(result).snapshots, options);
@@ -80,12 +94,12 @@ export const expect = onNode({
 export const drop = onNode({
   schema: z.object({ kind: z.literal('drop'), snapshots, from: z.string() }),
   fill: withSnapshots,
-  run: async (deps, { snapshots }, options) => remove(deps, snapshots, options),
+  run: async (deps: DropDeps, { snapshots }, options) => remove(deps, snapshots, options),
   undo: null, // it comes after the commit
 });
 
 async function remove(
-  { store, isPinned }: Pick<ActionDeps, 'store' | 'isPinned'>,
+  { store, isPinned }: DropDeps,
   snapshots: Readonly<Record<string, string>>,
   { signal, report }: ActionOptions,
 ): Promise<void> {

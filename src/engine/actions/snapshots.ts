@@ -1,9 +1,10 @@
 import { z } from 'zod';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
+import type { Store } from '../../volumes/store.ts';
 import { isMadeOf, isStillAt } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import { stopContainers } from './containers.ts';
-import { putBack } from './given-up.ts';
+import { putBack, type VolumeDeps } from './given-up.ts';
 import { onNode } from './kind.ts';
 
 /**
@@ -21,7 +22,7 @@ export const snapshot = onNode({
     project: z.string().optional(),
   }),
   names: ({ label }) => Boolean(label),
-  run: async ({ store }, { volumes, label }, { signal, report }) => {
+  run: async ({ store }: VolumeDeps, { volumes, label }, { signal, report }) => {
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       if (!(await store.exists(volume))) continue;
@@ -52,7 +53,7 @@ export const snapshot = onNode({
 export const keep = onNode({
   schema: z.object({ kind: z.literal('keep'), volumes: z.array(z.string()) }),
   names: () => true,
-  run: async ({ store }, { volumes }, { signal, report }) => {
+  run: async ({ store }: { store: Store }, { volumes }, { signal, report }) => {
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       const name = await store.snapshot(volume, { signal });
@@ -70,7 +71,7 @@ export const keep = onNode({
  */
 export const promote = onNode({
   schema: z.object({ kind: z.literal('promote'), snapshots: z.array(z.string()) }),
-  run: async ({ store }, action, { signal, report }) => {
+  run: async ({ store }: { store: Store }, action, { signal, report }) => {
     const snapshots: Record<string, string> = {};
     for (const snapshot of action.snapshots) {
       const name = await store.promote(snapshot, { signal });

@@ -1,16 +1,22 @@
 import { z } from 'zod';
 import { hasUpstreamName, upstreamName } from '../../app/stand-ins.ts';
 import type { StandIns } from '../../cluster/view.ts';
-import type { Container } from '../../docker/engine.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningFields } from '../../lib/warnings.ts';
-import { type ActionDeps, lines } from './action.ts';
+import type { StandIn } from '../../proxy/stand-ins.ts';
+import { lines } from './action.ts';
 import { tellCaddy } from './balance.ts';
-import { hookWarnings, runPreStopHooks } from './containers.ts';
-import { untilQuiet } from './drain.ts';
+import { type ComposeDeps, hookWarnings, runPreStopHooks } from './containers.ts';
+import { type InFlightDeps, untilQuiet } from './drain.ts';
+import type { HealthDeps } from './health.ts';
 import { deployment, onNode } from './kind.ts';
 import { settleNames } from './names.ts';
+
+interface StandInDeps extends HealthDeps {
+  standIn: StandIn;
+}
 
 /** Ids of the containers that are replaced. */
 const old = z.array(z.string());
@@ -29,7 +35,7 @@ type Replacement = z.output<z.ZodObject<typeof replacement>>;
 /** Starts a release beside the containers `old`: so many of each service. Undo: removes it. */
 export const startFirst = onNode({
   schema: z.object({ kind: z.literal('beside'), ...deployment, old, scale: z.record(z.string(), z.int()) }),
-  run: async ({ compose, engine }, { folder, project, old, scale }, { signal, report }) => {
+  run: async ({ compose, engine }: ComposeDeps, { folder, project, old, scale }, { signal, report }) => {
     const there = await engine.containers({ project, signal });
     const staying = there.filter(({ id, service }) => old.includes(id) && !(service in scale));
     const isNameless = (each: { id: string }) => isNew(old)(each) && !hasUpstreamName(each.id);
@@ -50,7 +56,7 @@ export const startFirst = onNode({
  */
 export const standIn = onNode({
   schema: z.object({ kind: z.literal('stand-in'), ...replacement }),
-  run: async (deps, action, { signal }) => standInFor(deps, action, signal),
+  run: async (deps: StandInDeps, action, { signal }) => standInFor(deps, action, signal),
   undo: async (deps, { name }, _result, { signal }) => told(deps, name, undefined, signal),
 });
 
@@ -61,7 +67,7 @@ export const standIn = onNode({
  */
 export const retire = onNode({
   schema: z.object({ kind: z.literal('retire'), ...replacement }),
-  run: async (deps, action, options) => {
+  run: async (deps: StandInDeps & InFlightDeps, action, options) => {
     const { engine } = deps;
     const { name, project, old } = action;
     const { signal } = options;
@@ -80,7 +86,7 @@ export const retire = onNode({
   undo: null, // it comes after the commit
 });
 
-async function standInFor(deps: ActionDeps, replacing: Replacement, signal: AbortSignal): Promise<void> {
+async function standInFor(deps: StandInDeps, replacing: Replacement, signal: AbortSignal): Promise<void> {
   const { name, project, old, ct, index } = replacing;
   const containers = (await deps.engine.containers({ project, signal })).filter(isNew(old));
   const names = Object.entries(ct).flatMap(([service, container]) => {
@@ -91,7 +97,7 @@ async function standInFor(deps: ActionDeps, replacing: Replacement, signal: Abor
 }
 
 const told = (
-  { standIn, health }: ActionDeps,
+  { standIn, health }: StandInDeps,
   app: string,
   standIns: StandIns | undefined,
   signal: AbortSignal,
@@ -103,7 +109,7 @@ const isNew =
     !old.includes(id);
 
 async function removeThose(
-  engine: ActionDeps['engine'],
+  engine: Engine,
   project: string,
   isMeant: (container: { id: string }) => boolean,
   signal: AbortSignal,

@@ -9,12 +9,14 @@ import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
+import type { BalanceControl } from '../../proxy/balance.ts';
+import type { Store } from '../../volumes/store.ts';
 import type { Trouble } from '../../volumes/tell.ts';
 import { estimateLacking, statesOf } from '../../volumes/transfer/estimate.ts';
 import { images } from '../results.ts';
-import type { ActionDeps } from './action.ts';
-import { writersOf } from './given-up.ts';
-import { assertHostReady } from './host-ready.ts';
+import { type VolumeDeps, writersOf } from './given-up.ts';
+import type { CutoverTimes } from './health.ts';
+import { assertHostReady, type Host } from './host-ready.ts';
 import { onNode } from './kind.ts';
 
 /** What a node holds of an app. A peer of version 0.1.0 does not tell what is optional. */
@@ -92,6 +94,15 @@ export const surveyResult = z.object({
 
 export type Survey = z.output<typeof surveyResult>;
 
+interface SurveyDeps extends VolumeDeps {
+  host: Host;
+  balance: Pick<BalanceControl, 'answers'>;
+  cutover: CutoverTimes;
+  deployRoot: string;
+  /** The name of covey's volume driver. */
+  driver: string;
+}
+
 /** Result: `surveyResult`. Errors: `refused` where a release could not start here. */
 export const survey = onNode({
   schema: z.object({
@@ -114,7 +125,7 @@ export const survey = onNode({
     /** Also estimate what another node lacks that has these states. */
     lacks: z.record(z.string(), z.array(z.string())).optional(),
   }),
-  run: async (deps, asked, { signal }) => {
+  run: async (deps: SurveyDeps, asked, { signal }) => {
     const { name, project, volumes, replicas, answers, names, host, first, states, lacks } = asked;
     const { engine, store, cutover, deployRoot, balance } = deps;
     if (host) await assertHostReady(deps, { name, project, first }, host, signal);
@@ -201,7 +212,7 @@ function subvolumeWarning(volume: string, paths: readonly string[]): Problem {
 }
 
 async function volumesOutsideStore(
-  { engine, driver: storeDriver }: Pick<ActionDeps, 'engine' | 'driver'>,
+  { engine, driver: storeDriver }: SurveyDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<Survey['outsideStore']> {
@@ -219,7 +230,7 @@ async function volumesOutsideStore(
 }
 
 async function othersWith(
-  deps: Pick<ActionDeps, 'engine' | 'store'>,
+  deps: VolumeDeps,
   { project, volumes, containers }: { project: string; volumes: string[]; containers: string[] },
   signal: AbortSignal,
 ): Promise<Survey['others']> {
@@ -264,7 +275,7 @@ function isLasting(container: Container, deployRoot: string): boolean {
   return state === 'running' && isFound && !mounts.some(({ source }) => source.startsWith(`${deployRoot}/`));
 }
 
-async function newestOf(store: ActionDeps['store'], volumes: readonly string[]): Promise<Survey['replicas']> {
+async function newestOf(store: Store, volumes: readonly string[]): Promise<Survey['replicas']> {
   const found: Survey['replicas'] = {};
   for (const volume of volumes) {
     const newest = await store.newest(volume);

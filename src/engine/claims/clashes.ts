@@ -10,9 +10,8 @@ import {
 } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
-import { type AppRecord, parseRecord, siteUrls } from '../../app/record.ts';
+import { type AppRecord, siteUrls } from '../../app/record.ts';
 import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
-import { loadRecords } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -20,8 +19,6 @@ import { type Claimant, findClashes } from '../../render/haproxy/clashes.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
 import { hostsOf } from '../../render/haproxy/domains.ts';
 import type { Survey } from '../actions/survey.ts';
-import { comingRecords } from '../journal.ts';
-import type { Existing } from '../planner/deploy-input.ts';
 
 interface App {
   name: string;
@@ -64,29 +61,6 @@ export function claimsAnew(record: AppRecord, old: AppRecord | undefined): boole
   const claims = ({ master, balanced, domains, urls, haproxy, ct, volumes, outside }: AppRecord) =>
     [master, balanced?.nodes, domains, urls, haproxy, ct, volumes, outside].map((each) => each ?? null);
   return old === undefined || !isDeepStrictEqual(claims(record), claims(old));
-}
-
-/**
- * Other apps as they have become since `known` was read, and as operations under way are about to
- * make them. Each writes its journal before it asks: of two that want one name at least one hears
- * of the other.
- */
-export async function newcomers(
-  kv: Kv,
-  app: string,
-  known: readonly Existing[],
-  signal: AbortSignal,
-): Promise<App[]> {
-  // First these: what is committed meanwhile is among the records then.
-  const coming = [...(await comingRecords(kv, signal))].map(([name, text]) => ({
-    name,
-    record: parseRecord(name, text),
-  }));
-  const indexes = new Map(known.map(({ name, index }) => [name, index]));
-  const changed = (await loadRecords(kv, signal)).readable.filter(
-    ({ name, index }) => indexes.get(name) !== index,
-  );
-  return [...changed, ...coming].filter(({ name }) => name !== app);
 }
 
 /** @throws CoveyError `refused` where they can't */

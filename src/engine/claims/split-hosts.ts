@@ -2,10 +2,10 @@ import type { Course } from '../../app/claims.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { isMaintained } from '../../handlers/apps/maintenance.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import { isMaintained } from '../operations/maintenance.ts';
 
 interface App {
   name: string;

@@ -1,20 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  APP_PREFIX,
-  CRON_PREFIX,
-  FOLLOW_PREFIX,
-  KNOWN_PREFIX,
-  MAINTENANCE_PREFIX,
-  RELEASES_PREFIX,
-} from '../../app/keys.ts';
-import { formatKnown, lastRevision, nextRevision } from '../../app/known.ts';
-import { type AppRecord, formatRecord } from '../../app/record.ts';
+import { APP_PREFIX } from '../../app/keys.ts';
+import type { Existing } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { maintained } from '../../handlers/apps/maintenance.ts';
-import { leftBy } from '../../handlers/apps/ownership.ts';
-import { liveNames } from '../../handlers/apps/targets.ts';
-import type { Deps } from '../../handlers/deps.ts';
 import { UNGUARDED_AFTER } from '../../lease/bounds.ts';
 import { type Time, whileAwake } from '../../lease/time.ts';
 import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
@@ -23,11 +12,13 @@ import type { Problem } from '../../lib/problem.ts';
 import type { CoordinatorDeps, CoordinatorOptions, Report } from '../actions/action.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
 import { kindOf } from '../actions/table.ts';
+import type { EngineContext } from '../context.ts';
 import { type Journal, lost } from '../journal.ts';
-import type { Existing } from '../planner/deploy-input.ts';
-import type { Results } from '../results.ts';
 import type { Performer } from '../runner.ts';
+import { type Change, commitWrites, updateOf } from './change.ts';
 import { newHold, problemsOf, unserved } from './hold.ts';
+import { maintained } from './maintenance.ts';
+import { recheckQuota } from './ownership.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
 const GONE = 0;
@@ -35,28 +26,8 @@ const GONE = 0;
 /** Between two questions whether a commit was made, in milliseconds. */
 const RETRY = 500;
 
-/** A new record, and the text of the app's releases with it, unless the release stays. */
-export interface Committed {
-  record: AppRecord;
-  releases?(results: Results): string;
-  /** What the steps have found out about the app, for its record, and for whoever asked. */
-  found?(results: Results): { more: Partial<AppRecord>; warnings: Problem[] };
-  /**
-   * What has to hold besides when it is written, looked up just before. Throws where it does not.
-   */
-  conditions?(signal: AbortSignal): Promise<KvOp[]>;
-  /**
-   * Throws where another app has come to claim what the record does. Asked once the journal tells
-   * others of the record, and before anything is stopped or started.
-   */
-  assertUnclaimed?(signal: AbortSignal): Promise<void>;
-}
-
-/** A new record, its deletion (null), or the end of what it has nothing to do with. */
-export type Change = Committed | null | 'unchanged';
-
-/** What a coordinator works on. */
-export interface Context {
+/** The operation whose steps a coordinator runs. */
+export interface CoordinatedOperation {
   app: string;
   requestId: string;
   lock: Lock;
@@ -74,9 +45,10 @@ export interface Context {
 }
 
 /** The steps that only the coordinator can do, in front of a performer that does the others. */
-export function coordinate(deps: Deps, context: Context) {
+export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
   const { app, lock, existing, change, performer, journal } = context;
   const key = `${APP_PREFIX}${app}`;
+  const quota = updateOf(change)?.quota;
   let generation = context.generation ?? GONE;
   let heldFor: number | undefined;
   let silent: string[] = [];
@@ -85,7 +57,7 @@ export function coordinate(deps: Deps, context: Context) {
   const hold = newHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
-    const writes = writesOf(context, results);
+    const writes = commitWrites(context, results, deps.appKeyPrefixes);
     const ended = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
     let made: number | undefined;
     try {
@@ -104,10 +76,10 @@ export function coordinate(deps: Deps, context: Context) {
     else generation = change ? (made ?? (await indexOf(key))) : GONE;
   };
 
-  /** Looks up the conditions anew as long as they alone have changed meanwhile. */
+  /** Retries as long as only the quota's condition fails, because the tenant deployed another app. */
   const write = async (opsOf: () => KvOp[], signal: AbortSignal) => {
     for (;;) {
-      const conditions = (change && change !== 'unchanged' && (await change.conditions?.(signal))) || [];
+      const conditions = quota ? await recheckQuota(deps.kv, app, quota, signal) : [];
       const ops = opsOf();
       const written = await deps.kv.transaction([...ops, ...conditions], signal);
       const isStale = ({ op }: { op: number }) => op >= ops.length;
@@ -172,7 +144,6 @@ export function coordinate(deps: Deps, context: Context) {
     const { signal, results, report } = options;
     const kind = kindOf(action);
     if (kind.by === 'coordinator') return kind.run(own, action, { step, signal, results });
-    if (action.kind === 'check' && change && change !== 'unchanged') await change.assertUnclaimed?.(signal);
     const landsFor = step.app === undefined ? undefined : { app, fence: lock.fence };
     const given = { results, waited: hold.waited(), heldFor: hold.heldFor(), landsFor };
     const filled = kind.fill ? kind.fill(action, given) : action;
@@ -205,37 +176,6 @@ export function coordinate(deps: Deps, context: Context) {
   };
 }
 
-/** What a commit writes of the record; one that stays has to be what was read. */
-function writesOf({ app, change, existing, destroyed }: Context, results: Results): KvOp[] {
-  const { index = 0, record } = existing ?? {};
-  const key = `${APP_PREFIX}${app}`;
-  const releases = `${RELEASES_PREFIX}${app}`;
-  const known = `${KNOWN_PREFIX}${app}`;
-  if (change === 'unchanged') return [{ op: 'check-index', key, index }];
-  if (change === null) {
-    // So that nobody takes it for one that Consul has forgotten.
-    const gone = formatKnown({ destroyed: record ? lastRevision(record) : 0 });
-    return [
-      { op: 'delete-cas', key, index },
-      { op: 'delete', key: `${MAINTENANCE_PREFIX}${app}` },
-      { op: 'delete', key: `${CRON_PREFIX}${app}` },
-      { op: 'delete', key: `${FOLLOW_PREFIX}${app}` },
-      { op: 'delete', key: releases },
-      { op: 'set', key: known, value: gone },
-      leftBy(app, record),
-    ];
-  }
-  const revision = nextRevision(Date.now(), record, destroyed);
-  const next = { ...change.record, ...change.found?.(results).more, revision };
-  const kept = change.releases?.(results);
-  return [
-    { op: 'cas', key, index, value: formatRecord(next) },
-    { op: 'delete', key: known },
-    // The lock's guard sees to it that nobody else has written it meanwhile.
-    ...(kept === undefined ? [] : [{ op: 'set', key: releases, value: kept } as const]),
-  ];
-}
-
 function taken(app: string): CoveyError {
   return new CoveyError(
     'conflict',
@@ -265,7 +205,7 @@ async function ifKnown(done: Promise<unknown>, report: Report): Promise<unknown>
  * seen alive after that, `conflict` where the app's lock is lost.
  */
 export async function takeLease(
-  deps: Pick<Deps, 'kv' | 'node'> & { memory: Pick<Deps['memory'], 'lease'>; time?: Time },
+  deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Time },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,

@@ -1,13 +1,16 @@
 import { formatHold, type Hold, type HoldState, hasEnded, holdKey, parseHold } from '../../app/hold.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { liveNames } from '../../handlers/apps/targets.ts';
-import type { Deps } from '../../handlers/deps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
+import type { EngineContext } from '../context.ts';
 import { lost } from '../journal.ts';
+
+/** How long a node's proxies may take to serve a generation. */
+const GENERATION_DEADLINE_MS = 60_000;
 
 /** One operation's hold of the requests for its app. */
 export interface RequestHold {
@@ -36,7 +39,7 @@ export interface RequestHold {
 type Ends = Pick<Hold, 'node' | 'from' | 'longer'>;
 
 export function newHold(
-  deps: Deps,
+  deps: EngineContext,
   about: { app: string; lock: Lock; requestId: string; warn: (warning: Problem) => void },
 ): RequestHold {
   const { app, lock, requestId: operation, warn } = about;
@@ -146,7 +149,7 @@ interface Unserved {
 
 /** The nodes that do not serve an app's generation, in the order given; all are asked at once. */
 export async function unserved(
-  { nodes: calls }: Pick<Deps, 'nodes'>,
+  { peer }: Pick<EngineContext, 'peer'>,
   about: { app: string; generation: number; nodes: readonly string[] },
   signalOf: (node: string) => AbortSignal,
 ): Promise<Unserved[]> {
@@ -154,7 +157,10 @@ export async function unserved(
   const answers = await Promise.all(
     nodes.map(async (node): Promise<Unserved[]> => {
       try {
-        const error = await calls.awaitGeneration(node, app, generation, signalOf(node));
+        const { error } = await peer(node).AwaitGeneration(
+          { app, generation },
+          { signal: signalOf(node), deadline: GENERATION_DEADLINE_MS },
+        );
         return error
           ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isSilent: false }]
           : [];

@@ -1,9 +1,9 @@
 import { lockKey } from '../../app/keys.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
-import type { Deps } from '../../handlers/deps.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
+import type { EngineContext } from '../context.ts';
 import type { Step } from '../plan.ts';
 import type { Performer } from '../runner.ts';
 import { heard } from './progress.ts';
@@ -31,7 +31,7 @@ export interface OperationLocks {
  * Takes them in the order of the names: two operations that want the same two cannot each have one
  * and wait for the other. Errors: those of `acquire`; then none is held.
  */
-export async function takeLocks(deps: Deps, request: OperationRequest): Promise<OperationLocks> {
+export async function takeLocks(deps: EngineContext, request: OperationRequest): Promise<OperationLocks> {
   const { app, source, alongside = [] } = request;
   const held = new Map<string, AppLock>();
   try {
@@ -56,7 +56,7 @@ export async function takeLocks(deps: Deps, request: OperationRequest): Promise<
   };
 }
 
-async function take(deps: Deps, app: string, request: OperationRequest): Promise<AppLock> {
+async function take(deps: EngineContext, app: string, request: OperationRequest): Promise<AppLock> {
   const { kind, requestId, by, emit } = request;
   let waiting: Problem | undefined;
   const say = () => {
@@ -85,7 +85,7 @@ async function take(deps: Deps, app: string, request: OperationRequest): Promise
       },
     ),
   );
-  return { app, lock, performer: deps.nodes.performer({ app, id: requestId, fence: lock.fence }) };
+  return { app, lock, performer: deps.performerFor({ app, id: requestId, fence: lock.fence }) };
 }
 
 /** A node refuses whoever has lost the lock of the app that a step is about. */

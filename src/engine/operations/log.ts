@@ -286,3 +286,14 @@ export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logge
     logger.warn(`Cannot remove old histories now, and will retry later: ${asCoveyError(thrown).message}`);
   }
 }
+
+/** Returns an app's history, oldest first, or undefined if it has none. Errors: `invalid`. */
+export async function loadHistory(
+  kv: Pick<Kv, 'get'>,
+  app: string,
+  signal: AbortSignal,
+): Promise<(PastOperation & { app: string })[] | undefined> {
+  const key = `${OPERATIONS_PREFIX}${app}`;
+  const found = await kv.get(key, { signal });
+  return found && parseOperations(key, found.value).map((each) => ({ ...each, app }));
+}

@@ -2,21 +2,23 @@ import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { assertOwn } from '../../handlers/apps/ownership.ts';
-import type { Deps } from '../../handlers/deps.ts';
-import { lastDestroyed, writeBack } from '../../handlers/records/disputes.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { createWarning, groupWarnings, warningProgress } from '../../lib/warnings.ts';
 import { remarksOf } from '../actions/given-up.ts';
+import { withClaimsRecheck } from '../claims/recheck.ts';
+import type { EngineContext } from '../context.ts';
 import type { Action, Plan, Step } from '../plan.ts';
-import type { Existing } from '../planner/deploy-input.ts';
 import { runPlan, runStep, sentBytes, snapshotsMade, warningsOf } from '../runner.ts';
-import { type Change, coordinate } from './coordinate.ts';
+import { type Change, findUnnamedVolumes, updateOf } from './change.ts';
+import { coordinate } from './coordinate.ts';
+import { lastDestroyed, restoreKnownRecord } from './known-record.ts';
 import { takeLocks } from './locks.ts';
 import { forgetOldHistories, isByItself, openLog } from './log.ts';
+import { assertOwn } from './ownership.ts';
 import { type Emit, emitPlan, emitStep } from './progress.ts';
 import { recover } from './recover.ts';
 import type { OperationRequest } from './request.ts';
@@ -46,7 +48,7 @@ export interface Operation {
 
 /** Runs `body` under the app's lock, and the source's. To lose one aborts the operation. */
 export async function operate(
-  deps: Deps,
+  deps: EngineContext,
   request: OperationRequest,
   body: (operation: Operation) => Promise<void>,
 ): Promise<void> {
@@ -95,7 +97,7 @@ export async function operate(
     const isAll = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
       await recover(deps, { ...each, isMasterLost, isAll, onChange, logger });
-    if (!dryRun && !isByItself(kind) && (await writeBack(deps, app, lock))) {
+    if (!dryRun && !isByItself(kind) && (await restoreKnownRecord(deps, app, lock))) {
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
       tell([createWarning('record-restored', { message })]);
     }
@@ -131,7 +133,9 @@ export async function operate(
         log.plan(plan, placesOf(existing, change));
         const unlock = async () => source?.lock.release();
         const about = { app, requestId, lock, existing, change, destroyed };
-        const ending = coordinate(deps, { ...about, performer: remote, journal, unlock });
+        const { claims, unnamed } = updateOf(change) ?? {};
+        const performer = claims ? withClaimsRecheck(remote, deps.kv, claims) : remote;
+        const ending = coordinate(deps, { ...about, performer, journal, unlock });
         const { warnings, results } = await runPlan(plan, {
           performer: ending.performer,
           onChange,
@@ -145,8 +149,8 @@ export async function operate(
           throw error;
         });
         log.committed(ending.generation(), ending.heldFor());
-        const found = change && change !== 'unchanged' ? change.found?.(results).warnings : undefined;
-        tell([...ending.warnings(), ...warnings, ...(found ?? [])]);
+        const found = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
+        tell([...ending.warnings(), ...warnings, ...found]);
         const outcome = {
           app,
           deployId,
@@ -180,7 +184,7 @@ export async function operate(
  * is. Errors: `locked` while an operation works on the app; those of `body`.
  */
 export function operateByItself(
-  deps: Deps,
+  deps: EngineContext,
   request: Pick<OperationRequest, 'app' | 'kind' | 'signal'>,
   body: (operation: Operation) => Promise<void>,
 ): Promise<void> {

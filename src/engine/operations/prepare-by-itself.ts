@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { lockKey } from '../../app/keys.ts';
-import type { Deps } from '../../handlers/deps.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import type { EngineContext } from '../context.ts';
 import type { Action } from '../plan.ts';
 import { runStep } from '../runner.ts';
 
@@ -15,7 +15,7 @@ export type StepHere = (title: string, action: Action) => Promise<unknown>;
  * since; those of `body`.
  */
 export async function prepareByItself<T>(
-  { node, fenceOfNobody, nodes }: Pick<Deps, 'node' | 'fenceOfNobody' | 'nodes'>,
+  { node, fenceOfNobody, performerFor }: Pick<EngineContext, 'node' | 'fenceOfNobody' | 'performerFor'>,
   app: string,
   signal: AbortSignal,
   body: (step: StepHere) => Promise<T>,
@@ -23,7 +23,7 @@ export async function prepareByItself<T>(
   const key = lockKey(app);
   const fence = await fenceOfNobody(key, signal);
   if (fence === undefined) throw new CoveyError('locked', `Another operation on ${app} is in progress.`);
-  const performer = nodes.performer({ app, id: `prepare-${randomUUID()}`, fence });
+  const performer = performerFor({ app, id: `prepare-${randomUUID()}`, fence });
   const options = { performer, onChange: () => undefined, signal };
   try {
     return await body((title, action) =>

@@ -2,20 +2,20 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { withSettled } from '../../app/history.ts';
 import { APP_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { Lock, Locks } from '../../consul/lock.ts';
 import type { Member } from '../../consul/members.ts';
-import { liveNames } from '../../handlers/apps/targets.ts';
-import type { Deps } from '../../handlers/deps.ts';
-import { isOfBackup, knownOf } from '../../handlers/records/disputes.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
 import { kindOf } from '../actions/table.ts';
+import type { EngineContext } from '../context.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../journal.ts';
 import type { Step } from '../plan.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../runner.ts';
 import { coordinate } from './coordinate.ts';
+import { isOfBackup, loadKnown } from './known-record.ts';
 import { noteOperation } from './log.ts';
 
 interface Recovery {
@@ -38,7 +38,7 @@ interface Recovery {
  * finishes what it had committed. Errors: `unavailable` where not all could be; it is tried again.
  */
 export async function recover(
-  deps: Deps,
+  deps: EngineContext,
   { app, lock, isAll, isMasterLost, performer, onChange, logger }: Recovery,
 ): Promise<void> {
   const left = await readJournal(deps.kv, app, lock.signal);
@@ -48,7 +48,7 @@ export async function recover(
   const { requestId, coordinator, committed } = entry;
   // First, since it has what this node knows told where Consul does not know it yet.
   const stored = await deps.kv.get(`${APP_PREFIX}${app}`, { signal: lock.signal, consistent: true });
-  if (!entry.anew && isOfBackup(await knownOf(deps, app, lock.signal))) {
+  if (!entry.anew && isOfBackup(await loadKnown(deps, app, lock.signal))) {
     // What it had begun was ended before the app was deployed as it runs now.
     logger.warn(
       { request: requestId },
@@ -153,7 +153,7 @@ const PACE = { look: 1_000, again: 5_000 };
  * @param pace changed by tests
  */
 export async function recoverAbandoned(
-  deps: Pick<Deps, 'kv' | 'members' | 'logger'> & { locks: Pick<Locks, 'holder'> },
+  deps: Pick<EngineContext, 'kv' | 'members' | 'logger'> & { locks: Pick<Locks, 'holder'> },
   operate: (app: string, signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
   pace = PACE,
@@ -187,7 +187,7 @@ export async function recoverAbandoned(
  * Whether a node is there that has something to do, or none is needed: else others may take over.
  */
 async function canGoOn(
-  deps: Pick<Deps, 'kv' | 'members'>,
+  deps: Pick<EngineContext, 'kv' | 'members'>,
   app: string,
   signal: AbortSignal,
 ): Promise<boolean> {

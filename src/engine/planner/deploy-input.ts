@@ -2,17 +2,11 @@ import type { Identity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
+import type { Existing } from '../../cluster/records.ts';
+import type { Problem } from '../../lib/problem.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
 import type { Survey } from '../actions/survey.ts';
 import type { Choice } from './snapshot-choice.ts';
-
-/** A record, its key and its version in Consul. */
-export interface Existing {
-  name: string;
-  record: AppRecord;
-  /** Consul's ModifyIndex. */
-  index: number;
-}
 
 /** What the volumes of a release begin with. */
 export type ReleaseData =
@@ -67,6 +61,8 @@ export interface DeployInput {
   releases: readonly PastRelease[];
   /** Names of the live members. */
   live: readonly string[];
+  /** Warnings from the caller's own checks. The plan lists them after the planner's. */
+  warnings?: readonly Problem[];
   /** Milliseconds since the epoch. */
   now: number;
 }

@@ -1,3 +1,4 @@
+import { unnamedWarnings } from '../../app/outside.ts';
 import { newSteps, type Plan, type ReleaseSources, type Steps } from '../plan.ts';
 import {
   addFurther,
@@ -26,11 +27,15 @@ import { addNewest } from './restore.ts';
 import { addRetire, addStartFirst, startFirstOf, startFirstWarnings } from './start-first.ts';
 import { warningsOf } from './warnings.ts';
 
+export interface DeployPlan extends Plan {
+  readonly sources: ReleaseSources;
+}
+
 /**
  * The steps that bring an app to a release which was fetched and inspected: a new one or an earlier
  * one, here or elsewhere, with new images or its own, on its data, snapshots or replicas.
  */
-export function planDeploy(input: DeployInput): Plan {
+export function planDeploy(input: DeployInput): DeployPlan {
   const { identity, folder, record, survey, images, data, target } = input;
   const { name, project } = identity;
   const { master } = record;
@@ -86,10 +91,17 @@ export function planDeploy(input: DeployInput): Plan {
       ...balanceWarnings(input),
       ...startFirstWarnings(input, found),
       ...writerWarnings(steps.list, survey),
+      ...(input.warnings ?? []),
+      ...unnamedWarnings(knownUnnamedVolumes(input), input.release.driver),
     ],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
     sources: { images: built, data: kept },
   };
+}
+
+/** Returns the anonymous volumes of the running release, each as `service:/path`. */
+export function knownUnnamedVolumes({ data, existing, oldSurvey, survey }: DeployInput): readonly string[] {
+  return (data.from === 'replicas' ? existing?.record : (oldSurvey ?? survey))?.unnamed ?? [];
 }
 
 function titleOf(images: DeployInput['images'], giver: string | undefined): string {

@@ -1,10 +1,10 @@
 import { externalVolumes } from '../../app/claims.ts';
 import { deploymentOf } from '../../app/record.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Survey } from '../actions/survey.ts';
 import { newSteps, type Plan, registerAction } from '../plan.ts';
-import type { Existing } from './deploy-input.ts';
 import { notCleanedWarning } from './warnings.ts';
 
 export interface DestroyInput {

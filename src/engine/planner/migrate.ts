@@ -3,12 +3,12 @@ import { replicateEvery } from '../../app/definition/schedules.ts';
 import { normaliseRepo } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { BEFORE_MIGRATE } from '../../volumes/snapshot-name.ts';
 import { type Action, newSteps, type Plan, type Steps } from '../plan.ts';
 import { writerWarnings } from './cutover.ts';
-import type { Existing } from './deploy-input.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
 import { type OnMaster, putAside, releaseSteps } from './snapshot.ts';
 

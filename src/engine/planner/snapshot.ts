@@ -1,11 +1,11 @@
 import type { BackupWishes } from '../../app/definition/backup.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { deploymentOf } from '../../app/record.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Known } from '../actions/health.ts';
 import type { Survey } from '../actions/survey.ts';
 import { newSteps, type Plan, type Steps } from '../plan.ts';
 import { addHold, stopWarnings } from './cutover.ts';
-import type { Existing } from './deploy-input.ts';
 import { runningOn } from './release-steps.ts';
 
 /** What plans that leave an app's record as it is are made of. */

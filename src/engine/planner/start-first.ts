@@ -1,11 +1,12 @@
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { canStandIn } from '../../app/stand-ins.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Survey } from '../actions/survey.ts';
 import { type ReleaseSources, registerAction, type Steps } from '../plan.ts';
-import type { DeployInput, Existing } from './deploy-input.ts';
+import type { DeployInput } from './deploy-input.ts';
 
 /** What of a release comes up beside what runs, and what that is. */
 export interface StartFirst {

@@ -9,17 +9,18 @@ import {
 } from '../../access/rules.ts';
 import { createSight, type Sight, withTexts } from '../../access/sight.ts';
 import { identify } from '../../app/identity.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, findAppOf, loadRecords, noApp, type Records, recordsOf } from '../../cluster/records.ts';
+import { seenApp, seenError } from '../../cluster/tenant-sight.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import { assertOwn } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 import type { CallContext, Caller, Handlers } from '../../rpc/handler.ts';
-import { assertOwn } from '../apps/ownership.ts';
 import { ifHeard } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
-import { redactForTenant, seenApp, seenError } from './seen.ts';
+import { redactForTenant } from './seen.ts';
 
 export interface GuardDeps {
   kv: Kv;

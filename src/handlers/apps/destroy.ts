@@ -1,6 +1,7 @@
 import { sparedVolumes, sparingOthers } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { findAppOf, loadRecords } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import { operate } from '../../engine/operations/operation.ts';
 import { streamed } from '../../engine/operations/progress.ts';
 import { askedBy } from '../../engine/operations/request.ts';
@@ -11,7 +12,7 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { createLostMasterCheck } from '../nodes/lost-master.ts';
 import { lookAt } from './look.ts';
-import { assertMasterAlive, assertMasterLost, liveNames } from './targets.ts';
+import { assertMasterAlive, assertMasterLost } from './targets.ts';
 
 /** Removes an app from the cluster; snapshots of its volumes stay. */
 export function destroy(deps: Deps): StreamHandler<DestroyRequest__Output, Progress> {

@@ -123,8 +123,8 @@ export async function releaseArchitecture(
   }
 }
 
-async function masterArchitecture({ nodes }: Deps, { record, images }: Wanted, signal: AbortSignal) {
-  return images?.architecture ?? (await lookUpArchitecture(nodes, record.master, signal));
+async function masterArchitecture({ peer }: Deps, { record, images }: Wanted, signal: AbortSignal) {
+  return images?.architecture ?? (await lookUpArchitecture(peer, record.master, signal));
 }
 
 type Wanted = NonNullable<Awaited<ReturnType<typeof wantedHere>>>;

@@ -4,9 +4,9 @@ import { type Follow, formatFollow, OFF, parseApi, parseFollow, passingOver } fr
 import { askedHours, formatHours } from '../../app/hours.ts';
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
 import { askedTrials, heard, type MergeRequest, type ToldRequest } from '../../app/merge-requests.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';

@@ -3,14 +3,14 @@ import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import { idsOf } from '../../app/releases.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { loadRecords } from '../../cluster/records.ts';
 import { pastFrom, releasesOrNew } from '../../cluster/releases.ts';
+import { isOfBackup, loadKnown } from '../../engine/operations/known-record.ts';
 import { type Operation, operateByItself } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { Deps } from '../deps.ts';
-import { isOfBackup, knownOf } from '../records/disputes.ts';
 import { lookAt } from './look.ts';
 
 /**
@@ -76,7 +76,7 @@ const releasesOf = ({ kv, logger }: Deps, { app, signal }: Operation) =>
 
 /** An older backup of Consul has older releases, too: nobody goes by them until people do. */
 async function clearOlder(deps: Deps, { name, record }: Existing, operation: Operation): Promise<void> {
-  if (isOfBackup(await knownOf(deps, name, operation.signal))) return;
+  if (isOfBackup(await loadKnown(deps, name, operation.signal))) return;
   const past = pastFrom(name, record, await releasesOf(deps, operation));
   const here = { folder: deployFolder(deps.deployRoot, name, record), project: projectOf(name), name };
   const action: Action = { kind: 'clear', ...here, everything: false, volumes: [], leftTo: '', past };

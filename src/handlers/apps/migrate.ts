@@ -2,11 +2,13 @@ import { commonVolumes } from '../../app/definition/common-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
 import { assertNoVolumeLost, deployFolder, formatDeployDate } from '../../app/record.ts';
 import { releaseSchema } from '../../app/release.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, findAppOf, loadRecords, type Records } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
+import { isMaintained } from '../../engine/operations/maintenance.ts';
 import { type Operation, operate } from '../../engine/operations/operation.ts';
 import { streamed } from '../../engine/operations/progress.ts';
 import { askedBy } from '../../engine/operations/request.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { planMigrate } from '../../engine/planner/migrate.ts';
 import type { AppRef__Output } from '../../generated/covey/v1/AppRef.ts';
 import type { MigrateRequest__Output } from '../../generated/covey/v1/MigrateRequest.ts';
@@ -16,9 +18,8 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { assertAlone } from '../volumes/own-volumes.ts';
 import { lookAt } from './look.ts';
-import { isMaintained } from './maintenance.ts';
 import { assertStoppable } from './on-master.ts';
-import { assertMasterAlive, liveNames } from './targets.ts';
+import { assertMasterAlive } from './targets.ts';
 
 interface Parties {
   source: Existing;

@@ -1,11 +1,13 @@
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, loadRecords, type Records } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
+import { isMaintained } from '../../engine/operations/maintenance.ts';
 import { type Operation, operate } from '../../engine/operations/operation.ts';
 import { streamed } from '../../engine/operations/progress.ts';
 import { askedBy } from '../../engine/operations/request.ts';
 import type { OperationName, Plan } from '../../engine/plan.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { OnMaster } from '../../engine/planner/snapshot.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { CallContext } from '../../rpc/handler.ts';
@@ -13,8 +15,7 @@ import type { Deps } from '../deps.ts';
 import { ifHeard } from '../status/happen.ts';
 import { assertMasterSpared } from '../status/services.ts';
 import { lookAt } from './look.ts';
-import { isMaintained } from './maintenance.ts';
-import { assertMasterAlive, liveNames } from './targets.ts';
+import { assertMasterAlive } from './targets.ts';
 
 /** What a plan is made of, all of it read under the app's lock. */
 export interface Found extends OnMaster {

@@ -1,14 +1,12 @@
 import { NO_LIMITS, parseUser, type Tenant } from '../../access/people.ts';
-import { assertRoom } from '../../access/rules.ts';
-import { findIdentity, type Identity, identify, projectOf } from '../../app/identity.ts';
-import { APP_PREFIX, LEFT_PREFIX, TENANT_PREFIX, USER_PREFIX } from '../../app/keys.ts';
-import type { AppRecord } from '../../app/record.ts';
+import { findIdentity, type Identity, identify } from '../../app/identity.ts';
+import { USER_PREFIX } from '../../app/keys.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
-import { excess, type Takes } from '../../app/tenant/takes.ts';
-import { known, loadRecord, loadRecords, type Records } from '../../cluster/records.ts';
-import type { Kv, KvOp } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import { excess } from '../../app/tenant/takes.ts';
+import type { Existing } from '../../cluster/records.ts';
+import { known, type Records } from '../../cluster/records.ts';
+import { appNameTaken } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -91,31 +89,6 @@ export function assertJudged(
     : [];
 }
 
-/**
- * Holds a new release against the limits once more, by what other operations have committed since
- * it was judged. What it gives has to hold when this one is: then none came between.
- * @throws CoveyError `denied`
- */
-export async function judgeAgain(
-  { kv }: Pick<Deps, 'kv'>,
-  owner: Owner,
-  release: { app: string; isNew: boolean; deployId: string; takes: Takes },
-  signal: AbortSignal,
-): Promise<KvOp[]> {
-  const key = `${TENANT_PREFIX}${owner.name}`;
-  const last = await kv.get(key, { signal, consistent: true });
-  const { readable } = await loadRecords(kv, signal);
-  const others = readable.filter(({ name, record }) => name !== release.app && record.owner === owner.name);
-  if (release.isNew) assertRoom(owner, others.length);
-  const fault = excess(
-    owner,
-    release.takes,
-    others.map(({ record }) => record.takes),
-  );
-  if (fault) throw fault;
-  return [{ op: 'cas', key, value: release.deployId, index: last?.modifyIndex ?? 0 }];
-}
-
 /** Its peer would have read a tenant's release without judging it. */
 export function tooOld(node: string): CoveyError {
   return new CoveyError(
@@ -143,44 +116,10 @@ export function identityFor(
     identity = findIdentity(repo, branch, known(records));
   } catch (thrown) {
     if (asCoveyError(thrown).code !== 'conflict') throw thrown;
-    throw taken(name); // the error says whose it is
+    throw appNameTaken(name); // the error says whose it is
   }
   const found = records.readable.find((each) => each.name === identity.name);
-  if (found && found.record.owner !== tenant.name) throw taken(name);
-  if (records.unreadable.some((each) => each.name === identity.name)) throw taken(name);
+  if (found && found.record.owner !== tenant.name) throw appNameTaken(name);
+  if (records.unreadable.some((each) => each.name === identity.name)) throw appNameTaken(name);
   return identity;
-}
-
-function taken(name: string): CoveyError {
-  return new CoveyError('conflict', `The app name ${name} is already taken.`, {
-    hint: "Deploy another branch or a repository with another path, or contact the cluster's admin.",
-  });
-}
-
-/** What a commit writes of an app that is destroyed: whose it was; empty: the operators'. */
-export const leftBy = (app: string, { owner }: Pick<AppRecord, 'owner'> = {}): KvOp => ({
-  op: 'set',
-  key: `${LEFT_PREFIX}${projectOf(app)}`,
-  value: owner ?? '',
-});
-
-/**
- * Whether an app is the tenant's, or may become his. One that is gone has left snapshots,
- * which whoever has its name next could restore.
- * @throws CoveyError `conflict` where it is, or was, somebody else's
- */
-export async function assertOwn(
-  kv: Pick<Kv, 'get'>,
-  app: string,
-  tenant: Tenant,
-  signal: AbortSignal,
-): Promise<void> {
-  const options = { signal, consistent: true };
-  const isThere = (await kv.get(`${APP_PREFIX}${app}`, options)) !== undefined;
-  if (isThere) {
-    if ((await loadRecord(kv, app, signal))?.record.owner !== tenant.name) throw taken(app);
-    return;
-  }
-  const left = await kv.get(`${LEFT_PREFIX}${projectOf(app)}`, options);
-  if (left && left.value !== tenant.name) throw taken(app);
 }

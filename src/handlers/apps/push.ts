@@ -4,14 +4,16 @@ import { assertRoom } from '../../access/rules.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
 import { formatPushed, isPushed, type Pushed, parsePushed } from '../../app/pushed.ts';
 import { assertReadable, loadRecords, type Records } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
+import { formerOwnerWrite } from '../../engine/operations/ownership.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { identityFor, leftBy } from './ownership.ts';
-import { liveMember, liveNames, placesOf } from './targets.ts';
+import { identityFor } from './ownership.ts';
+import { liveMember, placesOf } from './targets.ts';
 
 type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
 
@@ -31,7 +33,7 @@ export function push(deps: PushDeps): Handlers['Cluster']['Push'] {
     yield { there: { commit: before?.commit ?? '', known, most: pushed.most } };
 
     const settle = async () => {
-      const also = isNew ? [leftBy(app, { owner: caller.tenant?.name })] : [];
+      const also = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
       const next = { commit, at: Date.now(), by: caller.name, wanted: keepers };
       await changePushed(
         kv,
@@ -131,7 +133,7 @@ async function assertRoomFor(
   });
   const left = await Promise.all(
     others.map(({ key }) => {
-      const { key: whose } = leftBy(key.slice(PUSHED_PREFIX.length));
+      const { key: whose } = formerOwnerWrite(key.slice(PUSHED_PREFIX.length));
       return kv.get(whose, { signal });
     }),
   );

@@ -14,7 +14,8 @@ import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { assertHeld, choicesOf, findTarget, heldOf } from '../releases/releases.ts';
 import { assertAlone } from '../volumes/own-volumes.ts';
-import { bringToLife, type Standing, type Wanted } from './deploy/deploy-release.ts';
+import { deployRelease } from './deploy/deploy-release.ts';
+import type { AppState, ReleaseSpec } from './deploy/stages.ts';
 import { passOver } from './follow.ts';
 import { type Found, onMaster } from './on-master.ts';
 import { assertMasterAlive } from './targets.ts';
@@ -35,7 +36,7 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
       const asked = askedBy(call, request, emit);
       await operate(deps, { ...asked, app: name, kind: 'rollback' }, (operation) =>
-        bringToLife(deps, operation, async (standing) => {
+        deployRelease(deps, operation, async (standing) => {
           const { signal, dryRun } = operation;
           const wanted = await wantPast(deps, request, { ...standing, app: name, signal });
           const { commit } = findApp(standing.records, name).record;
@@ -52,13 +53,13 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
 async function wantPast(
   deps: Deps,
   request: RollbackRequest__Output,
-  { app, records, live, signal }: Standing & { app: string; signal: AbortSignal },
-): Promise<Wanted> {
+  { app, records, live, signal }: AppState & { app: string; signal: AbortSignal },
+): Promise<ReleaseSpec> {
   const existing = findApp(records, app);
   assertMasterAlive(existing, live);
   const { repo_url: repoUrl, branch, master, slave } = existing.record;
   const target = findTarget(existing, await loadReleases(deps.kv, app, signal), request);
-  const held = await deps.nodes.snapshots(master, heldOf(app, [target]), signal);
+  const held = await deps.peer(master).Snapshots(heldOf(app, [target]), { signal });
   const choices = request.codeOnly ? [] : choicesOf(target, target.record.volumes);
   await assertHeld(deps, { existing, target, choices, held, live, signal });
   return {
@@ -86,7 +87,7 @@ async function planData(deps: Deps, request: RollbackRequest__Output, found: Fou
   }
   const replaced = choices.map(({ volume }) => volume);
   assertAlone(existing, replaced, found.records);
-  const held = await deps.nodes.snapshots(record.master, heldOf(name, [target]), signal);
+  const held = await deps.peer(record.master).Snapshots(heldOf(name, [target]), { signal });
   await assertHeld(deps, { existing, target, choices, held, live, signal });
   const plan = planRestore({ ...found, choices, now: Date.now() });
   return {

@@ -1,6 +1,6 @@
+import type { Existing } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Survey } from '../../engine/actions/survey.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { volumeList } from '../../engine/planner/snapshot-choice.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
@@ -60,10 +60,6 @@ export function assertMasterLost({ name, record }: Existing, live: readonly stri
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
     hint: 'Destroy the app without `--lost`.',
   });
-}
-
-export function liveNames(members: readonly Member[]): string[] {
-  return members.filter((member) => member.state === 'alive').map((member) => member.name);
 }
 
 /**

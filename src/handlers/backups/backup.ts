@@ -2,11 +2,12 @@ import { randomUUID } from 'node:crypto';
 import { volumesBackedUp } from '../../app/definition/backup.ts';
 import { projectOf } from '../../app/identity.ts';
 import { idsOf } from '../../app/releases.ts';
-import type { Saved } from '../../backups/contents.ts';
+import type { Contents, Saved } from '../../backups/contents.ts';
 import { noteBackup, recordUploadStart } from '../../backups/last.ts';
 import { noBackupStore } from '../../backups/store.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { releasesOrNew } from '../../cluster/releases.ts';
+import { liveNames } from '../../cluster/view.ts';
 import { operate } from '../../engine/operations/operation.ts';
 import { type Emit, streamed } from '../../engine/operations/progress.ts';
 import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
@@ -18,8 +19,9 @@ import { createWarning, readWarnings, warningProgress } from '../../lib/warnings
 import type { Handlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { planOnMaster } from '../apps/on-master.ts';
-import { assertMasterAlive, liveNames } from '../apps/targets.ts';
+import { assertMasterAlive } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
+import { remoteBackups } from './remote.ts';
 
 type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
@@ -124,7 +126,7 @@ async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promi
   const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
   if (images === undefined) return {};
   const about = { project: projectOf(app), volumes: [], images: idsOf(images), origins: true };
-  return (await deps.nodes.snapshots(record.master, about, signal)).pulled ?? {};
+  return (await deps.peer(record.master).Snapshots(about, { signal })).pulled ?? {};
 }
 
 /** What follows the plan of the snapshots, in whose place it can't be: it holds no lock. */
@@ -137,7 +139,7 @@ const sendingFrom = (node: string) => ({
 
 async function send(
   deps: Deps,
-  { node, ...what }: { node: string } & Parameters<ReturnType<Deps['nodes']['backups']>['save']>[0],
+  { node, ...what }: { node: string } & Parameters<Contents['save']>[0],
   { signal, emit }: Asked,
 ): Promise<Saved> {
   const begun = Date.now();
@@ -147,7 +149,7 @@ async function send(
   tell('RUNNING', -1, '');
   try {
     const report = (percent: number, detail: string) => tell('RUNNING', percent, detail);
-    const saved = await deps.nodes.backups(node).save(what, { signal, report });
+    const saved = await remoteBackups(deps.peer(node)).save(what, { signal, report });
     tell('DONE', 100, '');
     return saved;
   } catch (thrown) {

@@ -4,7 +4,7 @@ import { parseDeployDate } from '../../app/record.ts';
 import type { KnownBackups, LastBackups } from '../../backups/last.ts';
 import { OWN } from '../../backups/store.ts';
 import type { UpkeepState } from '../../backups/upkeep-state.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from '../status/reasons.ts';

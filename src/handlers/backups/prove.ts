@@ -1,18 +1,19 @@
 import { PROOF_LOCK } from '../../app/keys.ts';
 import { type Answered, noteProof, PARTS, type Part } from '../../backups/proofs.ts';
 import { noBackupStore } from '../../backups/store.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import { describeHolder } from '../../consul/lock-holder.ts';
 import { heard, streamed } from '../../engine/operations/progress.ts';
 import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { Handlers } from '../../rpc/handler.ts';
-import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
+import { remoteTestRestore } from './remote.ts';
 
 type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
@@ -138,7 +139,7 @@ async function on(
     tell('RUNNING', detail);
   };
   try {
-    const answered = await deps.nodes.tryBackup(node)(what, { signal, report });
+    const answered = await remoteTestRestore(deps.peer(node))(what, { signal, report });
     tell('DONE', now?.detail ?? '');
     return answered;
   } catch (thrown) {

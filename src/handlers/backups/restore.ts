@@ -4,22 +4,25 @@ import { type AppRecord, deployFolder } from '../../app/record.ts';
 import { idsOf } from '../../app/releases.ts';
 import { type AppBackup, snapshotsOf } from '../../backups/backup.ts';
 import type { Loaded } from '../../backups/contents.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { assertReadable, loadRecords } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import { operate } from '../../engine/operations/operation.ts';
 import { type Emit, streamed } from '../../engine/operations/progress.ts';
 import { askedBy } from '../../engine/operations/request.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
 import type { CallContext, Handlers } from '../../rpc/handler.ts';
+import type { PeerClients } from '../../rpc/peer-client.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
-import { bringToLife } from '../apps/deploy/deploy-release.ts';
-import { assertMasterAlive, liveNames } from '../apps/targets.ts';
+import { deployRelease } from '../apps/deploy/deploy-release.ts';
+import { assertMasterAlive } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { fullSnapshotName, replaceableVolumes } from '../volumes/own-volumes.ts';
 import { restore } from '../volumes/restore.ts';
+import { remoteBackups } from './remote.ts';
 
 /** Puts volumes of an app back to snapshots of its master, or to a backup. */
 export function restoreFromAny(deps: Deps): Handlers['Cluster']['Restore'] {
@@ -60,27 +63,27 @@ async function* fromBackup(
     yield* streamed(async (emit) => {
       await load(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
     });
-  const nodes = planOnly ? foretold(deps.nodes, { snapshots, images: [] }) : deps.nodes;
+  const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
   const asked = { ...request, fromBackup: false, at: '', volumes: [], snapshots };
-  yield* restore({ ...deps, nodes })(asked, call);
+  yield* restore({ ...deps, peer })(asked, call);
 }
 
-/** So that a plan can name what would come. */
-function foretold(
-  nodes: Deps['nodes'],
+/** Adds the contents of a backup to what nodes report, so that a dry run can plan with them. */
+function withBackupContents(
+  peer: PeerClients,
   coming: Record<'snapshots' | 'images', readonly string[]>,
-): Deps['nodes'] {
-  return {
-    ...nodes,
-    snapshots: async (...asked) => {
-      const { snapshots = [], images = [], ...reply } = await nodes.snapshots(...asked);
+): PeerClients {
+  return (node) => ({
+    ...peer(node),
+    Snapshots: async (request, options) => {
+      const { snapshots = [], images = [], ...reply } = await peer(node).Snapshots(request, options);
       return {
         ...reply,
         snapshots: [...new Set([...snapshots, ...coming.snapshots])],
         images: [...new Set([...images, ...coming.images])],
       };
     },
-  };
+  });
 }
 
 /** The backup that is meant. Errors: `not-found`. */
@@ -151,9 +154,10 @@ async function load(
   try {
     const report = (_: number, detail: string) => tell('RUNNING', detail);
     const { app, id } = backup;
-    const loaded = await deps.nodes
-      .backups(node)
-      .load({ app, id, volumes, whole, images }, { signal, report });
+    const loaded = await remoteBackups(deps.peer(node)).load(
+      { app, id, volumes, whole, images },
+      { signal, report },
+    );
     tell('DONE', '');
     return loaded;
   } catch (thrown) {
@@ -192,15 +196,15 @@ async function bringBack(
   // The master of that time reports the images' architecture if the backup has none.
   const source = record?.master ?? node;
   const ran = images && Object.keys(images.ids).length > 0 ? { ...images, node: source } : null;
-  const nodes = planOnly
-    ? foretold(deps.nodes, { snapshots: [], images: ran ? idsOf(ran) : [] })
-    : deps.nodes;
+  const peer = planOnly
+    ? withBackupContents(deps.peer, { snapshots: [], images: ran ? idsOf(ran) : [] })
+    : deps.peer;
   let isBack = false;
   try {
     if (record === undefined)
       throw new CoveyError('internal', `The backup of ${app} was loaded without the app's record.`);
     await operate(deps, { ...askedBy(call, request, emit), app, kind: 'deploy' }, (operation) =>
-      bringToLife({ ...deps, nodes }, operation, ({ existing }) => {
+      deployRelease({ ...deps, peer }, operation, ({ existing }) => {
         if (existing)
           throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
             hint: 'Run the command again to replace only its data with the backup.',

@@ -1,11 +1,12 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
+import type { Existing } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { assertMasterAlive, liveNames } from '../apps/targets.ts';
+import { assertMasterAlive } from '../apps/targets.ts';
 
 export interface Wanted {
   app: string;

@@ -11,7 +11,7 @@ import type { Deps } from '../deps.ts';
 import { containersOf, nodeMeant } from './app-containers.ts';
 
 /** Runs a command in a container of an app, on the app's master or the node that is named. */
-export function exec(deps: Pick<Deps, 'kv' | 'members' | 'nodes' | 'logger'>): Handlers['Cluster']['Exec'] {
+export function exec(deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>): Handlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
     const { start, first, rest } = await readStart(inputs);
     const { app, service, container, argv } = start;
@@ -21,7 +21,7 @@ export function exec(deps: Pick<Deps, 'kv' | 'members' | 'nodes' | 'logger'>): H
       { app, service, container, argv, caller: caller.name, on },
       "Forwarding an exec request to the app's node",
     );
-    yield* deps.nodes.exec(on, joined(first, rest), signal);
+    yield* deps.peer(on).ContainerExec(joined(first, rest), { signal });
   };
 }
 

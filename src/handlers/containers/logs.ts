@@ -9,12 +9,15 @@ import { containersOf, nodeMeant } from './app-containers.ts';
 import { eventOf, type FollowDeps, followLogs, LONGEST_TAIL, readBounds } from './follow-logs.ts';
 import { inOrder } from './merge.ts';
 
+/** How long a log that is not followed may send nothing. Docker already has all of it. */
+const LOG_IDLE_TIMEOUT_MS = 60_000;
+
 /**
  * What the containers of an app have written, from its master, or the node that is named. Followed:
  * of the master also from the one that it moves to, of a node that is named as long as it runs any
  * of the app.
  */
-export function logs(deps: Pick<Deps, 'kv' | 'members' | 'nodes'>): Handlers['Cluster']['Logs'] {
+export function logs(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): Handlers['Cluster']['Logs'] {
   return async function* (request, { signal }) {
     readBounds(request);
     let asked = request;
@@ -27,7 +30,9 @@ export function logs(deps: Pick<Deps, 'kv' | 'members' | 'nodes'>): Handlers['Cl
           hint: 'Run the command again. The app may have just moved.',
         });
       }
-      yield* deps.nodes.logs(node, asked, signal);
+      yield* deps
+        .peer(node)
+        .ContainerLogs(asked, { signal, idle: asked.follow ? 'never' : LOG_IDLE_TIMEOUT_MS });
       if (!request.follow) return;
       before = node;
       // All that the app has written there it has written since it moved.

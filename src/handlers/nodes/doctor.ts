@@ -4,7 +4,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-type DoctorDeps = Pick<Deps, 'node' | 'members' | 'nodes' | 'bounds'> & { examine: Examine };
+type DoctorDeps = Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & { examine: Examine };
 
 /** Each node examines itself. This one is not asked by the network, which may be what is wrong. */
 export function doctor(deps: DoctorDeps): Handlers['Cluster']['Doctor'] {
@@ -46,10 +46,8 @@ async function here(
 async function examineNode(deps: DoctorDeps, node: string, signal: AbortSignal): Promise<Finding[]> {
   if (node === deps.node) return here(deps, signal);
   try {
-    return await deps.nodes.examine(
-      node,
-      AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.examine)]),
-    );
+    const bounded = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.examine)]);
+    return (await deps.peer(node).Doctor({}, { signal: bounded })).findings;
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (signal.aborted) throw asCoveyError(signal.reason);

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { liveNames } from '../../cluster/view.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
-import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import {
   assertIdle,
@@ -35,10 +35,13 @@ export function leaveCluster(deps: Deps): Handlers['Cluster']['Leave'] {
   };
 }
 
+/** A node's Consul agent needs up to 30 s to leave. */
+const LEAVE_DEADLINE_MS = 60_000;
+
 /** The node may be off before its answer is here: what counts is what Consul says. */
 async function haveLeave(deps: Deps, node: string, signal: AbortSignal): Promise<void> {
   try {
-    await deps.nodes.leave(node, signal);
+    await deps.peer(node).Leave({}, { signal, deadline: LEAVE_DEADLINE_MS });
     await untilLeft(deps, node, signal);
   } catch (thrown) {
     if (asCoveyError(thrown).code !== 'unavailable' || !(await untilLeft(deps, node, signal))) throw thrown;
@@ -115,7 +118,7 @@ const AGAIN = 200;
  * @throws CoveyError `timeout`: some may still list it
  */
 async function forgetEverywhere(
-  { nodes, members, bounds }: Pick<Deps, 'nodes' | 'members' | 'bounds'>,
+  { peer, members, bounds }: Pick<Deps, 'peer' | 'members' | 'bounds'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -127,7 +130,7 @@ async function forgetEverywhere(
     let reason = 'The peer did not respond.';
     while (!limit.aborted) {
       try {
-        if (!(await nodes.forget(at, node, limit))) return undefined;
+        if (!(await peer(at).Forget({ node }, { signal: limit })).listed) return undefined;
         wasListed = true;
         reason = 'Consul still lists the node.';
       } catch (thrown) {

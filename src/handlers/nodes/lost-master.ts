@@ -1,4 +1,4 @@
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Deps } from '../deps.ts';
 
@@ -19,7 +19,7 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
  * @throws CoveyError `refused`, from the check, if the app still runs on its master
  */
 export function createLostMasterCheck(
-  { nodes, logger }: Pick<Deps, 'nodes' | 'logger'>,
+  { peer, logger }: Pick<Deps, 'peer' | 'logger'>,
   signal: AbortSignal,
 ): (app: Existing, live: readonly string[]) => Promise<void> {
   const queried = new Set<string>();
@@ -27,7 +27,7 @@ export function createLostMasterCheck(
   async function activeContainers(app: string, node: string): Promise<string[]> {
     const timeout = AbortSignal.timeout(PROBE_TIMEOUT_MS);
     try {
-      const containers = await nodes.containers(node, AbortSignal.any([signal, timeout]));
+      const { containers } = await peer(node).Observe({}, { signal: AbortSignal.any([signal, timeout]) });
       return containers
         .filter((container) => container.app === app && ACTIVE_STATES.has(container.state))
         .map(({ name }) => name);

@@ -1,10 +1,10 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
 import { loadRecords } from '../../cluster/records.ts';
+import { liveNames } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
 import { readJournal, unfinished } from '../../engine/journal.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { liveNames } from '../apps/targets.ts';
 
 /** Who belongs to the cluster, changed for good. */
 export interface Membership {

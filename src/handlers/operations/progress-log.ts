@@ -1,5 +1,6 @@
 import { lockKey } from '../../app/keys.ts';
 import { readHolder } from '../../consul/lock-holder.ts';
+import { loadHistory } from '../../engine/operations/log.ts';
 import { requestIdOf } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -7,43 +8,42 @@ import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 import type { Handlers, StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { operationsOf } from '../status/history.ts';
 
-/** Operations that this peer coordinates or did last, each with some KB. */
-const KEPT = 100;
+/** How many of this peer's latest operations are retained. Each takes a few KB. */
+const MAX_OPERATIONS = 100;
 
-/** What is said within so many milliseconds is told together: of each step the newest. */
-const TOGETHER = 150;
+/** Messages within this interval are sent together, and only the newest one of each step. */
+const BATCH_INTERVAL_MS = 150;
 
-/** What an operation has said so far. */
-interface Said {
+/** The progress of one operation so far. */
+interface LoggedProgress {
   /** The newest message of each kind, and of each step, with how many came before it. */
   messages: ReadonlyMap<string, { count: number; progress: Progress }>;
   end?: { error?: CoveyError };
 }
 
-/** What operations say, for others than who has asked for them. */
-export interface Spoken {
-  /** The same operation, of which is remembered what it says once there is a plan. */
+/** Retains the progress of operations for clients other than the one that started them. */
+export interface ProgressLog {
+  /** Wraps an operation's handler, and retains its progress once it has a plan. */
   remembered<Request extends { requestId: string; planOnly: boolean }>(
     operation: StreamHandler<Request, Progress>,
   ): StreamHandler<Request, Progress>;
   /**
-   * All of one, from its beginning until its end. Errors: `not-found` where this peer knows none;
-   * its own.
+   * Streams an operation's progress from its start to its end. Errors: `not-found` if this peer has
+   * not retained it, and the operation's own error.
    */
   follow(app: string, id: string, signal: AbortSignal): AsyncGenerator<Progress, void>;
 }
 
-export function createSpoken(): Spoken {
-  const operations = new Map<string, { app: string; said: Watched<Said> }>();
+export function createProgressLog(): ProgressLog {
+  const operations = new Map<string, { app: string; said: Watched<LoggedProgress> }>();
 
   /** The same request again is done once, and says nothing of what it had done. */
-  function keep(id: string, app: string, said: Watched<Said>): void {
+  function keep(id: string, app: string, said: Watched<LoggedProgress>): void {
     operations.delete(id);
     operations.set(id, { app, said });
     const [oldest] = operations.keys();
-    if (operations.size > KEPT && oldest !== undefined) operations.delete(oldest);
+    if (operations.size > MAX_OPERATIONS && oldest !== undefined) operations.delete(oldest);
   }
 
   return {
@@ -51,7 +51,7 @@ export function createSpoken(): Spoken {
       async function* (request, call) {
         if (request.planOnly) return yield* operation(request, call);
         const requestId = requestIdOf(request.requestId);
-        const said = createWatched<Said>({ messages: new Map() });
+        const said = createWatched<LoggedProgress>({ messages: new Map() });
         const end = (error?: CoveyError) => {
           if (!said.get().end) said.set({ ...said.get(), end: error ? { error } : {} });
         };
@@ -87,22 +87,24 @@ export function createSpoken(): Spoken {
         told = Math.max(told, ...fresh.map(({ count }) => count));
         if (end?.error) throw end.error;
         if (end) return;
-        await sleep(TOGETHER, signal);
+        await sleep(BATCH_INTERVAL_MS, signal);
       }
     },
   };
 }
 
-/** Of an operation that this peer coordinates. */
+/** Streams the progress of an operation that this peer coordinates. */
 export const stepsHere =
-  (spoken: Pick<Spoken, 'follow'>): Handlers['Peer']['Steps'] =>
+  (log: Pick<ProgressLog, 'follow'>): Handlers['Peer']['Steps'] =>
   ({ app, id }, { signal }) =>
-    spoken.follow(app, id, signal);
+    log.follow(app, id, signal);
 
-/** Of any operation, from the node that coordinates it, or did. */
-export function steps(deps: Pick<Deps, 'kv' | 'nodes'>): Handlers['Cluster']['Steps'] {
+/** Streams the progress of any operation from its coordinator. */
+export function steps(deps: Pick<Deps, 'kv' | 'peer'>): Handlers['Cluster']['Steps'] {
   return async function* ({ app, id }, { signal }) {
-    yield* deps.nodes.follow(await coordinatorOf(deps, app, id, signal), { app, id }, signal);
+    yield* deps
+      .peer(await coordinatorOf(deps, app, id, signal))
+      .Steps({ app, id }, { signal, idle: 'never' });
   };
 }
 
@@ -112,7 +114,7 @@ async function coordinatorOf(
   id: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const past = await operationsOf(kv, app, signal);
+  const past = await loadHistory(kv, app, signal);
   const ended = past?.findLast((each) => each.id === id);
   if (ended) return ended.coordinator;
   const lock = await kv.get(lockKey(app), { signal });

@@ -2,9 +2,11 @@ import { projectOf } from '../../app/identity.ts';
 import { RELEASES_PREFIX } from '../../app/keys.ts';
 import { parseDeployDate } from '../../app/record.ts';
 import { findRelease, idsOf, movedTo, type PastRelease, parseReleases } from '../../app/releases.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
-import type { DeployInput, Existing } from '../../engine/planner/deploy-input.ts';
+import { liveNames } from '../../cluster/view.ts';
+import type { DeployInput } from '../../engine/planner/deploy-input.ts';
 import type { Choice } from '../../engine/planner/snapshot-choice.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import type { PastRelease as PastReleaseMessage } from '../../generated/covey/v1/PastRelease.ts';
@@ -13,7 +15,6 @@ import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackR
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 
 export function releases(deps: Deps): Handlers['Cluster']['Releases'] {
@@ -49,7 +50,7 @@ const aboutOf = ({ record, ended }: PastRelease) => ({
 
 /** The same for a record. Errors: `invalid` where what is kept of its releases cannot be read. */
 export async function releasesOf(
-  deps: Pick<Deps, 'kv' | 'nodes' | 'bounds' | 'members' | 'insecure'>,
+  deps: Pick<Deps, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
   { name: app, record }: Existing,
   signal: AbortSignal,
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
@@ -58,7 +59,7 @@ export async function releasesOf(
   let held: NodeSnapshotsReply = {};
   let problem = '';
   try {
-    held = await deps.nodes.snapshots(record.master, heldOf(app, kept), bounded);
+    held = await deps.peer(record.master).Snapshots(heldOf(app, kept), { signal: bounded });
   } catch (thrown) {
     problem = `${record.master}: ${asCoveyError(thrown).message}`;
   }
@@ -98,7 +99,7 @@ export function heldOf(
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }
 
-type Asked = Pick<Deps, 'nodes' | 'bounds' | 'insecure'>;
+type Asked = Pick<Deps, 'peer' | 'bounds' | 'insecure'>;
 
 /** Node -> the images that it has, of those that were asked for. */
 type Holders = ReadonlyMap<string, readonly string[]>;
@@ -125,14 +126,16 @@ async function findHolders(
 
 /** What these nodes have; of a silent one nothing. */
 function askEach(
-  { nodes, bounds }: Pick<Deps, 'nodes' | 'bounds'>,
+  { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
   asked: readonly string[],
   about: ReturnType<typeof heldOf>,
   signal: AbortSignal,
 ): Promise<(NodeSnapshotsReply & { node: string })[]> {
   const answers = asked.map(async (node) => {
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]);
-    const reply = await nodes.snapshots(node, about, bounded).catch(() => ({})); // others may have the same
+    const reply = await peer(node)
+      .Snapshots(about, { signal: bounded })
+      .catch(() => ({})); // others may have the same
     return { node, ...reply };
   });
   return Promise.all(answers);
@@ -157,7 +160,7 @@ export async function locateImages(
   const { app, master, signal } = about;
   const ids = idsOf(images);
   const asked = { project: projectOf(app), volumes: [], images: ids };
-  const { images: here = [] } = await deps.nodes.snapshots(master, asked, signal);
+  const { images: here = [] } = await deps.peer(master).Snapshots(asked, { signal });
   const node = holderOf(images, await findHolders(deps, about, { ids, here }), master);
   return node === undefined ? { ...images, node: master, areLost: true } : { ...images, node };
 }
@@ -189,7 +192,7 @@ export function findTarget(
  * @throws CoveyError `refused` naming what is missing, and the nodes that hold it
  */
 export async function assertHeld(
-  deps: Pick<Deps, 'nodes' | 'bounds'>,
+  deps: Pick<Deps, 'peer' | 'bounds'>,
   about: {
     existing: Existing;
     target: PastRelease;

@@ -3,9 +3,10 @@ import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
 import { stayingPlaces } from '../../app/outside.ts';
 import { siteUrls } from '../../app/record.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { noApp, type Records, recordsOf } from '../../cluster/records.ts';
 import { readHolder } from '../../consul/lock-holder.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import { loadHistory } from '../../engine/operations/log.ts';
 import type { App } from '../../generated/covey/v1/App.ts';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { AppReply } from '../../generated/covey/v1/AppReply.ts';
@@ -19,7 +20,7 @@ import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
 import { followingOf, followProblems } from './following.ts';
 import { ifHeard } from './happen.ts';
-import { operationsOf, told } from './history.ts';
+import { told } from './history.ts';
 import {
   appState,
   type ClusterHealth,
@@ -28,6 +29,7 @@ import {
   lostSlaveProblems,
   unreachableNodeProblem,
 } from './outages.ts';
+import { queryImages } from './outdated.ts';
 import { type StatusReason, statusProblem } from './reasons.ts';
 import { balancedRows, quorumOf } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
@@ -114,7 +116,7 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
       // Of a record that cannot be read nothing more is said.
       known(async () => existing && releasesOf(deps, existing, signal)),
       known(() => holderOf(deps, name, signal)),
-      known(async () => (await operationsOf(deps.kv, name, signal))?.at(-1)),
+      known(async () => (await loadHistory(deps.kv, name, signal))?.at(-1)),
     ]);
     const { releases = [], problem } = kept.found ?? {};
     const { problems: running, ...described } = describeApp(about, records, health, Date.now());
@@ -150,11 +152,11 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
 const AT_ONCE = 1_000;
 
 async function newerImages(
-  { nodes }: Pick<Deps, 'nodes'>,
+  { peer }: Pick<Deps, 'peer'>,
   { name: app, record }: Existing,
   signal: AbortSignal,
 ): Promise<AppImage[]> {
-  const asked = nodes.outdated(record.master, { app, now: false, withinMs: AT_ONCE }, signal);
+  const asked = queryImages(peer, record.master, { app, now: false, withinMs: AT_ONCE }, signal);
   const images = await asked.catch(() => []); // a master that is away is told of, and an older one does not know
   return images.filter(({ outdated }) => outdated);
 }

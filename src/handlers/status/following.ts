@@ -1,6 +1,6 @@
 import type { Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from './reasons.ts';

@@ -1,6 +1,6 @@
 import { newestOperations, type PastOperation, parseOperations } from '../../app/history.ts';
 import { APP_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
-import type { Kv } from '../../consul/kv.ts';
+import { loadHistory } from '../../engine/operations/log.ts';
 import type { PastOperation as PastOperationMessage } from '../../generated/covey/v1/PastOperation.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
@@ -28,7 +28,7 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
     };
 
     async function of(name: string): Promise<Named[]> {
-      const found = await operationsOf(kv, name, signal);
+      const found = await loadHistory(kv, name, signal);
       if (found) return found;
       if (await kv.get(`${APP_PREFIX}${name}`, { signal })) return [];
       throw new CoveyError('not-found', `There is no app ${name}, and no history under that name.`, {
@@ -53,17 +53,6 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
       return { operations, problems };
     }
   };
-}
-
-/** What was done to one app, oldest first. Errors: `invalid` for what cannot be read. */
-export async function operationsOf(
-  kv: Pick<Kv, 'get'>,
-  app: string,
-  signal: AbortSignal,
-): Promise<Named[] | undefined> {
-  const key = `${OPERATIONS_PREFIX}${app}`;
-  const found = await kv.get(key, { signal });
-  return found && parseOperations(key, found.value).map((each) => ({ ...each, app }));
 }
 
 /** As a reply has it. */

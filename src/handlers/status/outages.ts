@@ -1,6 +1,6 @@
 import { furtherNodes, majorityOf } from '../../app/definition/balanced.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { quoted } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';

@@ -1,9 +1,10 @@
 import { findApp, recordsOf } from '../../cluster/records.ts';
-import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
+import type { AppImage, AppImage__Output } from '../../generated/covey/v1/AppImage.ts';
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
+import type { PeerClients } from '../../rpc/peer-client.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';
 
@@ -14,17 +15,31 @@ export function outdatedHere(deps: { outdated: OutdatedHere }): Handlers['Peer']
   return async (request, { signal }) => ({ images: await deps.outdated(request, signal) });
 }
 
+/** Time for a node's response, on top of the time that it may spend querying registries. */
+const RESPONSE_MARGIN_MS = 5_000;
+
+/** Returns the images that an app runs on its master, and the newest ones in their registries. */
+export async function queryImages(
+  peer: PeerClients,
+  master: string,
+  request: NodeOutdatedRequest__Output,
+  signal: AbortSignal,
+): Promise<AppImage__Output[]> {
+  const deadline = request.withinMs + RESPONSE_MARGIN_MS;
+  return (await peer(master).Outdated(request, { signal, deadline })).images;
+}
+
 /** For all registries that somebody waits for, in milliseconds. */
 const PATIENCE = 40_000;
 
-export function outdated({ memory, nodes }: Pick<Deps, 'memory' | 'nodes'>): Handlers['Cluster']['Outdated'] {
+export function outdated({ memory, peer }: Pick<Deps, 'memory' | 'peer'>): Handlers['Cluster']['Outdated'] {
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
     const asked = app === '' ? records.readable : [findApp(records, app)];
     const problems: Problem[] = [];
     const told = asked.map(async ({ name, record: { master } }) => {
       try {
-        return await nodes.outdated(master, { app: name, now: false, withinMs: PATIENCE }, signal);
+        return await queryImages(peer, master, { app: name, now: false, withinMs: PATIENCE }, signal);
       } catch (thrown) {
         signal.throwIfAborted();
         const message = `Cannot check the images of ${name} on ${master}: ${asCoveyError(thrown).message}`;

@@ -1,6 +1,6 @@
 import type { KnownBackups } from '../../backups/last.ts';
 import { OWN } from '../../backups/store.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { backupProblems } from '../backups/problems.ts';
 import { balancedRows } from './services.ts';

@@ -14,12 +14,12 @@ export type ShowProxies = (
 ) => Promise<{ wanted: Texts; live: Texts; refused: readonly Quarantined[] }>;
 
 /** Asks the node that is meant: it alone knows its settings, and what is live there. */
-export function render(deps: Pick<Deps, 'node' | 'kv' | 'nodes'>): Handlers['Cluster']['Render'] {
+export function render(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): Handlers['Cluster']['Render'] {
   return async (request, { signal }) => {
     // what a swarm key brings is the same on every node
     const hasMaster = request.app !== '' && !request.app.startsWith(SWARM_PREFIX);
     const node = request.node || (hasMaster ? await masterOf(request.app, deps, signal) : deps.node);
-    return await deps.nodes.render(node, { ...request, node }, signal);
+    return await deps.peer(node).Render({ ...request, node }, { signal });
   };
 }
 

@@ -1,8 +1,8 @@
 import { furtherNodes, majorityOf, servicesOn } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { recordedIn, type ViewedApp } from '../../cluster/view.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { ContainerStatus } from '../../generated/covey/v1/ContainerStatus.ts';
 import type { Member } from '../../generated/covey/v1/Member.ts';

@@ -1,5 +1,5 @@
 import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from './reasons.ts';
 

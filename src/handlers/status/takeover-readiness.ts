@@ -1,6 +1,6 @@
 import { takeoverBounds } from '../../app/definition/takeover.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { hindrance, type Situation } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';

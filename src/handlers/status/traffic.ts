@@ -46,7 +46,7 @@ export function trafficHere(deps: {
 }
 
 /** Asks all nodes that live: one that the app has left has counted what it was asked there. */
-export function traffic(deps: Pick<Deps, 'memory' | 'nodes' | 'bounds'>): Handlers['Cluster']['Traffic'] {
+export function traffic(deps: Pick<Deps, 'memory' | 'peer' | 'bounds'>): Handlers['Cluster']['Traffic'] {
   return async ({ app }, { signal }) => {
     if (!deps.memory.view().apps.some(({ name }) => name === app)) throw noApp(app);
     const live = deps.memory.members().filter(({ state }) => state === 'alive');
@@ -55,7 +55,7 @@ export function traffic(deps: Pick<Deps, 'memory' | 'nodes' | 'bounds'>): Handle
       live.map(async ({ name }) => {
         const within = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
         try {
-          return [await deps.nodes.traffic(name, app, within)];
+          return [await deps.peer(name).Traffic({ app }, { signal: within })];
         } catch (thrown) {
           problems.push(`${name}: ${asCoveyError(thrown).message}`);
           return [];

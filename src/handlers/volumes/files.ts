@@ -1,12 +1,12 @@
 import { projectOf } from '../../app/identity.ts';
 import { deployFolder } from '../../app/record.ts';
 import { findApp, loadRecords, noApp } from '../../cluster/records.ts';
-import { recordOf } from '../../cluster/view.ts';
+import { liveNames, recordOf } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Entry } from '../../volumes/look.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { assertMasterAlive, liveNames } from '../apps/targets.ts';
+import { assertMasterAlive } from '../apps/targets.ts';
 import { chosen } from '../backups/restore.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
@@ -14,7 +14,7 @@ import { fullSnapshotName, ownVolumes } from './own-volumes.ts';
 
 /** What a volume of an app holds, or held, or its release has, on the app's master. */
 export function files(
-  deps: Pick<Deps, 'kv' | 'members' | 'nodes' | 'logger' | 'backups'>,
+  deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
 ): Handlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
     const { app, path, release } = request;
@@ -46,7 +46,7 @@ export function files(
       { ...about, caller: caller.name },
       `Reading files from a ${release ? 'release' : 'volume'}`,
     );
-    yield* deps.nodes.files(existing.record.master, about, signal);
+    yield* deps.peer(existing.record.master).VolumeFiles(about, { signal });
   };
 }
 

@@ -1,8 +1,7 @@
 import { volumesNamed, writtenVolumes } from '../../app/claims.ts';
 import { snapshotted } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { Records } from '../../cluster/records.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing, Records } from '../../cluster/records.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
 

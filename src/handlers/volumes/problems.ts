@@ -1,5 +1,5 @@
 import { parseDeployDate } from '../../app/record.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
+import type { Existing } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';

@@ -34,7 +34,7 @@ async function plan(deps: Deps, request: RestoreRequest__Output, found: Found): 
   const { master } = existing.record;
   const volumes = snapshotted(existing.record);
   if (to !== '') assertFree(to, found.records);
-  const reply = await deps.nodes.snapshots(master, { project, volumes }, signal);
+  const reply = await deps.peer(master).Snapshots({ project, volumes }, { signal });
   const { snapshots = [], unfinished = [] } = reply;
   const now = Date.now();
   const choices = choose(request, found, { node: master, snapshots, unfinished }, now);

@@ -1,8 +1,8 @@
 import { furtherNodes } from '../../app/definition/balanced.ts';
 import { retentionOn, snapshotted, volumesOfEach } from '../../app/definition/schedules.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { namedByReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { Retention } from '../../generated/covey/v1/Retention.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -16,7 +16,7 @@ import type { NodeDeps } from '../nodes/node.ts';
  * @param app name of the only one, or empty
  */
 export async function retentionOfAll(
-  { nodes, bounds }: Pick<Deps, 'nodes' | 'bounds'>,
+  { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
   records: readonly Existing[],
   app: string,
   signal: AbortSignal,
@@ -32,7 +32,7 @@ export async function retentionOfAll(
     [...names].map(async (node) => {
       try {
         const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
-        return await nodes.retention(node, app, bounded);
+        return (await peer(node).Retention({ app }, { signal: bounded })).retention;
       } catch (thrown) {
         const held = `the node could not be queried: ${asCoveyError(thrown).message}`;
         return records.flatMap(({ name, record }) =>

@@ -92,7 +92,7 @@ function asksOf(members: Member[], node: string): Member[] {
 }
 
 async function ask(
-  { nodes, bounds }: Deps,
+  { peer, bounds }: Deps,
   { name, state }: Member,
   about: { project: string; volumes: string[] },
   signal: AbortSignal,
@@ -100,7 +100,9 @@ async function ask(
   // What Consul says of a node that is not alive.
   if (state !== 'alive')
     throw new CoveyError('unavailable', `The node is not alive: Consul reports it as "${state}".`);
-  return nodes.snapshots(name, about, AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]));
+  return peer(name).Snapshots(about, {
+    signal: AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]),
+  });
 }
 
 /** The snapshots of one node, the newest plain one of each volume marked. */

@@ -2,12 +2,12 @@ import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Members } from '../../consul/members.ts';
 import type { Roots } from '../../doctor/certificates.ts';
-import type { ActionDeps } from '../../engine/actions/action.ts';
+import type { TakeCertificates } from '../../engine/actions/routes.ts';
 import type { CertificateDeps } from '../../handlers/nodes/certificates.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
-import type { Others } from '../address.ts';
+import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import type { Proxies } from '../proxies/proxies.ts';
 import { copies } from '../schedule/copies.ts';
 import type { Kind } from '../schedule/schedule.ts';
@@ -18,7 +18,7 @@ import { followRoot, rootsOf } from './root.ts';
 /** What this peer and other nodes do with the certificates that this node's Caddy keeps. */
 export interface Certificates {
   here: CertificateDeps & { storage: CaddyStorage };
-  take: ActionDeps['takeCertificates'];
+  take: TakeCertificates;
   /** Of this node, and of the cluster; undefined without TLS. */
   roots: ((signal: AbortSignal) => Promise<Roots>) | undefined;
   /** Keeps copies of what this node is the slave of; none without TLS. */
@@ -26,7 +26,7 @@ export interface Certificates {
   run(signal: AbortSignal): Promise<void>;
 }
 
-interface CertificatesDeps extends Others {
+interface CertificatesDeps extends PeerDirectory {
   config: Pick<Config, 'node' | 'caddyStorage'>;
   /** False without TLS: then no key leaves this node, and none is asked for. */
   encrypted: boolean;

@@ -1,10 +1,10 @@
-import type { ActionDeps } from '../../engine/actions/action.ts';
+import type { TakeCertificates } from '../../engine/actions/routes.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { checkedNames, type SiteCertificate } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import { checkedRoot, type Root } from '../../proxy/certificates/x509.ts';
+import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import { connectionTo, type Others } from '../address.ts';
 
 /** Longest silence of who gives, in milliseconds: it reads small files of its own disk. */
 const IDLE = 15_000;
@@ -19,7 +19,7 @@ export interface Givers {
   root(node: string, fingerprint: string, signal: AbortSignal): Promise<Root>;
 }
 
-export function createGivers(others: Others): Givers {
+export function createGivers(others: PeerDirectory): Givers {
   return {
     certificates: async function* (node, hosts, signal) {
       const peer = await connectionTo(others, node);
@@ -52,10 +52,10 @@ export function createCertificateTaker({
 }: {
   storage: Pick<CaddyStorage, 'isThere' | 'keep'>;
   givers: Pick<Givers, 'certificates'>;
-}): ActionDeps['takeCertificates'] {
+}): TakeCertificates {
   return async (node, hosts, signal) => {
     await assertSeen(storage);
-    const taken: Awaited<ReturnType<ActionDeps['takeCertificates']>> = [];
+    const taken: Awaited<ReturnType<TakeCertificates>> = [];
     for await (const given of givers.certificates(node, hosts, signal)) {
       const { host, issuer } = given;
       taken.push({ host, issuer, outcome: await storage.keep(given) });

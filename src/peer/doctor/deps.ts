@@ -3,7 +3,7 @@ import type { ConsulClient } from '../../consul/client.ts';
 import type { Members } from '../../consul/members.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Engine } from '../../docker/engine.ts';
-import type { Nodes } from '../../handlers/deps.ts';
+import type { PeerClients } from '../../rpc/peer-client.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { Certificates } from '../certificates/certificates.ts';
@@ -18,6 +18,6 @@ export interface ExaminerDeps {
   store: Pick<Store, 'root' | 'snapshots' | 'troubles'>;
   consul: ConsulClient;
   members: Members;
-  nodes: Pick<Nodes, 'time'>;
+  peer: PeerClients;
   certificates: Pick<Certificates, 'roots'>;
 }

@@ -182,14 +182,14 @@ export function consul({
 export function peers({
   config,
   members,
-  nodes,
-}: Pick<ExaminerDeps, 'config' | 'members' | 'nodes'>): PeerSource {
+  peer,
+}: Pick<ExaminerDeps, 'config' | 'members' | 'peer'>): PeerSource {
   return {
     port: config.listen.port,
     others: async (signal) => {
       const alive = (await members.list(signal)).filter(({ state }) => state === 'alive');
       return alive.map(({ name }) => name).filter((name) => name !== config.node);
     },
-    time: nodes.time,
+    time: async (node, signal) => (await peer(node).Hello({}, { signal })).timeMs,
   };
 }

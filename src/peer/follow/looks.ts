@@ -8,10 +8,10 @@ import { loadRecord } from '../../cluster/records.ts';
 import { recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { loadHistory } from '../../engine/operations/log.ts';
+import { isMaintained } from '../../engine/operations/maintenance.ts';
 import type { Git } from '../../git/git.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
-import { isMaintained } from '../../handlers/apps/maintenance.ts';
-import { operationsOf } from '../../handlers/status/history.ts';
 import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Caller, Handlers, Recognise } from '../../rpc/handler.ts';
@@ -209,7 +209,7 @@ export function looks(deps: LooksDeps): Kind {
     isMeant: (operation: PastOperation) => boolean,
     signal: AbortSignal,
   ): Promise<PastOperation[]> {
-    const all = await operationsOf(kv, app, signal).catch((thrown: unknown) => {
+    const all = await loadHistory(kv, app, signal).catch((thrown: unknown) => {
       // The next operation begins it anew.
       if (asCoveyError(thrown).code === 'invalid') return [];
       throw thrown;

@@ -4,8 +4,8 @@ import { loadRecord } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { isMaintained } from '../../handlers/apps/maintenance.ts';
-import { operationsOf } from '../../handlers/status/history.ts';
+import { loadHistory } from '../../engine/operations/log.ts';
+import { isMaintained } from '../../engine/operations/maintenance.ts';
 import type { OutdatedHere } from '../../handlers/status/outdated.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -42,7 +42,7 @@ async function wereLeft(
   images: readonly string[],
   signal: AbortSignal,
 ): Promise<boolean> {
-  const last = (await operationsOf(kv, app, signal))?.findLast(
+  const last = (await loadHistory(kv, app, signal))?.findLast(
     ({ operation, outcome, from, to }) =>
       RELEASES.includes(operation) && outcome === 'done' && from?.master === to?.master,
   );

@@ -4,14 +4,15 @@ import type { Engine } from '../../docker/engine.ts';
 import { assertKeptName, keptId } from '../../docker/images/image-name.ts';
 import type { ImageLayers } from '../../docker/images/images.ts';
 import { type LayerArchive, readStoredImage, type StoredImage } from '../../docker/images/stored-images.ts';
-import type { ActionDeps, TakeImages } from '../../engine/actions/action.ts';
+import type { RegainImage } from '../../engine/actions/containers.ts';
+import type { TakeImages } from '../../engine/actions/images.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { addressOf, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { acceptStreams, imageProtocol, openStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimes } from '../../volumes/transfer/link.ts';
 import type { Pace } from '../../volumes/transfer/pace.ts';
-import { addressOf, type Others } from '../address.ts';
 import { dockerDisk } from '../doctor/disk.ts';
 import { createGiver, giveAll } from '../giver.ts';
 import { createImageTaker } from './take.ts';
@@ -20,7 +21,7 @@ import { createImageTaker } from './take.ts';
 export function startImageTransfers(deps: {
   engine: Engine;
   port: number;
-  address: Others['address'];
+  address: PeerDirectory['address'];
   tls: TlsMaterial | undefined;
   pace?: Pace | undefined;
   logger: Logger;
@@ -59,7 +60,7 @@ export function imageRegainer(deps: {
   /** Undefined: without certificates no node gives any. */
   take: TakeImages | undefined;
   logger: Logger;
-}): ActionDeps['regainImage'] {
+}): RegainImage {
   const { node, members, take, logger } = deps;
   return async (name, signal) => {
     const others = take ? (await members.list()).filter((each) => each.name !== node) : [];

@@ -3,7 +3,7 @@ import type { LoadedImage } from '../../docker/images/image-archive.ts';
 import { assertKeptName } from '../../docker/images/image-name.ts';
 import type { Images } from '../../docker/images/images.ts';
 import { knownLayers, PLAIN_LAYER } from '../../docker/images/stored-images.ts';
-import type { TakeImages } from '../../engine/actions/action.ts';
+import type { TakeImages } from '../../engine/actions/images.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';

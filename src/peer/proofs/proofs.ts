@@ -10,15 +10,15 @@ import type { Answered, TryBackup } from '../../backups/proofs.ts';
 import type { Repository, Restic } from '../../backups/restic.ts';
 import type { BackupStore } from '../../backups/store.ts';
 import { leavingPaths } from '../../docker/compose/checkout.ts';
+import type { Compose } from '../../docker/compose/compose.ts';
 import { COPY, copyOf } from '../../docker/compose/copy.ts';
 import { readSealed, writeSealed } from '../../docker/compose/release-files.ts';
 import { ownUnnamed } from '../../docker/containers.ts';
-import type { Container } from '../../docker/engine.ts';
+import type { Container, Engine } from '../../docker/engine.ts';
 import { keptRepository } from '../../docker/images/image-name.ts';
 import { sitesOf } from '../../drill/sites.ts';
-import type { ActionDeps } from '../../engine/actions/action.ts';
-import { bringUp } from '../../engine/actions/containers.ts';
-import { untilUp } from '../../engine/actions/health.ts';
+import { bringUp, type RegainImage } from '../../engine/actions/containers.ts';
+import { type HealthTimes, untilUp } from '../../engine/actions/health.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { ifThere } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -37,10 +37,13 @@ export interface NodeProofs {
   sweep(signal: AbortSignal): Promise<void>;
 }
 
-interface ProofDeps extends Pick<ActionDeps, 'compose' | 'regainImage' | 'health'> {
+interface ProofDeps {
+  compose: Compose;
+  regainImage: RegainImage;
+  health: HealthTimes;
   node: string;
   deployRoot: string;
-  engine: ActionDeps['engine'];
+  engine: Engine;
   store: Pick<Store, 'root' | 'newest' | 'snapshotPath'>;
   restic: Pick<Restic, 'load' | 'size'>;
   where: Pick<BackupStore, 'open'>;

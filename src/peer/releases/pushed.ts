@@ -9,12 +9,12 @@ import { changePushed, loadPushed } from '../../handlers/apps/push.ts';
 import type { PushedHere } from '../../handlers/deps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
-import { connectionTo, type Others } from '../address.ts';
 import type { Job, Kind } from '../schedule/schedule.ts';
 
-interface PushedDeps extends Others {
+interface PushedDeps extends PeerDirectory {
   node: string;
   kv: Kv;
   copies: Copies;

@@ -2,22 +2,23 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { unpack } from '../../docker/archive.ts';
-import type { ActionDeps, Report } from '../../engine/actions/action.ts';
+import type { Report } from '../../engine/actions/action.ts';
+import type { TakeRelease } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
 import { folderOf, type ReleaseDeps } from '../../handlers/releases/release.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { acceptStreams, openStream, releaseProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import { createLink } from '../../volumes/transfer/link.ts';
 import type { Pace } from '../../volumes/transfer/pace.ts';
 import { canPack } from '../../volumes/transfer/packing.ts';
-import { addressOf, connectionTo, type Others } from '../address.ts';
 import { createGiver, giveAll } from '../giver.ts';
 
 /** Releases that come from other nodes and go to them. */
-interface ReleaseTransfersDeps extends Others {
+interface ReleaseTransfersDeps extends PeerDirectory {
   kept: ReleaseDeps;
   tls: TlsMaterial | undefined;
   pace?: Pace | undefined;
@@ -41,8 +42,6 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
   return { take, protocols: { [releaseProtocol]: acceptor.protocol }, close: acceptor.close };
 }
 
-type TakeRelease = ActionDeps['takeRelease'];
-
 /** Longest silence of the node that gives by gRPC, in milliseconds: it reads its own disk. */
 const IDLE = 60_000;
 
@@ -53,7 +52,7 @@ const PACE = 10 * MEGABYTE;
 
 /** By streams, and by gRPC from peers of version 0.1.0 and without certificates. */
 export function createReleaseTaker(
-  deps: Others & {
+  deps: PeerDirectory & {
     /** Opens a stream, which is the transfer's from then on. Undefined without certificates. */
     open: ((node: string, signal: AbortSignal) => Promise<TLSSocket>) | undefined;
   },

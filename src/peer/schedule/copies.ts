@@ -1,13 +1,13 @@
 import { servicesOn } from '../../app/definition/balanced.ts';
 import { siteHosts } from '../../app/definition/sites.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
-import type { ActionDeps } from '../../engine/actions/action.ts';
+import type { TakeCertificates } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Kind } from './schedule.ts';
 
 export interface CopiesDeps {
   node: string;
-  take: ActionDeps['takeCertificates'];
+  take: TakeCertificates;
   /** Has Caddy load its configuration anew, and with it certificates that have come. */
   reload: () => void;
   logger: Logger;

@@ -3,12 +3,12 @@ import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { keyOf, newKey, type SecretKey } from '../../secrets/cipher.ts';
 import { parseAgreed } from '../../secrets/kept.ts';
 import type { Keyring } from '../../secrets/keyring.ts';
 import type { Keys } from '../../secrets/vault.ts';
-import { connectionTo, type Others } from '../address.ts';
 import { type Asking, askOthers, keepLooking, type LOOKS, liveOthers } from '../others.ts';
 
 /** For a small file of another node, and for one that takes it from here first; milliseconds. */
@@ -22,7 +22,7 @@ export interface KeyGivers {
   take(node: string, about: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
 }
 
-export function createKeyGivers(others: Others): KeyGivers {
+export function createKeyGivers(others: PeerDirectory): KeyGivers {
   return {
     give: async (node, fingerprint, signal) => {
       const peer = await connectionTo(others, node);

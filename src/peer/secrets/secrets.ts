@@ -7,9 +7,9 @@ import type { SecretKeyDeps } from '../../handlers/secrets/key.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
+import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import { openKeyring } from '../../secrets/keyring.ts';
 import { createVault, type Vault } from '../../secrets/vault.ts';
-import type { Others } from '../address.ts';
 import { createSecretFiles, type NodeSecretFiles } from './files.ts';
 import { createKeyGivers, createNodeKeys } from './keys.ts';
 
@@ -22,7 +22,7 @@ export interface Secrets {
 }
 
 export function createSecrets(
-  deps: Others & {
+  deps: PeerDirectory & {
     config: Pick<Config, 'node' | 'run' | 'state'>;
     encrypted: boolean;
     kv: Kv;

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
+import type { Existing } from '../../cluster/records.ts';
 import { recordedIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FenceAction } from '../../engine/actions/coordinator.ts';
 import { begunOf, readJournal } from '../../engine/journal.ts';
-import type { Existing } from '../../engine/planner/deploy-input.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
 import { reachersOf, situationOf } from '../../handlers/status/takeover-readiness.ts';
 import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../lease/bounds.ts';

@@ -5,7 +5,7 @@ import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { limitCgroup } from '../../docker/cgroup.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import type { Tenants } from '../../engine/actions/action.ts';
+import type { Tenants } from '../../engine/actions/admit.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { createTenantDisks, type TenantDisks } from './disk.ts';

@@ -1,9 +1,10 @@
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { ActionDeps } from '../../engine/actions/action.ts';
+import type { HandOff } from '../../engine/actions/send.ts';
 import type { Fences } from '../../engine/guards/fences.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { RawProtocol } from '../../rpc/listener.ts';
+import { addressOf } from '../../rpc/peer-client.ts';
 import { acceptStreams, openStream, volumeProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
@@ -16,16 +17,17 @@ import { openPins, type Pins } from '../../volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../volumes/transfer/progress.ts';
 import { openReceiver } from '../../volumes/transfer/receive.ts';
 import { replicate } from '../../volumes/transfer/replicate.ts';
-import { addressOf } from '../address.ts';
 import type { Replicate } from '../schedule/replication.ts';
 import { admission } from './admission.ts';
 
 /** Volumes that come from other nodes and go to them. */
 export interface Transfers {
-  handOff: ActionDeps['handOff'];
+  handOff: HandOff;
   replicate: Replicate;
-  isShared: ActionDeps['isShared'];
-  isPinned: ActionDeps['isPinned'];
+  /** Returns whether another node is known to have the snapshot too. */
+  isShared(snapshot: string, node: string): boolean;
+  /** Returns whether a running or future transfer needs the snapshot. */
+  isPinned(snapshot: string): boolean;
   /** What a purge has to leave alone, and when. */
   pins: Pins;
   guard: VolumeGuard;

@@ -9,8 +9,8 @@ import type { Sources } from '../../../src/cluster/view.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { createMembers } from '../../../src/consul/members.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
+import { restoreKnownRecord } from '../../../src/engine/operations/known-record.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
-import { writeBack } from '../../../src/handlers/records/disputes.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 
@@ -78,9 +78,9 @@ it('keeps what runs through an older backup and the loss of all records, until a
 
   const holder = { node: 'n1', operation: 'deploy', requestId: 'r', since: '' };
   // Without a commit nobody is asked of a release.
-  const deps = { kv: known } as unknown as Parameters<typeof writeBack>[0];
+  const deps = { kv: known } as unknown as Parameters<typeof restoreKnownRecord>[0];
   const lock = await createLocks(consul.client).acquire('lock/app/shop', holder, { wait: false, signal });
-  await vi.waitFor(async () => expect(await writeBack(deps, 'shop', lock)).toBe(true), 20_000);
+  await vi.waitFor(async () => expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(true), 20_000);
   await goBy(all, 'blog@n1,shop@n2,wiki@n1 disputed: blog');
   await lock.release();
   await kv.transaction([

@@ -3,10 +3,10 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { createRegistration } from '../../../src/consul/registration.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { register } from '../../../src/engine/actions/routes.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 type Register = Extract<Action, { kind: 'register' }>;
@@ -16,7 +16,7 @@ const nothing = { urls: null, definition: '' };
 let consul: TestConsul;
 let site: Server;
 let url: string;
-let deps: ActionDeps;
+let deps: StepFakes;
 beforeAll(async () => {
   consul = await startConsul();
   site = createServer((_, response) => response.end('ok')).listen(0, '127.0.0.1');
@@ -25,7 +25,7 @@ beforeAll(async () => {
   deps = {
     registration: createRegistration(consul.client),
     internalCertificates: true,
-  } as ActionDeps;
+  } as StepFakes;
 }, 120_000);
 afterAll(async () => {
   site?.close();

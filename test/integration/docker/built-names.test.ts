@@ -2,11 +2,11 @@ import { expect, it } from 'vitest';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { dropOwnLines } from '../../../src/docker/compose/release-files.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { buildResult } from '../../../src/engine/actions/images.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import { run } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { dir, dockerConfig, project, useCompose, write } from './one-compose.ts';
 
 useCompose();
@@ -33,7 +33,7 @@ it.each([
   'a release built by %s has the names that keep its images alone, and its cache',
   async (_, buildkit, left) => {
     const compose = makeCompose({ dockerConfig, env: { DOCKER_BUILDKIT: buildkit } });
-    const { run: act, undo } = createActions({ engine, compose, tenants } as unknown as ActionDeps);
+    const { run: act, undo } = actionsWith({ engine, compose, tenants } as unknown as StepFakes);
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCOPY text /text\nRUN echo made > /made\n`);
     await write('text', project);
     const named = `${project}-given:1`;

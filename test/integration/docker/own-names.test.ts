@@ -4,10 +4,10 @@ import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { startFirst } from '../../../src/engine/actions/start-first.ts';
 import { run } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import type { StepFakes } from '../../support/steps.ts';
 
 const suffix = crypto.randomUUID().slice(0, 6);
 /** What all of them share, as `cluster_default` is. */
@@ -141,7 +141,7 @@ it('a service that goes on beside the next release stays as it is, whatever that
   await deploy('east', { web, db });
   const old = (await engine.containers({ project })).map(({ id }) => id);
   await release('next', project, { web, db, cache: service(both) });
-  const deps = { compose, engine } as unknown as ActionDeps;
+  const deps = { compose, engine } as unknown as StepFakes;
   const about = { folder: path.join(root, 'next'), project, old, scale: { web: 2, cache: 1 } };
   const options = { signal: AbortSignal.timeout(60_000), report: () => undefined };
   const mandate = { app: 'east', fence: 1, operation: 'o' };

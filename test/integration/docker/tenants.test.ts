@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { networkOf } from '../../../src/access/people.ts';
 import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
 import { type Container, makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import { run } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../src/peer/tenants/networks.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 // Containers start and stop in seconds on a busy machine of two cores.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 300_000 });
@@ -180,7 +180,7 @@ exit 3
   const services = { web: service({ environment: { OWN: 'its own' } }) };
   const folder = await deploy(alice, 'scripted', services, { 'update.sh': script });
   const said: string[] = [];
-  const actions = createActions({ engine, compose } as unknown as ActionDeps);
+  const actions = actionsWith({ engine, compose } as unknown as StepFakes);
   const action = { kind: 'inside', folder, project: projectOf('scripted'), script: 'update.sh' } as const;
   const options = {
     signal,

@@ -17,11 +17,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { writeSealed } from '../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../src/docker/compose/sealed.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { fetch } from '../../../src/engine/actions/fetch.ts';
 import { remarksOf } from '../../../src/engine/actions/given-up.ts';
 import { removeFolders } from '../../../src/git/put-away.ts';
 import { run } from '../../../src/lib/command.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from '../git/git-repo.ts';
 
 useRepo();
@@ -104,7 +104,7 @@ describe('what a release has written stays', () => {
       from: '',
     } as const;
     const options = { signal, report: () => undefined, mandate: { app: 'app', fence: 1, operation: 'o' } };
-    const undo = () => fetch.undo?.({ deployRoot: root } as ActionDeps, given, undefined, options);
+    const undo = () => fetch.undo?.({ deployRoot: root } as StepFakes, given, undefined, options);
     expect(remarksOf(await undo())).toEqual([
       `saved the files that the release wrote to its directory in ${place}`,
     ]);

@@ -5,11 +5,11 @@ import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 const engine = makeEngine();
 const signal = AbortSignal.timeout(300_000);
@@ -45,7 +45,7 @@ afterEach(async () => {
 }, 120_000);
 
 const container = async () => (await engine.containers({ project, signal }))[0];
-const actions = () => createActions({ compose, engine, dockerConfig: '' } as unknown as ActionDeps);
+const actions = () => actionsWith({ compose, engine, dockerConfig: '' } as unknown as StepFakes);
 const action = (): Action => ({ kind: 'stop', folder, project, images: {}, running: true });
 const ending = () => engine.ending(project, { signal });
 

@@ -3,12 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { remarksOf } from '../../../src/engine/actions/given-up.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
 import { beside, store, useStore } from '../../support/one-store.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 useStore();
 
@@ -37,7 +37,7 @@ function node(others: Partial<Container>[] = []) {
     removeVolume: async (volume: string) => void (await store.remove(volume)),
   };
   const mounts = { allow: () => undefined, revoke: () => undefined };
-  const actions = createActions({ engine, store, mounts, dockerConfig: '' } as unknown as ActionDeps);
+  const actions = actionsWith({ engine, store, mounts, dockerConfig: '' } as unknown as StepFakes);
   return { all, actions };
 }
 

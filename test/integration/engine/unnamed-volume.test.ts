@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { run } from '../../../src/lib/command.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { compose, dir, project, service, useCompose, write } from '../docker/one-compose.ts';
 
 useCompose();
@@ -36,11 +36,11 @@ it.each([
     };
     await inside('echo 4711 > /srv/box/row');
 
-    const { run: begin, undo } = createActions({
+    const { run: begin, undo } = actionsWith({
       compose,
       engine,
       dockerConfig: '',
-    } as unknown as ActionDeps);
+    } as unknown as StepFakes);
     const stop: Action = { kind: 'stop', folder: dir, project, images: {}, running: true };
     const start: Action = { kind: 'start', folder: next, project, newVolumes: [], inherits: true };
     for (const step of [stop, start]) await begin(step, options);

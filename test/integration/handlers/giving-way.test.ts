@@ -61,15 +61,13 @@ async function node(endless: ActionKind) {
     logger: createLogger({ level: 'silent' }),
     ...createLocks(consul.client),
     members: async () => [],
-    nodes: {
-      performer: ({ app, fence }: { app: string; fence: number }) => ({
-        run: async ({ action }: { action: Action }, { signal }: { signal: AbortSignal }) => {
-          await fences.pass(app, fence);
-          await turns.take({ app, fence, undoes: false }, signal, (until) => work(action, until));
-        },
-        undo: async () => undefined,
-      }),
-    },
+    performerFor: ({ app, fence }: { app: string; fence: number }) => ({
+      run: async ({ action }: { action: Action }, { signal }: { signal: AbortSignal }) => {
+        await fences.pass(app, fence);
+        await turns.take({ app, fence, undoes: false }, signal, (until) => work(action, until));
+      },
+      undo: async () => undefined,
+    }),
     bounds: { undo: 1_000 },
     observer: { operation: () => undefined },
   } as unknown as Deps;

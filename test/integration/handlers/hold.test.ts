@@ -12,6 +12,7 @@ import type { Deps } from '../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
+import { fakePeers } from '../../support/peers.ts';
 import { type App, identity, input, record } from '../../unit/engine/planner/cases.ts';
 import { mortal } from './mortal.ts';
 
@@ -66,16 +67,16 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
     kv: coordinator.kv,
     acquire: createLocks(consul.client).acquire,
     members: async () => ['n1', 'n2', 'n3', 'n4'].map((name) => ({ name, address: '', state: 'alive' })),
-    nodes: {
-      performer: () => performer,
-      awaitGeneration: async (node: string, _: string, __: number, until: AbortSignal) => {
+    performerFor: () => performer,
+    peer: fakePeers({
+      AwaitGeneration: async (node, _, { signal: until }) => {
         const state = await stateOf();
         if (silent.includes(node))
           await new Promise((_, reject) => until.addEventListener('abort', () => reject(until.reason)));
         if (state === 'returning') did.push(`${node} serves again`);
-        return node === refuses && state === 'held' ? 'no room' : '';
+        return { error: node === refuses && state === 'held' ? 'no room' : '' };
       },
-    },
+    }),
     bounds: { undo: 10_000, acknowledge: 500, hold: 100, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: {

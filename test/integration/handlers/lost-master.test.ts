@@ -9,9 +9,9 @@ import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
 import { destroy } from '../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import type { CallContext, Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { plainKv } from '../../support/plain-kv.ts';
 import { logger, startServer } from '../peer/support.ts';
 
@@ -65,14 +65,12 @@ describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as f
         kv.write(`app/${app}`, JSON.stringify(record));
         return { signal: call.signal, fence: 1, guard: {}, release: async () => undefined };
       },
-      nodes: {
-        ...createNodes({
-          channels,
-          port: master.port,
-          address: async (node) => (node === 'n1' ? '127.0.0.1' : undefined),
-        }),
-        performer: () => ({ run: () => Promise.reject(firstStep), undo: async () => undefined }),
-      },
+      peer: createPeerClients({
+        channels,
+        port: master.port,
+        address: async (node) => (node === 'n1' ? '127.0.0.1' : undefined),
+      }),
+      performerFor: () => ({ run: () => Promise.reject(firstStep), undo: async () => undefined }),
     } as unknown as Deps;
     const result = await Array.fromAsync(operation(deps)).then(
       () => 'allowed',

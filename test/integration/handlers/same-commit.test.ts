@@ -5,8 +5,6 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { identify } from '../../../src/app/identity.ts';
 import { deployFolder } from '../../../src/app/record.ts';
 import type { KvEntry } from '../../../src/consul/kv.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import type { Performer } from '../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
@@ -16,6 +14,9 @@ import type { Deps } from '../../../src/handlers/deps.ts';
 import { run } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
+import { fakePeers } from '../../support/peers.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 /** What operators give; on nodes that are allowed to, git reads it from this machine's disk. */
 const REPO = 'https://git.example.com/hosting/shop';
@@ -72,7 +73,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
   const asked: string[] = [];
   const actionsOf = (node: string) => {
     const real = makeGit({ allowFile: true });
-    return createActions({
+    return actionsWith({
       git: {
         ...real,
         resolve: async (_: string, branch: string) => {
@@ -105,7 +106,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
       cutover: { hold: 0 },
       deployRoot: rootOf(node),
       driver: 'ours',
-    } as unknown as ActionDeps);
+    } as unknown as StepFakes);
   };
   const options = { ...call, report: () => undefined, mandate: { app: name, fence: 1, operation: 'o' } };
   /** Each node has its own root; here they lie side by side. */
@@ -127,11 +128,10 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     },
     acquire: async () => ({ ...call, fence: 1, guard: {}, release: async () => undefined }),
     members: async () => ['n1', 'n2'].map((node) => ({ name: node, address: '10.0.0.1', state: 'alive' })),
-    nodes: {
-      performer: () => performer,
-      version: async () => '1',
-      architecture: async (node: string) => (node === 'n2' ? architectureOfN2 : 'amd64'),
-    },
+    performerFor: () => performer,
+    peer: fakePeers({
+      Hello: async (node: string) => ({ architecture: node === 'n2' ? architectureOfN2 : 'amd64' }),
+    }),
     deployRoot: '/deploy',
     vault: { list: async () => new Map() },
     bounds: { undo: 10_000, observe: 1_000, acknowledge: 1_000 },

@@ -6,9 +6,9 @@ import { type Engine, makeEngine } from '../../../src/docker/engine.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import type { NodeDeps } from '../../../src/handlers/nodes/node.ts';
 import { run } from '../../../src/lib/command.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import { type Connection, connect } from '../../../src/rpc/connection.ts';
+import { createPeerClients, type PeerClients } from '../../../src/rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import {
@@ -121,7 +121,7 @@ type Served = Parameters<typeof handlersWith>[0];
  * @param port what leads to a node in place of its own port
  */
 export async function startNodes(
-  serve: (node: NodeName, nodes: Deps['nodes']) => Served,
+  serve: (node: NodeName, peer: PeerClients) => Served,
   options: {
     port?: (node: NodeName, its: number) => Promise<number>;
     times?: Parameters<typeof createChannels>[0]['times'];
@@ -137,8 +137,8 @@ export async function startNodes(
       to: (node: { name: string; address: string }) =>
         channels.to({ ...node, port: ports.get(node.name) ?? 0 }),
     };
-    const nodes = createNodes({ channels: reached, port: 0, address: async () => '127.0.0.1' });
-    const served = await startServer(tls.get(name), serve(name, nodes));
+    const peer = createPeerClients({ channels: reached, port: 0, address: async () => '127.0.0.1' });
+    const served = await startServer(tls.get(name), serve(name, peer));
     cleanup.add(() => served.stop(0));
     ports.set(name, (await options.port?.(name, served.port)) ?? served.port);
     connections[name] = connect({ host: '127.0.0.1', port: served.port }, { tls: tls.get('alice') });

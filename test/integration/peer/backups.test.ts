@@ -2,9 +2,10 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Contents } from '../../../src/backups/contents.ts';
 import type { TryBackup } from '../../../src/backups/proofs.ts';
 import { loadBackup, saveBackup, tryBackup } from '../../../src/handlers/backups/here.ts';
+import { remoteBackups, remoteTestRestore } from '../../../src/handlers/backups/remote.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
+import { createPeerClients, type PeerClients } from '../../../src/rpc/peer-client.ts';
 import type { Served } from '../../../src/rpc/server.ts';
 import { createCertificates, startServer } from './support.ts';
 
@@ -13,7 +14,7 @@ const record = { repo_url: 'https://h/shop', branch: 'master', master: 'node1', 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let served: Served;
 let contents: Contents;
-let nodes: ReturnType<typeof createNodes>;
+let peer: PeerClients;
 
 /** A node that has all backups at once, but one. */
 const here = {
@@ -50,8 +51,8 @@ beforeAll(async () => {
     Peer: { SaveBackup: saveBackup(here), LoadBackup: loadBackup(here), TryBackup: tryBackup(prove) },
   });
   const channels = createChannels({ tls });
-  nodes = createNodes({ channels, port: served.port, address: async () => '127.0.0.1' });
-  contents = nodes.backups('node1');
+  peer = createPeerClients({ channels, port: served.port, address: async () => '127.0.0.1' });
+  contents = remoteBackups(peer('node1'));
 });
 afterAll(async () => {
   await served.stop(0);
@@ -83,10 +84,10 @@ it('another node brings one back, with all of the record, or says why not', asyn
 it('another node proves one, and tells what it is at', async () => {
   const said: string[] = [];
   const options = { signal, report: (part: string, detail: string) => void said.push(`${part} ${detail}`) };
-  const answered = await nodes.tryBackup('node1')({ app: 'shop', id: 'a' }, options);
+  const answered = await remoteTestRestore(peer('node1'))({ app: 'shop', id: 'a' }, options);
   expect(answered).toMatchObject({ took: 2, found: 'web answers 200', warnings: ['/srv is empty'] });
   expect(said).toEqual(['load ', 'ask waiting for web']);
-  await expect(nodes.tryBackup('node1')({ app: 'shop', id: 'gone' }, options)).rejects.toMatchObject({
+  await expect(remoteTestRestore(peer('node1'))({ app: 'shop', id: 'gone' }, options)).rejects.toMatchObject({
     code: 'refused',
     message: 'there is no room',
   });

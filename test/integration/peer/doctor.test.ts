@@ -10,10 +10,10 @@ import { makeEngine } from '../../../src/docker/engine.ts';
 import type { Finding__Output as Finding } from '../../../src/generated/covey/v1/Finding.ts';
 import { doctor, doctorHere } from '../../../src/handlers/nodes/doctor.ts';
 import { examiner } from '../../../src/peer/doctor/examiner.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import { connect } from '../../../src/rpc/connection.ts';
+import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { serveDriver, volumeDriver } from '../../../src/volumes/driver.ts';
@@ -102,13 +102,17 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
     certificates: { roots: async () => ({ isSeen: !broken, own: 'AB:CD', agreed: 'AB:CD' }) },
   };
   let listening = port;
-  const nodes = () =>
-    createNodes({ channels, port: listening, address: async (node) => NODES[node as keyof typeof NODES] });
+  const peers = () =>
+    createPeerClients({
+      channels,
+      port: listening,
+      address: async (node) => NODES[node as keyof typeof NODES],
+    });
   const examine = (signal: AbortSignal) =>
     examiner({
       ...given,
       config: { ...config, listen: { port: listening } },
-      nodes: nodes(),
+      peer: peers(),
     })(signal);
   const deps = {
     node: name,
@@ -119,7 +123,7 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
   const served = await startServer(
     tls[name],
     {
-      Cluster: { Doctor: (request, call) => doctor({ ...deps, nodes: nodes() })(request, call) },
+      Cluster: { Doctor: (request, call) => doctor({ ...deps, peer: peers() })(request, call) },
       Peer: {
         Doctor: doctorHere(deps),
         Hello: async () => ({ name, version: '1', timeMs: Date.now() + (name === 'node2' ? 5_000 : 0) }),

@@ -17,10 +17,10 @@ export async function cluster({ away, ...options }: Options = {}) {
   const { set, kv } = createRecords();
   set('node2');
   const logged: string[] = [];
-  const { node1 } = await startNodes((node, nodes) => {
+  const { node1 } = await startNodes((node, peer) => {
     const logger = createLogger({ level: 'info', name: node }, { write: (line) => logged.push(line) });
     return {
-      Cluster: { Exec: exec({ kv, nodes, members: members(away), logger }) },
+      Cluster: { Exec: exec({ kv, peer, members: members(away), logger }) },
       Peer: { ContainerExec: containerExec({ node, engine: engineOf(node), logger }) },
     };
   }, options);

@@ -34,10 +34,10 @@ async function cluster({ socket, away, ...options }: Options = {}) {
   const { set, kv } = createRecords();
   set('node2');
   const engine = makeEngine(socket === undefined ? {} : { socket });
-  const connections = await startNodes((node, nodes) => {
+  const connections = await startNodes((node, peer) => {
     const here = { node, engine: engineOf(node, engine), kv };
     return {
-      Cluster: { Logs: logs({ kv, nodes, members: members(away) }) },
+      Cluster: { Logs: logs({ kv, peer, members: members(away) }) },
       Peer: { ContainerLogs: containerLogs(here) },
     };
   }, options);

@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import { pack } from '../../../src/docker/archive.ts';
 import { deploymentsOf } from '../../../src/docker/folder.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
 import { createTurns } from '../../../src/engine/guards/turns.ts';
+import { remotePerformer } from '../../../src/engine/operations/remote-steps.ts';
 import type { Action, Step } from '../../../src/engine/plan.ts';
 import { makeGit } from '../../../src/git/git.ts';
 import { putAwayOf } from '../../../src/git/put-away.ts';
@@ -15,11 +14,13 @@ import { runStep, undoStep } from '../../../src/handlers/operations/run-step.ts'
 import { type ReleaseDeps, release } from '../../../src/handlers/releases/release.ts';
 import { run } from '../../../src/lib/command.ts';
 import { faultsIn } from '../../../src/lib/faults.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { startReleaseTransfers } from '../../../src/peer/releases/releases.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
 import type { Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
 export const APP = 'foo_master.12345';
@@ -84,11 +85,11 @@ export async function cluster(gives: Partial<ReleaseDeps> = {}, byCall?: Handler
     byCall ? {} : { protocols },
   );
   cleanup.add(() => giving.stop(0));
-  const actions = createActions({
+  const actions = actionsWith({
     git,
     deployRoot: taken,
     takeRelease: startReleaseTransfers({ ...about, port: giving.port, tls: taker }).take,
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const fences = await openFences(join(folder, 'state'));
   const steps = {
     actions,
@@ -103,8 +104,8 @@ export async function cluster(gives: Partial<ReleaseDeps> = {}, byCall?: Handler
   cleanup.add(() => taking.stop(0));
   const channels = createChannels({ tls: coordinator });
   cleanup.add(() => channels.close());
-  const nodes = createNodes({ channels, port: taking.port, address });
-  const performer = nodes.performer({ app: APP, id: 'o', fence: 1 });
+  const peer = createPeerClients({ channels, port: taking.port, address });
+  const performer = remotePerformer(peer, { app: APP, id: 'o', fence: 1 });
   const options = (signal: AbortSignal) => ({ signal, report: () => undefined, results: new Map() });
   return {
     port: giving.port,

@@ -10,10 +10,9 @@ import { pack } from '../../../src/docker/archive.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { deploymentsOf } from '../../../src/docker/folder.ts';
 import { keptName } from '../../../src/docker/images/image-name.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
 import { createTurns } from '../../../src/engine/guards/turns.ts';
+import { type FencedOperation, remotePerformer } from '../../../src/engine/operations/remote-steps.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { makeGit } from '../../../src/git/git.ts';
 import { putAwayOf } from '../../../src/git/put-away.ts';
@@ -24,15 +23,17 @@ import { run } from '../../../src/lib/command.ts';
 import { faultsIn } from '../../../src/lib/faults.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { startImageTransfers } from '../../../src/peer/images/images.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { createLoop } from '../../../src/peer/reconcile/loop.ts';
 import { createReleases } from '../../../src/peer/reconcile/releases.ts';
 import { startReleaseTransfers } from '../../../src/peer/releases/releases.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
+import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { startConsul } from '../../support/consul.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { startOwnEngine } from '../../support/engines.ts';
 import { freePort } from '../../support/free-port.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { loopDeps } from '../../unit/peer/reconcile/boot-node.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
@@ -74,7 +75,7 @@ async function startNode(
     pack,
   };
   const releases = startReleaseTransfers({ kept, channels, port, address, tls, logger });
-  const actions = createActions({
+  const actions = actionsWith({
     git,
     engine: own.engine,
     deployRoot,
@@ -83,7 +84,7 @@ async function startNode(
     compose: makeCompose({ dockerConfig, socket: own.host.replace('unix://', '') }),
     takeRelease: releases.take,
     tenants: { ownerOf: () => undefined },
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const fences = await openFences(join(root, 'state'));
   const steps = { actions, fences, faults: faultsIn(root), turns: createTurns(), watch: () => undefined };
   const server = await startServer(
@@ -102,15 +103,14 @@ async function startNode(
     await server.stop(0);
   };
   cleanup.add(stop);
-  const nodes = createNodes({ channels, port, address });
+  const peer = createPeerClients({ channels, port, address });
+  const performerFor = (operation: FencedOperation) => remotePerformer(peer, operation);
   const act = (action: Action, fence: number) =>
-    nodes
-      .performer({ app: APP, id: 'deploy', fence })
-      .run(
-        { id: action.kind, node: name, title: action.kind, afterCommit: false, action },
-        { signal, report: () => undefined, results: new Map() },
-      );
-  return { ...own, deployRoot, nodes, act, stop };
+    performerFor({ app: APP, id: 'deploy', fence }).run(
+      { id: action.kind, node: name, title: action.kind, afterCommit: false, action },
+      { signal, report: () => undefined, results: new Map() },
+    );
+  return { ...own, deployRoot, peer, performerFor, act, stop };
 }
 
 beforeAll(async () => {
@@ -144,7 +144,8 @@ beforeAll(async () => {
     kv,
     logger,
     deployRoot: slave.deployRoot,
-    nodes: slave.nodes,
+    peer: slave.peer,
+    performerFor: slave.performerFor,
     fenceOfNobody: locks.fenceOfNobody,
   } as unknown as Deps;
   const here = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };

@@ -1,6 +1,6 @@
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { drainOn } from '../../../src/engine/actions/drain.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { CONTAINER, type HoldNodes } from './hold-nodes.ts';
 
 /** Drains the app of n1, which runs on this machine. */
@@ -17,7 +17,7 @@ export function draining({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
     proxiesIdle: caddy.idle,
     caddyRequests: caddy.requests,
     cutover: { hold: 30_000, drain: 60_000 },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const options = {
     signal: AbortSignal.timeout(60_000),
     report: (_: number, line: string) => void lines.push(line),

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { drainOn, untilQuiet } from '../../../src/engine/actions/drain.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { openEvents, openSlow, type Wire } from './streams.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -73,7 +73,7 @@ async function drained(by: 'requests' | 'connections', bound: number, caddyReque
     caddyContainer: node.settings.caddyContainer,
     proxiesIdle: node.caddy.idle,
     cutover: { hold: 30_000, drain: bound },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const report = (_: number, detail: string) => void said.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const begun = performance.now();

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../src/access/people.ts';
 import { releaseSchema } from '../../../src/app/release.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { dir, type Files, fill, SECRET, useCheckout } from './one-checkout.ts';
 
 useCheckout();
@@ -12,7 +12,7 @@ useCheckout();
 async function inspected(files: Files, more: { ran?: boolean; taken?: string[] } = {}) {
   await fill(files);
   const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
-  const actions = createActions({ compose, driver: 'ours' } as unknown as ActionDeps);
+  const actions = actionsWith({ compose, driver: 'ours' } as unknown as StepFakes);
   const owned = { name: 'anna', limits: limitsSchema.parse({}), ran: false, taken: [], ...more };
   const inspect = { kind: 'inspect', folder: dir, project: 'foo', commit: 'c', owned } as const;
   const mandate = { app: 'foo', fence: 1, operation: 'o' };

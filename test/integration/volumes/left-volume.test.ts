@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { clear } from '../../../src/engine/actions/clear.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { store, useStore } from '../../support/one-store.ts';
+import type { StepFakes } from '../../support/steps.ts';
 
 useStore();
 
@@ -42,7 +42,7 @@ async function node({ tells = true, shared = [] as string[] } = {}) {
     registration: { registered: async () => [] },
     isShared: (name: string) => shared.includes(name),
     deployRoot,
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const leave = (leftTo: string) =>
     clear.run(
       deps,

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { makeEngine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { clear } from '../../../src/engine/actions/clear.ts';
 import { run } from '../../../src/lib/command.ts';
 import { store, useStore } from '../../support/one-store.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { warningTexts } from '../../support/warnings.ts';
 
 useStore();
@@ -44,7 +44,7 @@ async function appWith(...more: string[]) {
     leave: async ({ copies = true } = {}) => {
       const all = { kind: 'clear', name: 'shop', project, folder: '', everything: true } as const;
       const result = await clear.run(
-        deps as unknown as ActionDeps,
+        deps as unknown as StepFakes,
         { ...all, volumes: [], leftTo: '', copies },
         options,
       );

@@ -2,10 +2,10 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { clear } from '../../../src/engine/actions/clear.ts';
 import { survey } from '../../../src/engine/actions/survey.ts';
 import { reopen, store, useStore } from '../../support/one-store.ts';
+import type { StepFakes } from '../../support/steps.ts';
 
 useStore();
 
@@ -86,7 +86,7 @@ const deps = () =>
     registration: { registered: async () => [] },
     isShared: () => false,
     cutover: { hold: 30_000, drain: 5_000 },
-  }) as unknown as ActionDeps;
+  }) as unknown as StepFakes;
 
 it('one that stayed on a node which was away is not seen there, and goes without a trace', async () => {
   const { first, last } = await received();

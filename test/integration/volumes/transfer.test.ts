@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { duplexPair, Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { send } from '../../../src/engine/actions/send.ts';
 import { run } from '../../../src/lib/command.ts';
 import { snapshotSubvolume } from '../../../src/volumes/btrfs.ts';
@@ -12,6 +11,7 @@ import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
 import { openReceiver } from '../../../src/volumes/transfer/receive.ts';
+import type { StepFakes } from '../../support/steps.ts';
 import { logger } from '../peer/support.ts';
 import {
   cleanup,
@@ -110,7 +110,7 @@ describe('a volume is handed over', () => {
         rounds.push(sent);
         return sent;
       },
-    } as unknown as ActionDeps;
+    } as unknown as StepFakes;
     const result = await send.run(
       deps,
       { kind: 'send', volumes: ['db'], to: 'node2', rounds: 5 },

@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createRegistration } from '../../../src/consul/registration.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { register } from '../../../src/engine/actions/routes.ts';
+import type { StepFakes } from '../../support/steps.ts';
 
 /** What Consul's agent is told: it tells nobody the interval of a check. */
 async function told(internalCertificates: boolean): Promise<unknown[]> {
@@ -17,7 +17,7 @@ async function told(internalCertificates: boolean): Promise<unknown[]> {
   }).listen(0, '127.0.0.1');
   await once(agent, 'listening');
   const client = createConsulClient({ host: '127.0.0.1', port: (agent.address() as AddressInfo).port });
-  const deps = { registration: createRegistration(client), internalCertificates } as ActionDeps;
+  const deps = { registration: createRegistration(client), internalCertificates } as StepFakes;
   const action = {
     kind: 'register' as const,
     name: 'foo_master.12345',

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import type { Container, Engine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import type { Store } from '../../../src/volumes/store.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 let folder: string;
 beforeEach(async () => {
@@ -45,8 +45,8 @@ function node() {
     // Of no size: what volumes hold when they go is a matter of BTRFS.
     volumePath: () => '/dev/null',
   };
-  const deps = { engine, store, compose: makeCompose(), dockerConfig: '' } as unknown as ActionDeps;
-  return { state, actions: createActions(deps) };
+  const deps = { engine, store, compose: makeCompose(), dockerConfig: '' } as unknown as StepFakes;
+  return { state, actions: actionsWith(deps) };
 }
 
 const options = {
@@ -72,12 +72,12 @@ it.each<[string, Partial<Container>, string]>([
     containers: async () => [{ id: 'c1', name: 'web', startedAt: new Date(), healthWithin: 0, ...container }],
     logs: async () => 'no such table\n',
   };
-  const actions = createActions({
+  const actions = actionsWith({
     engine,
     health: { timeout: 0, steady: 0 },
     cutover: { hold: 0, drain: 0 },
     dockerConfig: '',
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const running = actions.run({ kind: 'health', folder, project: 'foo', sites: [] }, options);
   await expect(running).rejects.toMatchObject({ code: 'failed', message });
 });
@@ -119,12 +119,12 @@ it('a send goes on in rounds over all volumes while they shrink, and says what e
   const said: string[] = [];
   const calls: string[] = [];
   const left = [400, 100, 90, 20, 3, 1].map((mib) => mib * 1024 * 1024);
-  const handOff: ActionDeps['handOff'] = async (volume, to, { report }) => {
+  const handOff: StepFakes['handOff'] = async (volume, to, { report }) => {
     calls.push(`${volume} to ${to}`);
     report(50, `${volume}: half`);
     return { snapshot: `${volume}@${calls.length}`, bytes: left[calls.length - 1] ?? 0 };
   };
-  const { run } = createActions({ handOff } as unknown as ActionDeps);
+  const { run } = actionsWith({ handOff } as unknown as StepFakes);
   const action: Action = { kind: 'send', volumes: ['a', 'b'], to: 'n2', rounds: 5 };
   const report = (percent: number, detail: string) => said.push(`${percent} ${detail}`);
   const sum = (list: number[]) => list.reduce((total, each) => total + each, 0);
@@ -168,8 +168,8 @@ it('volumes are put back only when nothing of the project runs', async () => {
       provisional: async () => [],
     },
     dockerConfig: '',
-  } as unknown as ActionDeps;
-  const { undo } = createActions(deps);
+  } as unknown as StepFakes;
+  const { undo } = actionsWith(deps);
   const kept: Action = { kind: 'snapshot', volumes: ['a'], project: 'foo' };
   await undo(kept, { snapshots: { a: 'a@1' } }, options);
   const { project: _, ...older } = kept;
@@ -195,8 +195,8 @@ it('what came for one operation alone goes, when that ends or is undone, but wha
     store: { removeSnapshot: async (name: string) => removed.push(name) },
     isPinned: (name: string) => name === 'x_b@1',
     dockerConfig: '',
-  } as unknown as ActionDeps;
-  const { run, undo } = createActions(deps);
+  } as unknown as StepFakes;
+  const { run, undo } = actionsWith(deps);
   const snapshots = { x_a: 'x_a@1', x_b: 'x_b@1' };
   const expected: Action = { kind: 'expect', snapshots, from: 'keep' };
   const result = await run(expected, options);
@@ -214,7 +214,7 @@ it('what is sent for another app lands on its behalf', async () => {
     handed.push(given);
     return { snapshot: 'x_a@1', bytes: 1 };
   };
-  const { run } = createActions({ handOff, dockerConfig: '' } as unknown as ActionDeps);
+  const { run } = actionsWith({ handOff, dockerConfig: '' } as unknown as StepFakes);
   const send: Action = { kind: 'send', volumes: ['x_a'], to: 'n2', rounds: 1, snapshots: { x_a: 'x_a@1' } };
   await run({ ...send, passing: true, landsFor: { app: 'bar', fence: 9 } }, options);
   const mandate = { app: 'bar', fence: 9, operation: 'o' };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 import { actionOf, type Case, ids, plan } from './planner/cases.ts';
 
 describe('the certificates of the sites', () => {
@@ -30,9 +30,9 @@ describe('the certificates of the sites', () => {
 });
 
 /** Takes as it is told; what the step says. */
-async function take(takeCertificates: ActionDeps['takeCertificates']): Promise<string[]> {
+async function take(takeCertificates: StepFakes['takeCertificates']): Promise<string[]> {
   const said: string[] = [];
-  const { run } = createActions({ takeCertificates } as unknown as ActionDeps);
+  const { run } = actionsWith({ takeCertificates } as unknown as StepFakes);
   await run(
     { kind: 'certificates', node: 'n1', hosts: ['a.lab'] },
     {

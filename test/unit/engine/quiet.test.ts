@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { untilQuiet } from '../../../src/engine/actions/drain.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Requests } from '../../../src/proxy/caddy/requests.ts';
+import type { StepFakes } from '../../support/steps.ts';
 
 const NETWORK = 'cluster_default';
 const TO_WEB = '   1: 020012AC:D8F4 030012AC:1F90 01 x x x';
@@ -39,7 +39,7 @@ function node(
     caddyContainer: 'covey-caddy',
     proxiesIdle: idle,
     caddyRequests,
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const report = (_: number, detail: string) => void said.push(detail);
   const options = { signal: new AbortController().signal, report };
   return {

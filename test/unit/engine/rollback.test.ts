@@ -3,9 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
 import type { PastRelease } from '../../../src/app/releases.ts';
+import type { Existing } from '../../../src/cluster/records.ts';
 import type { Action, ActionKind, Plan } from '../../../src/engine/plan.ts';
 import { planDeploy } from '../../../src/engine/planner/deploy.ts';
-import type { DeployInput, Existing } from '../../../src/engine/planner/deploy-input.ts';
+import type { DeployInput } from '../../../src/engine/planner/deploy-input.ts';
 import { assertSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 import { aWarning, warningTexts } from '../../support/warnings.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { Container, Engine } from '../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../src/engine/actions/action.ts';
-import { createActions } from '../../../src/engine/actions/table.ts';
+import type { StepFakes } from '../../support/steps.ts';
+import { actionsWith } from '../../support/steps.ts';
 
 const options = {
   signal: new AbortController().signal,
@@ -24,7 +24,7 @@ it('what is taken back gets a short grace, all of it at once', async () => {
     removeContainer: async (id) => void did.push(`remove ${id}`),
     volumes: async () => [],
   };
-  const { undo } = createActions({ engine, dockerConfig: '' } as unknown as ActionDeps);
+  const { undo } = actionsWith({ engine, dockerConfig: '' } as unknown as StepFakes);
   await undo({ kind: 'start', folder: '/deploy/foo', project: 'foo', newVolumes: [] }, undefined, options);
   expect(did.sort()).toEqual(['remove a', 'remove b', 'stop a 2', 'stop b 2']);
 });

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import type { View } from '../../../src/cluster/view.ts';
 import { assertSameAddress } from '../../../src/peer/address.ts';
-import { createNodes } from '../../../src/peer/nodes.ts';
 import { assertThere } from '../../../src/peer/proxies/proxies.ts';
 import { createReleaseTaker } from '../../../src/peer/releases/releases.ts';
 import { createChannels } from '../../../src/rpc/channels.ts';
+import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 
 const { signal } = new AbortController();
 const deps = { channels: createChannels({ tls: undefined }), port: 1, address: async () => undefined };
@@ -15,7 +15,7 @@ const unknown = {
 };
 
 it('a node that is none is asked nothing', async () => {
-  await expect(createNodes(deps).version('node7', signal)).rejects.toMatchObject(unknown);
+  await expect(createPeerClients(deps)('node7').Hello({}, { signal })).rejects.toMatchObject(unknown);
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const release = { app: 'shop', folder: 'shop-1', gitOnly: false };
   const taking = createReleaseTaker({ ...deps, open: undefined })('node7', release, '/nowhere', options);

@@ -4,19 +4,19 @@ import type { PastRelease } from '../../../app/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import { createWarning } from '../../../lib/warnings.ts';
-import type { Nodes } from '../../deps.ts';
+import type { PeerClients } from '../../../rpc/peer-client.ts';
 
 const LOOKUP_TIMEOUT_MS = 3_000;
 
 /** Returns a node's CPU architecture, or undefined if it is unreachable or too old to report it. */
 export async function lookUpArchitecture(
-  nodes: Pick<Nodes, 'architecture'>,
+  peer: PeerClients,
   node: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)]);
-    return (await nodes.architecture(node, bounded)) || undefined;
+    return (await peer(node).Hello({}, { signal: bounded })).architecture || undefined;
   } catch {
     signal.throwIfAborted();
     return undefined;
@@ -25,12 +25,12 @@ export async function lookUpArchitecture(
 
 /** Adds the architecture to images that were stored without one, if their node is live. */
 export async function withArchitecture(
-  nodes: Pick<Nodes, 'architecture'>,
+  peer: PeerClients,
   images: PastRelease['images'],
   { live, signal }: { live: readonly string[]; signal: AbortSignal },
 ): Promise<PastRelease['images']> {
   if (images.architecture !== undefined || !live.includes(images.node)) return images;
-  const architecture = await lookUpArchitecture(nodes, images.node, signal);
+  const architecture = await lookUpArchitecture(peer, images.node, signal);
   return architecture === undefined ? images : { ...images, architecture };
 }
 
@@ -41,7 +41,7 @@ export async function withArchitecture(
  * @throws CoveyError `refused` for a new pair of master and slave with different architectures
  */
 export async function checkArchitectures(
-  nodes: Pick<Nodes, 'architecture'>,
+  peer: PeerClients,
   { record, old, live }: { record: AppRecord; old: AppRecord | undefined; live: readonly string[] },
   signal: AbortSignal,
 ): Promise<Problem[]> {
@@ -51,7 +51,7 @@ export async function checkArchitectures(
   const asked = live.filter((node) => involved.has(node));
   if (asked.length < 2) return [];
   // An unreachable slave does not block a deploy, and checks each image itself later.
-  const lookUp = (node: string) => lookUpArchitecture(nodes, node, signal);
+  const lookUp = (node: string) => lookUpArchitecture(peer, node, signal);
   const found = new Map(await Promise.all(asked.map(async (node) => [node, await lookUp(node)] as const)));
   const differs = (node: string) =>
     Boolean(found.get(node) && found.get(master)) && found.get(node) !== found.get(master);

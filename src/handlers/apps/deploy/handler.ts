@@ -2,6 +2,7 @@ import type { Tenant } from '../../../access/people.ts';
 import { ownersToo } from '../../../app/claims.ts';
 import { findIdentity, type Identity } from '../../../app/identity.ts';
 import { type Trial, trialOf } from '../../../app/trial.ts';
+import type { Existing } from '../../../cluster/records.ts';
 import {
   assertReadable,
   findApp,
@@ -10,11 +11,11 @@ import {
   noApp,
   type Records,
 } from '../../../cluster/records.ts';
+import { liveNames } from '../../../cluster/view.ts';
 import type { FenceAction } from '../../../engine/actions/coordinator.ts';
 import { operate } from '../../../engine/operations/operation.ts';
 import { streamed } from '../../../engine/operations/progress.ts';
 import { askedBy } from '../../../engine/operations/request.ts';
-import type { Existing } from '../../../engine/planner/deploy-input.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
@@ -24,8 +25,8 @@ import type { StreamHandler } from '../../../rpc/handler.ts';
 import type { Deps } from '../../deps.ts';
 import { createLostMasterCheck } from '../../nodes/lost-master.ts';
 import { identityFor } from '../ownership.ts';
-import { assertMaster, liveMember, liveNames, placesOf } from '../targets.ts';
-import { bringToLife } from './deploy-release.ts';
+import { assertMaster, liveMember, placesOf } from '../targets.ts';
+import { deployRelease } from './deploy-release.ts';
 import { isNewest } from './newest.ts';
 
 /** Deploys an app: here or elsewhere, on its data or, where its master is lost, on replicas. */
@@ -61,7 +62,7 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
       const about = { ...asked, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
       await operate(deps, about, async (operation) => {
         if (isUpdate && (await isNewest(deps, operation))) return;
-        await bringToLife(deps, operation, async ({ records: now, existing, live: alive }) => ({
+        await deployRelease(deps, operation, async ({ records: now, existing, live: alive }) => ({
           identity,
           update,
           images: null,
@@ -158,7 +159,7 @@ export async function takeOverByItself(
     emit,
   } as const;
   await operate(deps, request, (operation) =>
-    bringToLife(deps, operation, ({ records, live }) => {
+    deployRelease(deps, operation, ({ records, live }) => {
       const existing = findApp(records, app);
       const { record } = existing;
       if (record.master !== fence.holder || record.slave !== node || !record.takeover)

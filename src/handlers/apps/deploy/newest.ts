@@ -5,6 +5,7 @@ import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { Deps } from '../../deps.ts';
+import { queryImages } from '../../status/outdated.ts';
 
 /** For the registries of an app, in milliseconds: an update is about to pull from them. */
 const PATIENCE = 40_000;
@@ -14,14 +15,14 @@ const PATIENCE = 40_000;
  * where no registry says so, but some do not answer.
  */
 export async function isNewest(
-  { kv, nodes }: Pick<Deps, 'kv' | 'nodes'>,
+  { kv, peer }: Pick<Deps, 'kv' | 'peer'>,
   { app, requestId, emit, repeated, signal }: Operation,
 ): Promise<boolean> {
   const existing = await loadRecord(kv, app, signal);
   // What it lacks is said where it is deployed.
   if (existing === undefined || existing.record.deploy_id === requestId) return false;
   const asked = { app, now: true, withinMs: PATIENCE };
-  const images = await nodes.outdated(existing.record.master, asked, signal).catch((thrown: unknown) => {
+  const images = await queryImages(peer, existing.record.master, asked, signal).catch((thrown: unknown) => {
     signal.throwIfAborted();
     const message = joinSentences([
       `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,

@@ -1,15 +1,11 @@
 import { placeBalanced } from '../../../app/definition/balanced.ts';
 import { schedulesOf } from '../../../app/definition/schedules.ts';
 import type { Identity } from '../../../app/identity.ts';
-import { unnamedWarnings } from '../../../app/outside.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import { takesOnAll } from '../../../app/tenant/takes.ts';
+import type { Existing } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
-import { healthResult } from '../../../engine/actions/health.ts';
-import type { Committed } from '../../../engine/operations/coordinate.ts';
-import type { Plan } from '../../../engine/plan.ts';
-import type { Existing } from '../../../engine/planner/deploy-input.ts';
 
 /** What is to be known of the app from now on. Fields that we do not know are carried over. */
 export function nextRecord(about: {
@@ -87,26 +83,4 @@ export function takingOnAll(release: Release, master: string, members: readonly 
 function secretsOf({ host }: Release): AppRecord['secrets'] {
   const asked = (host?.external ?? []).flatMap(({ kind, ...secret }) => (kind === 'secret' ? [secret] : []));
   return asked.length === 0 ? null : asked;
-}
-
-/**
- * What an image keeps in a volume of its own shows when its container is there: it is recorded, and
- * said once, in the plan or at the end.
- * @param about `known`: where the app that runs has such volumes, `service:/path` each; `driver`:
- * that of volumes which move
- */
-export function findUnnamed(
-  plan: Plan,
-  { master, known, driver }: { master: string; known: readonly string[]; driver: string | undefined },
-): Pick<Required<Committed>, 'found'> {
-  plan.warnings.push(...unnamedWarnings(known, driver));
-  const up = plan.steps.find(({ node, action }) => action.kind === 'health' && node === master)?.id ?? '';
-  return {
-    found: (results) => {
-      // A peer of an older version does not tell.
-      const there = healthResult.safeParse(results.get(up)).data?.unnamed;
-      const untold = (there ?? []).filter((place) => !known.includes(place));
-      return { more: { unnamed: there ?? null }, warnings: unnamedWarnings(untold, driver) };
-    },
-  };
 }

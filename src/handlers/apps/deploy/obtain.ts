@@ -3,22 +3,22 @@ import type { z } from 'zod';
 import { furtherNodes } from '../../../app/definition/balanced.ts';
 import { deployFolder } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
+import type { Existing } from '../../../cluster/records.ts';
 import { fetchResult } from '../../../engine/actions/fetch.ts';
 import type { Operation } from '../../../engine/operations/operation.ts';
 import type { Action } from '../../../engine/plan.ts';
-import type { Existing } from '../../../engine/planner/deploy-input.ts';
 import { short } from '../../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
-import type { Nodes } from '../../deps.ts';
+import type { PeerClients } from '../../../rpc/peer-client.ts';
 import { tooOld } from '../ownership.ts';
 
 type Fetch = Extract<Action, { kind: 'fetch' }>;
 
 export interface Obtain {
   operation: Pick<Operation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
-  nodes: Pick<Nodes, 'version'>;
+  peer: PeerClients;
   /** The node that needs the release. */
   master: string;
   /** The other live nodes, as they are asked; doubles and the master are passed over. */
@@ -44,7 +44,7 @@ interface Refusal {
  * node and its reason if none reaches the repository.
  */
 export async function obtain(input: Obtain): Promise<Obtained> {
-  const { operation, nodes, master, fetch } = input;
+  const { operation, peer, master, fetch } = input;
   const refusals: Refusal[] = [];
   const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${short(fetch.commit)}`}`;
   const fetched = async (node: string) => {
@@ -70,7 +70,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
   const own = await fetched(master);
   if (own !== undefined) return own;
   // If it is the master's peer that does not answer, nobody can help it.
-  await nodes.version(master, operation.signal);
+  await peer(master).Hello({}, { signal: operation.signal });
   for (const node of new Set(input.others)) {
     if (node === master) continue;
     try {

@@ -5,12 +5,12 @@ import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { type Compose, makeCompose } from '../../../../src/docker/compose/compose.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 useStore();
 
@@ -90,13 +90,13 @@ async function prepared() {
   const { first, last, volumes } = await received();
   const allowed: string[] = [];
   const mounts = { allow: () => void allowed.push('allow'), revoke: () => void allowed.push('revoke') };
-  const actions = createActions({
+  const actions = actionsWith({
     compose,
     engine,
     store,
     mounts,
     dockerConfig: '',
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const here = { folder, project };
   const newVolumes = [`${project}_cache`];
   const snapshots = { snapshots: first, from: '' };

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { connectionsTo } from '../../../../src/docker/connections.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { drainOn, untilQuiet } from '../../../../src/engine/actions/drain.ts';
 import { renderCaddy } from '../../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 import { type Node, startNode } from '../../proxy/support.ts';
 import { type AppContainer, NETWORK, PORT, startApp } from '../app-container.ts';
 
@@ -53,7 +53,7 @@ async function drained(way: Way, bound: number) {
     proxiesIdle: node.caddy.idle,
     caddyRequests: node.caddy.requests,
     cutover: { hold: 30_000, drain: bound },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const { project } = app;
   const report = (_: number, detail: string) => void said.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };

@@ -2,8 +2,8 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
 import { makeEngine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { health, untilUp } from '../../../../src/engine/actions/health.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 import { type AppContainer, NETWORK, PORT, startApp } from '../app-container.ts';
 
 const engine = makeEngine();
@@ -81,7 +81,7 @@ describe('while requests wait', () => {
     const mandate = { app: 'shop', fence: 1, operation: 'o' };
     const begun = performance.now();
     const gate = health.run(
-      deps as unknown as ActionDeps,
+      deps as unknown as StepFakes,
       { kind: 'health', folder: '', project, sites, waited: 2_000 },
       { signal, report: () => undefined, mandate },
     );

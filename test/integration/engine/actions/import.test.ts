@@ -3,13 +3,13 @@ import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Engine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { surveyResult } from '../../../../src/engine/actions/survey.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { run } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { engine, label, project, useProject } from '../../docker/one-project.ts';
 
 useStore();
@@ -32,12 +32,12 @@ afterEach(async () => {
 });
 
 const actions = (overrides: Partial<Engine> = {}) =>
-  createActions({
+  actionsWith({
     engine: { ...engine, ...overrides },
     store,
     driver: 'ours',
     cutover: { hold: 0 },
-  } as ActionDeps);
+  } as StepFakes);
 const step = (more: object = {}): Action => ({
   kind: 'import',
   project,

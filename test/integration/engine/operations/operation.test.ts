@@ -10,7 +10,9 @@ import { destroy } from '../../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { mortal } from '../../handlers/mortal.ts';
 
 const APP = 'foo_master.12345';
@@ -57,7 +59,8 @@ function cluster(crash: () => void = () => undefined) {
     kv: coordinator.kv,
     acquire: createLocks(consul.client).acquire,
     members: async () => [],
-    nodes: { performer: () => performer, version: async () => '1' },
+    performerFor: () => performer,
+    peer: fakePeers(),
     bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
   } as unknown as Deps;
@@ -80,7 +83,7 @@ function cluster(crash: () => void = () => undefined) {
     obtained: async (operation: Operation) =>
       void (await obtain({
         operation,
-        nodes: deps.nodes,
+        peer: deps.peer,
         master: 'n1',
         others: ['n2'],
         fetch,
@@ -159,7 +162,9 @@ describe('an app whose master is dead', () => {
           address: '',
           state: live.includes(node) ? 'alive' : 'failed',
         })),
-      nodes: { performer: () => ({ run: async () => ({}) }), awaitGeneration: async () => '' },
+      appKeyPrefixes: APP_KEY_PREFIXES,
+      performerFor: () => ({ run: async () => ({}) }),
+      peer: fakePeers(),
       bounds: { acknowledge: 1_000, undo: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },

@@ -10,6 +10,7 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'foo_master.12345';
 const KEY = `${JOURNAL_PREFIX}${APP}`;
@@ -77,7 +78,8 @@ async function next(kind: 'recover' | 'deploy', dead: string[], isMasterLost = f
     kv,
     acquire: locks.acquire,
     members: async () => members,
-    nodes: { performer: () => performer, awaitGeneration: async () => '' },
+    performerFor: () => performer,
+    peer: fakePeers(),
     bounds: { undo: 1_000, acknowledge: 1_000, hold: 100, observe: 1_000 },
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },

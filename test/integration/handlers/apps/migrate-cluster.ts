@@ -5,8 +5,6 @@ import type { Kv } from '../../../../src/consul/kv.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { operate } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { MigrateRequest__Output } from '../../../../src/generated/covey/v1/MigrateRequest.ts';
@@ -17,6 +15,9 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openStore, type Store } from '../../../../src/volumes/store.ts';
 import type { TestConsul } from '../../../support/consul.ts';
+import { fakePeers } from '../../../support/peers.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { mortal } from '../mortal.ts';
 
 export const PROD = 'shop_prod.ddb14';
@@ -140,7 +141,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       withSecrets: (_: string, __: string, work: () => Promise<void>) => work(),
       config: async (_: string, project: string) => composeConfig(project),
     };
-    const handOff: ActionDeps['handOff'] = async (volume, to, { snapshot, passing, mandate }) => {
+    const handOff: StepFakes['handOff'] = async (volume, to, { snapshot, passing, mandate }) => {
       const name = snapshot ?? (await of(node).snapshot(volume));
       did.push(`${volume} to ${to} for ${mandate.app}${passing ? ', passing' : ''}`);
       await snapshotSubvolume(of(node).snapshotPath(name), of(to).snapshotPath(name), { readonly: true });
@@ -155,12 +156,12 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       isPinned,
       health: { timeout: 1_000, steady: 2_000 },
     };
-    return createActions({
+    return actionsWith({
       ...given,
       cutover: { hold: 30_000 },
       driver: 'ours',
       dockerConfig: '',
-    } as unknown as ActionDeps);
+    } as unknown as StepFakes);
   };
   const performer = ({ app, fence }: { app: string; fence: number }): Performer => {
     const how = (signal: AbortSignal) => ({
@@ -190,7 +191,8 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
     acquire: createLocks(consul.client).acquire,
     members: async () =>
       ['n1', 'n2', 'n3', 'n4'].map((name) => ({ name, state: dead.includes(name) ? 'failed' : 'alive' })),
-    nodes: { performer, awaitGeneration: async () => '' },
+    performerFor: performer,
+    peer: fakePeers(),
     deployRoot,
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },

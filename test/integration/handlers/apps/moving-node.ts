@@ -4,8 +4,7 @@ import type { Release } from '../../../../src/app/release.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import { exists } from '../../../../src/docker/folder.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions, type NodeActions } from '../../../../src/engine/actions/table.ts';
+import type { NodeActions } from '../../../../src/engine/actions/table.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
 import { createTurns } from '../../../../src/engine/guards/turns.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
@@ -15,6 +14,8 @@ import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openStore, type Store } from '../../../../src/volumes/store.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 /** An app with one service and one volume. */
 export interface App {
@@ -135,7 +136,7 @@ export async function openMachine(
       machine.state = 'running';
     },
   };
-  const handOff: ActionDeps['handOff'] = async (_volume, to, { snapshot }) => {
+  const handOff: StepFakes['handOff'] = async (_volume, to, { snapshot }) => {
     assertOn();
     const sent = snapshot ?? (await store.snapshot(volume));
     const other = others(to);
@@ -145,7 +146,7 @@ export async function openMachine(
       await snapshotSubvolume(store.snapshotPath(sent), target, { readonly: true });
     return { snapshot: sent, bytes: 1 };
   };
-  const real = createActions({
+  const real = actionsWith({
     engine,
     compose,
     store,
@@ -160,7 +161,7 @@ export async function openMachine(
     regainImage: async () => false,
     health: { timeout: 1_000, steady: 0 },
     cutover: { hold: 30_000, drain: 0 },
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const actions: NodeActions = {
     run: async (action, options) => {
       assertOn();

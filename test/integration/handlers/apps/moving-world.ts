@@ -11,7 +11,6 @@ import { operate } from '../../../../src/engine/operations/operation.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
-import type { NodeSnapshotsRequest__Output } from '../../../../src/generated/covey/v1/NodeSnapshotsRequest.ts';
 import type { Random } from '../../../../src/gossip/gossip.ts';
 import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { leave } from '../../../../src/handlers/apps/leave.ts';
@@ -22,6 +21,7 @@ import { asCoveyError, CoveyError } from '../../../../src/lib/errors.ts';
 import { readIfThere } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { askBeforeStart } from '../../../../src/peer/reconcile/look.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { mortal } from '../mortal.ts';
 import { type Asked, type Machine, openMachine } from './moving-node.ts';
@@ -175,15 +175,13 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
           server: true,
           state: of(each).isOff ? 'failed' : 'alive',
         })),
-      nodes: {
-        performer,
-        awaitGeneration: async () => '',
-        version: async () => '1',
-        containers: (on: string) => Promise.reject(new CoveyError('unavailable', `${on} is off`)),
-        architecture: async () => 'amd64',
-        snapshots: async (on: string, about: Partial<NodeSnapshotsRequest__Output>) =>
+      performerFor: performer,
+      peer: fakePeers({
+        Observe: (on: string) => Promise.reject(new CoveyError('unavailable', `${on} is off`)),
+        Hello: async () => ({ architecture: 'amd64' }),
+        Snapshots: async (on, about) =>
           snapshotsHere(of(on))({ project, volumes: [], images: [], origins: false, ...about }, call),
-      },
+      }),
       deployRoot: common,
       vault: { list: async () => new Map() },
       bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },

@@ -3,6 +3,7 @@ import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { kv } from '../../../support/one-consul.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { app, back, redeploy, releasesOf, useReleases } from './rollback-app.ts';
 import { name } from './rollback-cluster.ts';
 
@@ -20,7 +21,10 @@ async function storeFirstRelease(node: string): Promise<string> {
   delete images.architecture;
   await kv.put(`${RELEASES_PREFIX}${name}`, formatReleases(releases));
   app.world.imageArchitecture = FOREIGN;
-  app.deps.nodes.architecture = async (each) => (each === 'n3' ? FOREIGN : NODE_ARCHITECTURE);
+  app.deps.peer = fakePeers(
+    { Hello: async (each) => ({ architecture: each === 'n3' ? FOREIGN : NODE_ARCHITECTURE }) },
+    app.deps.peer,
+  );
   return images.ids['shop-web']?.replace('sha256:', '') ?? '';
 }
 

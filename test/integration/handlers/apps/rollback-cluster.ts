@@ -6,8 +6,6 @@ import { createLocks } from '../../../../src/consul/lock.ts';
 import { SEALED_FILE, type Seal } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { deploymentsOf, exists } from '../../../../src/docker/folder.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import { putAwayOf } from '../../../../src/git/put-away.ts';
@@ -18,8 +16,12 @@ import { run } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { readIfThere } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv } from '../../../support/one-consul.ts';
 import { store } from '../../../support/one-store.ts';
+import { fakePeers } from '../../../support/peers.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { mortal } from '../mortal.ts';
 
 export const REPO = 'https://git.example.com/hosting/shop';
@@ -108,7 +110,7 @@ export function cluster() {
   let folder = '';
   let builds = 0;
   let inspected = '';
-  const actions = createActions({
+  const actions = actionsWith({
     engine,
     compose: {
       config: async () => ({ services: {} }),
@@ -138,7 +140,7 @@ export function cluster() {
     health: { timeout: 1_000, steady: 2_000 },
     cutover: { hold: 30_000, drain: 5_000 },
     deployRoot: store.root,
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const options = {
     signal: call.signal,
     report: () => undefined,
@@ -197,18 +199,17 @@ export function cluster() {
     kv: coordinator.kv,
     acquire: createLocks(consul.client).acquire,
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, address: '', state: 'alive' })),
-    nodes: {
-      performer: () => performer,
-      awaitGeneration: async () => '',
-      version: async () => '1',
-      architecture: async () => NODE_ARCHITECTURE,
-      snapshots: async (node: string, about: { project: string; volumes: string[]; images?: string[] }) => {
+    appKeyPrefixes: APP_KEY_PREFIXES,
+    performerFor: () => performer,
+    peer: fakePeers({
+      Hello: async () => ({ architecture: NODE_ARCHITECTURE }),
+      Snapshots: async (node, about) => {
         const asked = { images: [], ...about } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0];
         const held = await snapshotsHere({ store, engine })(asked, call);
         const lacks = (name: string) => node === 'n1' && world.lacks !== '' && name.startsWith(world.lacks);
         return { ...held, snapshots: (held.snapshots ?? []).filter((name) => !lacks(name)) };
       },
-    },
+    }),
     deployRoot: store.root,
     vault: { list: async () => new Map() },
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },

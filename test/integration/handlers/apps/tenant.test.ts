@@ -9,8 +9,6 @@ import { loadRecords } from '../../../../src/cluster/records.ts';
 import type { View } from '../../../../src/cluster/view.ts';
 import { makeCompose } from '../../../../src/docker/compose/compose.ts';
 import { type Container, makeEngine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
@@ -25,7 +23,10 @@ import { createTenantNetworks } from '../../../../src/peer/tenants/networks.ts';
 import { createTenants } from '../../../../src/peer/tenants/tenants.ts';
 import { buildx, dockerTools, giveTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { beside, store, useStore } from '../../../support/one-store.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 useStore();
 // Images are built, and containers start and stop, on a busy machine of two cores.
@@ -94,7 +95,7 @@ function openNode(gitConfig: string) {
   };
   const containers = createWatched<readonly Container[]>([]);
   const done: string[] = [];
-  const actions = createActions({
+  const actions = actionsWith({
     engine,
     store,
     deployRoot: store.root,
@@ -116,7 +117,7 @@ function openNode(gitConfig: string) {
     standIn: async () => undefined,
     caddyRequests: async () => [],
     proxiesIdle: async () => undefined,
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const how = (until: AbortSignal) => ({
     signal: until,
     report: () => undefined,
@@ -141,7 +142,8 @@ function openNode(gitConfig: string) {
       return { signal, fence: 1, guard, release: async () => undefined };
     },
     members: async () => [{ name: 'n1', address: '10.0.0.1', state: 'alive', server: true }],
-    nodes: { performer: () => performer, awaitGeneration: async () => '', version: async () => '1' },
+    performerFor: () => performer,
+    peer: fakePeers(),
     faults: { reach: async () => undefined },
     bounds: { undo: 60_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   } as unknown as Deps;

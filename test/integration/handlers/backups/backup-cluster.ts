@@ -13,6 +13,7 @@ import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { backup } from '../../../../src/handlers/backups/backup.ts';
+import { loadBackup, saveBackup } from '../../../../src/handlers/backups/here.ts';
 import { restoreFromAny } from '../../../../src/handlers/backups/restore.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
@@ -21,6 +22,7 @@ import { createLogger } from '../../../../src/lib/logger.ts';
 import { newKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
 import { disk } from '../../../support/one-disk.ts';
+import { fakePeers, receivedEvents } from '../../../support/peers.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { type Machine, openMachine } from '../apps/moving-node.ts';
@@ -115,19 +117,20 @@ export async function backupCluster({ memory = MEMORY } = {}) {
         server: true,
         state: of(node).isOff ? 'failed' : 'alive',
       })),
-    nodes: {
-      performer,
-      awaitGeneration: async () => '',
-      version: async () => '1',
-      snapshots: async (node: string, about: object) =>
+    performerFor: performer,
+    peer: fakePeers({
+      Snapshots: async (node: string, about: object) =>
         snapshotsHere(of(node))(
           { project, volumes: [], images: [], origins: false, ...about } as Parameters<
             ReturnType<typeof snapshotsHere>
           >[0],
           call,
         ),
-      backups: (node: string) => contents.get(node),
-    },
+      SaveBackup: (node, request, options) =>
+        receivedEvents(saveBackup(contents.get(node) as Contents)(request as never, { ...call, ...options })),
+      LoadBackup: (node, request, options) =>
+        receivedEvents(loadBackup(contents.get(node) as Contents)(request as never, { ...call, ...options })),
+    }),
     backups: {
       ...where,
       list: async (app: string) => {

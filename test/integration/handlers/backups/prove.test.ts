@@ -6,9 +6,11 @@ import { knownBackups } from '../../../../src/backups/last.ts';
 import { noteProof } from '../../../../src/backups/proofs.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
+import { tryBackup } from '../../../../src/handlers/backups/here.ts';
 import { proveBackup } from '../../../../src/handlers/backups/prove.ts';
 import { createSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { useDisk } from '../../../support/one-disk.ts';
+import { fakePeers, receivedEvents } from '../../../support/peers.ts';
 import { APP, backupCluster, VOLUME } from './backup-cluster.ts';
 import { copyingNode } from './copying-node.ts';
 
@@ -28,10 +30,17 @@ beforeEach(async () => {
   await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
   node = await copyingNode('n2', of('n2'), cluster);
   asked = [];
-  deps.nodes.tryBackup = (name) => (what, options) => {
-    asked.push(name);
-    return node.prove(what, options);
-  };
+  deps.peer = fakePeers(
+    {
+      TryBackup: (name, { app = '', id = '' }, options) => {
+        asked.push(name);
+        return receivedEvents(
+          tryBackup(node.prove)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
+        );
+      },
+    },
+    deps.peer,
+  );
   deps.memory = { nodes: () => [] } as unknown as typeof deps.memory;
   const record = {
     ...cluster.record(),

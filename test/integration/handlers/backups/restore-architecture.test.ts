@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { afterAll, expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { useDisk } from '../../../support/one-disk.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { APP, backupCluster, MEMORY } from './backup-cluster.ts';
 
 useDisk();
@@ -23,7 +24,10 @@ it.each([
   await lose();
 
   // Only the former master reports an architecture, so no placement is rejected.
-  deps.nodes.architecture = async (node) => (node === 'n1' ? 'arm64' : '');
+  deps.peer = fakePeers(
+    { Hello: async (node) => ({ architecture: node === 'n1' ? 'arm64' : '' }) },
+    deps.peer,
+  );
   const { perform } = of('n2');
   const builds: object[] = [];
   of('n2').perform = (step) => {

@@ -4,9 +4,9 @@ import { createMembers, type Member } from '../../../../src/consul/members.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createNodes } from '../../../../src/peer/nodes.ts';
 import { createChannels } from '../../../../src/rpc/channels.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { createPeerClients } from '../../../../src/rpc/peer-client.ts';
 import { startConsul, type TestConsul, until } from '../../../support/consul.ts';
 import { createCleanup, startServer } from '../../peer/support.ts';
 
@@ -58,15 +58,8 @@ const removeAt = (node: string) =>
     node,
     kv: createKv(at(node).client),
     logger: createLogger({ level: 'silent' }),
-    nodes: {
-      forget: (other: string, gone: string, signal: AbortSignal) =>
-        createNodes({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' }).forget(
-          other,
-          gone,
-          signal,
-        ),
-    },
-    bounds: { acknowledge: 15_000 },
+    peer: (other: string) =>
+      createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
   } as unknown as Deps)({ node: 'node4' }, call);
 
 it('one that has left goes off the list of all nodes, though they have compared their lists since', async () => {

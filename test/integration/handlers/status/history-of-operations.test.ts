@@ -54,7 +54,7 @@ function cluster() {
       kv: itsKv,
       acquire: createLocks(consul.client).acquire,
       members: async () => [{ name: 'n1', address: '', state: 'alive' }],
-      nodes: { performer: () => performer },
+      performerFor: () => performer,
       bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },

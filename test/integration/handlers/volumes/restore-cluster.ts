@@ -4,8 +4,6 @@ import { beforeEach } from 'vitest';
 import { JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { operate } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { CloneRequest__Output } from '../../../../src/generated/covey/v1/CloneRequest.ts';
@@ -19,6 +17,9 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';
 import { store, useStore } from '../../../support/one-store.ts';
+import { fakePeers } from '../../../support/peers.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { mortal } from '../mortal.ts';
 
 export const APP = 'shop_master.ddb14';
@@ -72,11 +73,11 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
   const up = async () => {
     state = 'running';
   };
-  const handOff: ActionDeps['handOff'] = async (volume, to, { snapshot: name = '' }) => {
+  const handOff: StepFakes['handOff'] = async (volume, to, { snapshot: name = '' }) => {
     sent.push(`${name} to ${to}`);
     return { snapshot: name, bytes: volume.length };
   };
-  const actions = createActions({
+  const actions = actionsWith({
     engine,
     // The folder is one of version 0.1.0, which sealed none: what is there is started as it is.
     compose: { start: up, images: async () => ({ web: {} }) },
@@ -85,7 +86,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     health: { timeout: 1_000, steady: 2_000 },
     cutover: { hold: 30_000, drain: 5_000 },
     dockerConfig: '',
-  } as unknown as ActionDeps);
+  } as unknown as StepFakes);
   const options = (signal: AbortSignal) => ({
     signal,
     report: () => undefined,
@@ -115,14 +116,14 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
       { name: 'n2', address: '', state: slave },
       { name: 'n3', address: '', state: 'alive' },
     ],
-    nodes: {
-      performer: () => performer,
-      snapshots: (_: string, about: { project: string; volumes: string[] }) =>
+    performerFor: () => performer,
+    peer: fakePeers({
+      Snapshots: (_, about) =>
         snapshotsHere({ store, engine: { hasImage: async () => true, pulledAs: async () => undefined } })(
           { images: [], ...about } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0],
           call,
         ),
-    },
+    }),
     deployRoot: '/deploy',
     bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 const options = {
   signal: new AbortController().signal,
@@ -24,7 +24,7 @@ async function admit({ runtimes = ['runc', 'runsc'], grows = true, error = '' })
       join: async (tenant: string) => fail(`join ${tenant}`),
     },
   };
-  const { run } = createActions(deps as unknown as ActionDeps);
+  const { run } = actionsWith(deps as unknown as StepFakes);
   await run({ kind: 'admit', tenant: 'alice', grows }, options);
   return did;
 }

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { BalanceState } from '../../../../src/cluster/view.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { balanceSeen } from '../../../../src/engine/actions/balance.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 type Balance = Extract<Action, { kind: 'balance' }>;
 
@@ -41,7 +41,7 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
     engine: { containers: async () => [], exec: async () => ({ stdout: '', stderr: '', exitCode: 0 }) },
     cutover: { drain: 5_000 },
     health: { timeout, steady: 0 },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const options = {
     signal: new AbortController().signal,
     report: (_: number, detail: string) => void told.push(detail),

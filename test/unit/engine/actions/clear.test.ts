@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { clear } from '../../../../src/engine/actions/clear.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 /** Clears the app `shop` on a node with these volumes and containers: which volumes stay. */
 async function volumesAfter(
@@ -33,7 +33,7 @@ async function volumesAfter(
     store: { provisional: async () => [], exists: async () => false, remove: async () => undefined },
     registration: { registered: async () => [] },
     deployRoot,
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const action = { kind: 'clear', name: 'shop', project: 'shop', folder: '', everything: true } as const;
   const options = {
     signal: new AbortController().signal,

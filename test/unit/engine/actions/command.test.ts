@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
-import type { ActionDeps, ActionOptions } from '../../../../src/engine/actions/action.ts';
+import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
 import { command } from '../../../../src/engine/actions/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 const options = { signal: new AbortController().signal } as ActionOptions;
 const within = { service: 'db', command: ['dump'] };
@@ -21,7 +22,7 @@ function node(answer: { exitCode: number; stdout?: string } | CoveyError, servic
       return { stdout: '', stderr: '', ...answer };
     },
   };
-  return { ran, deps: { engine } as unknown as ActionDeps };
+  return { ran, deps: { engine } as unknown as StepFakes };
 }
 
 it('runs in the service, and its undo runs what ends it', async () => {

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { bringUp, stopAll } from '../../../../src/engine/actions/containers.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 const signal = new AbortController().signal;
 const regainImage = () => Promise.reject(new Error('nothing is lost'));
@@ -45,12 +45,12 @@ async function release(containers: Partial<Container>[], isSealed = false) {
     },
     start: call('start'),
     up: call('up'),
-  } as unknown as ActionDeps['compose'];
+  } as unknown as StepFakes['compose'];
   const engine = {
     containers: async () => all,
     renameContainer: async (id: string, name: string) => void did.push(`${id} is ${name}`),
     removeContainer: async (id: string) => void did.push(`remove ${id}`),
-  } as unknown as ActionDeps['engine'];
+  } as unknown as StepFakes['engine'];
   return { folder, did, asked, compose, engine };
 }
 
@@ -90,7 +90,7 @@ describe('a sealed release of which somebody has removed images', () => {
         all.did.push('up');
         if (!images.has(WEB) || !images.has(DB)) throw new CoveyError('failed', 'No such image');
       },
-    } as unknown as ActionDeps['compose'];
+    } as unknown as StepFakes['compose'];
     const engine = {
       ...all.engine,
       imageId: async (name: string) => (images.has(name) ? 'id' : undefined),
@@ -98,7 +98,7 @@ describe('a sealed release of which somebody has removed images', () => {
         if (!images.has(id)) throw new CoveyError('not-found', `no ${id}`);
         images.add(name);
       },
-    } as ActionDeps['engine'];
+    } as StepFakes['engine'];
     const regainImage = async (name: string) => {
       all.did.push(`ask for ${name === WEB ? 'web' : 'db'}`);
       if (given.includes(name)) images.add(name);
@@ -133,8 +133,8 @@ describe('a sealed release of which somebody has removed images', () => {
     const compose = {
       images: async () => ({ web: { sealed: WEB } }),
       up: () => Promise.reject(new CoveyError('failed', 'the port is taken')),
-    } as unknown as ActionDeps['compose'];
-    const engine = { ...all.engine, imageId: async () => 'id' } as ActionDeps['engine'];
+    } as unknown as StepFakes['compose'];
+    const engine = { ...all.engine, imageId: async () => 'id' } as StepFakes['engine'];
     const regainImage = () => Promise.reject(new Error('asked'));
     const about = { folder: all.folder, project: 'shop' };
     await expect(bringUp({ compose, engine, regainImage }, about, { signal })).rejects.toThrow(
@@ -158,7 +158,7 @@ it('a start removes containers of the release before whose service is not to run
     ],
     true,
   );
-  const { run } = createActions(deps as unknown as ActionDeps);
+  const { run } = actionsWith(deps as unknown as StepFakes);
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   await run({ kind: 'start', folder, project: 'shop', newVolumes: [] }, options);
   // compose replaces that of web by itself
@@ -177,7 +177,7 @@ it('and asks compose for none where all run in any case: people wait meanwhile',
     );
     const sealed = { services, 'x-covey-source': { images: {}, logging: [] } };
     await writeFile(join(folder, SEALED_FILE), JSON.stringify(sealed));
-    const { run } = createActions(deps as unknown as ActionDeps);
+    const { run } = actionsWith(deps as unknown as StepFakes);
     const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
     await run({ kind: 'start', folder, project: 'shop', newVolumes: [] }, options);
     return [...asked, ...did];

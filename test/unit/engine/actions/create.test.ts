@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 const options = {
   signal: new AbortController().signal,
@@ -95,14 +95,14 @@ function node({ fails }: { fails?: CoveyError } = {}) {
       },
     },
     dockerConfig: '',
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const left = () => ({
     containers: [...containers.keys()],
     volumes: [...live.keys(), ...local],
     provisional: [...provisional],
     allowed: [...allowed],
   });
-  return { ...createActions(deps), containers, live, provisional, kept, did, left };
+  return { ...actionsWith(deps), containers, live, provisional, kept, did, left };
 }
 
 const place = { folder: mkdtempSync(join(tmpdir(), 'covey-create-')), project: 'foo' };

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { drain, namesOf, requestsFor, withoutStreams } from '../../../../src/engine/actions/drain.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { type Requests, requestsIn } from '../../../../src/proxy/caddy/requests.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 const NETWORK = 'cluster_default';
 const asked = (host: string, kind: Requests['kind'], count: number): Requests => ({ host, kind, count });
@@ -42,7 +42,7 @@ function node(tells: Requests[][], { wait = 5_000, exitCode = 0, flush }: Node =
       if (told === undefined) throw new CoveyError('unavailable', 'Caddy does not answer.');
       return told;
     },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const report = (_: number, detail: string) => void said.push(detail);
   const mandate = { app: 'foo', fence: 1, operation: 'o' };
   const { run, undo } = drain;

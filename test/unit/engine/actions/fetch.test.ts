@@ -5,9 +5,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { exists } from '../../../../src/docker/folder.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 let root: string;
 beforeEach(async () => {
@@ -28,7 +28,7 @@ async function fetched(folder: string, files: Readonly<Record<string, string>>) 
       for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     },
   };
-  const actions = createActions({ git } as unknown as ActionDeps);
+  const actions = actionsWith({ git } as unknown as StepFakes);
   const place = { folder, project: 'shop', repo: 'https://git.example.com/shop', branch: 'master' };
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   const { signal } = new AbortController();

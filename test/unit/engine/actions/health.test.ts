@@ -3,9 +3,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { patienceOf, untilHanging } from '../../../../src/engine/actions/hanging.ts';
 import { health, untilUp } from '../../../../src/engine/actions/health.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();
 const sites = [{ container: 'foo-web-1', port: 80, http: true }];
@@ -248,7 +248,7 @@ describe('a container without a healthcheck that no site asks', () => {
     const { run } = health;
     const action = { kind: 'health', folder: '/deploy/foo', project: 'foo', sites, ...(known && { known }) };
     const mandate = { app: 'foo', fence: 1, operation: 'o' };
-    return run(deps as unknown as ActionDeps, action as Parameters<typeof run>[1], {
+    return run(deps as unknown as StepFakes, action as Parameters<typeof run>[1], {
       signal,
       mandate,
       report: () => undefined,

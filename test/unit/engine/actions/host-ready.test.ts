@@ -3,9 +3,9 @@ import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { HostNeeds } from '../../../../src/app/definition/host-needs.ts';
 import { parseListeners } from '../../../../src/docker/connections.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { survey } from '../../../../src/engine/actions/survey.ts';
 import { allListeners } from '../../../../src/peer/doctor/ports.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();
 const MIB = 1024 ** 2;
@@ -60,7 +60,7 @@ async function look(needs: Partial<HostNeeds>, node: Node = {}, more: object = {
       troubles: async () => [],
     },
     cutover: { hold: 0, drain: 0 },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const host = { ports: [], networks: [], external: [], ...needs };
   const about = { name: 'shop', project: 'shop', volumes: [], replicas: false, ...more };
   const mandate = { app: 'shop', fence: 1, operation: 'o' };

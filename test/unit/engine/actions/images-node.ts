@@ -6,11 +6,11 @@ import { onTestFinished } from 'vitest';
 import { SEALED_FILE, type Seal } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { keptName } from '../../../../src/docker/images/image-name.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 export const kept = (id: string): string => keptName('shop', id);
 
@@ -35,7 +35,7 @@ export interface Node {
   given?: string[] | null;
   containers?: Partial<Container>[];
   driver?: string;
-  logBounds?: ActionDeps['logBounds'];
+  logBounds?: StepFakes['logBounds'];
   /** Image ID -> its CPU architecture, if that is not the node's. */
   architectures?: Record<string, string>;
   /** The `platform` of every service. */
@@ -183,7 +183,7 @@ export async function node(given: Node = {}) {
   };
   const address = async (name: string) => ({ n1: '10.0.0.1', n2: '10.0.0.2' })[name];
   const deps = { node: 'n1', address, engine, compose, takeImages, logBounds, tenants };
-  const actions = createActions(deps as unknown as ActionDeps);
+  const actions = actionsWith(deps as unknown as StepFakes);
   const options = {
     signal: new AbortController().signal,
     report: (_: number, detail: string) => void said.push(detail),

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { sealed } from '../../../../src/docker/compose/sealed.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 /** Runs update.sh in the release of a tenant, of which these containers are there. */
 async function update(write: (file: string) => Promise<void>, containers: readonly object[] = []) {
@@ -16,7 +16,7 @@ async function update(write: (file: string) => Promise<void>, containers: readon
   const seal = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
   await writeSealed(folder, 'shop', sealed(read, seal));
   const engine = { containers: async () => containers };
-  const { run } = createActions({ engine } as unknown as ActionDeps);
+  const { run } = actionsWith({ engine } as unknown as StepFakes);
   const action = { kind: 'inside', folder, project: 'shop', script: 'update.sh' } as const;
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   return run(

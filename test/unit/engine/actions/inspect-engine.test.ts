@@ -1,9 +1,10 @@
 import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
-import type { ActionDeps, ActionOptions } from '../../../../src/engine/actions/action.ts';
+import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
 import { inspect } from '../../../../src/engine/actions/inspect.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const config = { services: { web: { volumes: [{ type: 'volume', volume: { subpath: 'a' } }] } } };
@@ -18,7 +19,7 @@ function inspectOn(version: string, api: string, isOld: boolean) {
   const deps = { compose, engine: { version: async () => ({ version, api }) }, driver: 'ours' };
   const step = { kind: 'inspect', folder: tmpdir(), project: 'foo', commit: 'c', isOld } as const;
   const options = { signal: new AbortController().signal } as ActionOptions;
-  return inspect.run(deps as unknown as ActionDeps, step, options);
+  return inspect.run(deps as unknown as StepFakes, step, options);
 }
 
 const message =

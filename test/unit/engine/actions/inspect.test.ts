@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { releaseSchema } from '../../../../src/app/release.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 
 let folder: string;
 beforeEach(async () => {
@@ -23,7 +23,7 @@ const options = {
 const inspected = async (fill: () => Promise<unknown>, more: { isOld?: boolean } = {}) => {
   await fill();
   const compose = { config: async () => ({ services: { web: {} } }) };
-  const actions = createActions({ compose, driver: 'ours' } as unknown as ActionDeps);
+  const actions = actionsWith({ compose, driver: 'ours' } as unknown as StepFakes);
   return actions.run({ kind: 'inspect', folder, project: 'foo', commit: '0123abc', ...more }, options);
 };
 const serviceJson = () => join(folder, 'service.json');
@@ -57,7 +57,7 @@ describe('a release beside the one that runs', () => {
       return { services };
     };
     const deps = { compose: { config }, engine: { loggingDriver: async () => 'local' }, driver: 'ours' };
-    const actions = createActions(deps as unknown as ActionDeps);
+    const actions = actionsWith(deps as unknown as StepFakes);
     const inspect = { kind: 'inspect', folder, project: 'foo', commit: '0123abc', before } as const;
     return { release: await actions.run(inspect, { ...options, signal }), asked };
   }

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { hookWarnings } from '../../../../src/engine/actions/containers.ts';
-import { createActions } from '../../../../src/engine/actions/table.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const options = {
@@ -68,8 +68,8 @@ function node({
     caddyContainer: 'covey-caddy',
     proxiesIdle: async () => void did.push('idle'),
     dockerConfig: '',
-  } as unknown as ActionDeps;
-  return { did, actions: createActions(deps) };
+  } as unknown as StepFakes;
+  return { did, actions: actionsWith(deps) };
 }
 
 it('what came beside goes when the release is undone, and nothing else', async () => {

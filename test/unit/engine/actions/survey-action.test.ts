@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { surveyResult as result, survey } from '../../../../src/engine/actions/survey.ts';
+import type { StepFakes } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 /** A node that answers over these schemes, and which of them it was asked for. */
@@ -41,7 +41,7 @@ function look(
         return schemes.includes(scheme);
       },
     },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const signal = new AbortController().signal;
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   const action = { name: 'shop', project: 'shop', volumes: [], replicas: false };

@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { type Context, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import { type CoordinatedOperation, coordinate } from '../../../../src/engine/operations/coordinate.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
+import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
 const options = { signal, report: () => undefined, results: new Map() };
@@ -19,22 +21,21 @@ function coordinator() {
     bounds: { acknowledge: 1_000 },
     kv: { transaction: async () => ({ ok: false, failures: [] }) },
     members: async () => ['node1', 'node2', 'node3'].map((name) => ({ name, state: 'alive' })),
-    nodes: {
-      awaitGeneration: async (node: string) => {
+    peer: fakePeers({
+      AwaitGeneration: async (node: string) => {
         if (node === 'node3') throw new Error('it hangs');
-        return node === 'node2' ? 'the port 25 is taken' : '';
+        return { error: node === 'node2' ? 'the port 25 is taken' : '' };
       },
-    },
+    }),
   } as unknown as Deps;
   const context = {
     app: 'shop',
     lock: { guard: {}, signal },
     change: {
       record: parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1' })),
-      releases: () => 'releases',
     },
     journal: { commitOps: () => [], inDoubt: () => false, resolve: async () => false },
-  } as unknown as Context;
+  } as unknown as CoordinatedOperation;
   return coordinate(deps, context);
 }
 
@@ -72,7 +73,7 @@ it('a commit that leaves the record alone wants it to be what was read', async (
     existing: { index: 5 },
     change: 'unchanged',
     journal: { commitOps: () => ['journal'] },
-  } as unknown as Context;
+  } as unknown as CoordinatedOperation;
   const made = coordinate(deps, context);
   await made.performer.run(step('commit'), options);
   expect(asked).toEqual(['guard', { op: 'check-index', key: 'app/shop', index: 5 }, 'journal']);
@@ -89,19 +90,24 @@ it('a record and its releases are committed by one transaction, and go by one', 
         return { ok: true, indexes: new Map([['app/shop', 8]]) };
       },
     },
+    appKeyPrefixes: APP_KEY_PREFIXES,
   } as unknown as Deps;
   const results = new Map<string, unknown>([['snapshot@node1', { snapshots: { db: 'db@1' } }]]);
   const record = parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1' }));
-  const releases = (given: ReadonlyMap<string, unknown>) => JSON.stringify(given.get('snapshot@node1'));
+  const release = {
+    releases: [],
+    sources: { images: 'build@node1', data: { from: 'snapshot@node1', snapshots: {} } },
+    survey: { images: {}, containers: [] },
+  };
   // Without releases the release stays: so it is with a migrate.
-  for (const change of [{ record, releases }, { record }, null]) {
+  for (const change of [{ record, release }, { record }, null]) {
     const journal = { commitOps: () => [] };
     const context = {
       app: 'shop',
       lock: { guard: { op: 'check', key: 'lock' }, signal },
       existing: { index: 5, record },
     };
-    const made = coordinate(deps, { ...context, change, journal } as unknown as Context);
+    const made = coordinate(deps, { ...context, change, journal } as unknown as CoordinatedOperation);
     await made.performer.run(step('commit'), { ...options, results });
   }
   expect(asked).toEqual([
@@ -134,7 +140,7 @@ function passing() {
     undo: async () => undefined,
   };
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
-  const made = coordinate(deps, { app: 'shop', performer } as unknown as Context);
+  const made = coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
   return { did, run: made.performer.run };
 }
 
@@ -183,7 +189,10 @@ function maintaining(value: string | undefined, failures: number[] = []) {
       },
     },
   } as unknown as Deps;
-  const context = { app: 'shop', lock: { guard: { op: 'guard' }, signal } } as unknown as Context;
+  const context = {
+    app: 'shop',
+    lock: { guard: { op: 'guard' }, signal },
+  } as unknown as CoordinatedOperation;
   const at = (on: boolean) => ({ id: 'x', action: { kind: 'maintenance', on, operation: 'r1' } }) as Step;
   return { asked, at, performer: coordinate(deps, context).performer };
 }
@@ -227,7 +236,10 @@ it('a lock that cannot be given back is logged, and holds up nothing', async () 
     logger: { warn: (text: string) => said.push(text) },
   };
   const unlock = () => Promise.reject(new Error('no leader'));
-  const made = coordinate(deps as unknown as Deps, { app: 'shop', unlock } as unknown as Context);
+  const made = coordinate(
+    deps as unknown as Deps,
+    { app: 'shop', unlock } as unknown as CoordinatedOperation,
+  );
   await made.performer.run({ id: 'x', action: { kind: 'unlock', app: 'prod' } } as Step, options);
   expect(said).toEqual([expect.stringContaining('no leader')]);
 });

@@ -3,6 +3,7 @@ import { formatHold, type Hold, type HoldState, parseHold } from '../../../../sr
 import { newHold } from '../../../../src/engine/operations/hold.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const KEY = 'covey/hold/shop';
 const { signal } = new AbortController();
@@ -34,17 +35,17 @@ function cluster(says: Says = {}, { before, lost = false }: { before?: Hold; los
         return { ok: true, indexes: new Map([[KEY, 8]]) };
       },
     },
-    nodes: {
-      awaitGeneration: async (node: string, _: string, generation: number, until: AbortSignal) => {
+    peer: fakePeers({
+      AwaitGeneration: async (node, { generation }, { signal: until }) => {
         const asked = generation === 5 ? 'record' : state();
         expect(generation).toBe(asked === 'record' ? 5 : 8);
         const said = says[node]?.[asked] ?? '';
         if (said === 'silent')
           await new Promise((_, reject) => until.addEventListener('abort', () => reject(until.reason)));
         did.push(`${node} ${asked}`);
-        return said;
+        return { error: said };
       },
-    },
+    }),
   } as unknown as Deps;
   const lock = { guard: { op: 'check', key: 'lock' } } as unknown as Parameters<typeof newHold>[1]['lock'];
   const warn = (warning: Problem) => void warnings.push(warning.message);

@@ -9,7 +9,7 @@ it('who waits for another operation for long hears of it again before the connec
   const free = Promise.withResolvers<void>();
   const deps = {
     node: 'node1',
-    nodes: { performer: () => ({}) },
+    performerFor: () => ({}),
     acquire: async (_key: string, _value: unknown, { onWaiting }: { onWaiting(holder: object): void }) => {
       onWaiting({ node: 'node2', operation: 'deploy', requestId: 'r', since: '', by: 'ops' });
       await free.promise;

@@ -1,14 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
-import { actionSchema, createActions } from '../../../../src/engine/actions/table.ts';
+import { actionSchema } from '../../../../src/engine/actions/table.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import { planRestore, planRestoreTo } from '../../../../src/engine/planner/restore.ts';
 import { type OnMaster, planClone, planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
 import { named, newestOfEach } from '../../../../src/engine/planner/snapshot-choice.ts';
 import { snapshotsMade } from '../../../../src/engine/runner.ts';
 import { assertSnapshotName, formatSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
+import type { StepFakes } from '../../../support/steps.ts';
+import { actionsWith } from '../../../support/steps.ts';
 import { aWarning, warningTexts } from '../../../support/warnings.ts';
 
 const NOW = Date.UTC(2026, 2, 1, 10);
@@ -184,7 +185,7 @@ it('a clone is one step', () => {
 });
 
 it('what is done without an undo can be left as it is', () => {
-  const { undo } = createActions({ dockerConfig: '' } as ActionDeps);
+  const { undo } = actionsWith({ dockerConfig: '' } as StepFakes);
   const options = {
     signal: new AbortController().signal,
     report: () => undefined,

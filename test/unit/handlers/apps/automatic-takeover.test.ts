@@ -40,7 +40,7 @@ it.each<[string, object, string]>([
     logger: createLogger({ level: 'silent' }),
     acquire: async () => lock,
     members: async () => [{ name: 'node1', address: '10.0.0.1', state: 'alive' }],
-    nodes: { performer: () => ({}) },
+    performerFor: () => ({}),
     kv: {
       get: async () => undefined,
       list: async (prefix: string) => (prefix === 'app/' ? [entry] : []),

@@ -4,6 +4,7 @@ import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.t
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const NOTHING = {
   images: {},
@@ -84,23 +85,23 @@ export function loneNode(
     }),
     members: async () => [],
     memory: { nodes: () => told },
-    nodes: {
-      architecture: async () => 'arm64',
-      performer: () => ({
-        run: async ({ action }: { action: Action }) => {
-          done.push(action);
-          if (action.kind === 'survey') return { ...NOTHING, volumes: action.volumes };
-          if (action.kind !== failsAt)
-            return action.kind === 'build'
-              ? { images: {}, services: { db: 'sha256:9' }, added: [] }
-              : undefined;
-          if (isWanted) wanted.abort(new CoveyError('cancelled', 'shop is wanted by somebody else'));
-          signal.throwIfAborted();
-          throw new CoveyError('unavailable', `no ${failsAt}`);
-        },
-        undo: async () => undefined,
-      }),
-    },
+    performerFor: () => ({
+      run: async ({ action }: { action: Action }) => {
+        done.push(action);
+        if (action.kind === 'survey') return { ...NOTHING, volumes: action.volumes };
+        if (action.kind !== failsAt)
+          return action.kind === 'build'
+            ? { images: {}, services: { db: 'sha256:9' }, added: [] }
+            : undefined;
+        if (isWanted) wanted.abort(new CoveyError('cancelled', 'shop is wanted by somebody else'));
+        signal.throwIfAborted();
+        throw new CoveyError('unavailable', `no ${failsAt}`);
+      },
+      undo: async () => undefined,
+    }),
+    peer: fakePeers({
+      Hello: async () => ({ architecture: 'arm64' }),
+    }),
     deployRoot: '/deploy',
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
     observer: joinObservers([], logger),

@@ -10,6 +10,7 @@ import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 
 const limits = limitsSchema.parse({
@@ -106,27 +107,24 @@ async function deployed(world: World) {
     },
     members: async () =>
       ['n1', 'n2'].map((name) => ({ name, address: '10.0.0.1', state: 'alive', server: true })),
-    nodes: {
-      performer: () => ({
-        run: async ({ action }: { action: Action }) => {
-          actions.push(action);
-          if (action.kind === 'inspect') write(world.during ?? {});
-          if (action.kind === 'survey' && world.refused) throw world.refused;
-          if (action.kind === 'fetch')
-            return { commit: action.commit || 'new', ...(action.bounds && isBounded && { isBounded }) };
-          if (action.kind === 'inspect')
-            return {
-              ...release,
-              commit: action.commit,
-              ...(action.owned && takes && { takes, takesBeside, balanced }),
-            };
-          return action.kind === 'survey' ? { ...survey, holds: false, creates: false } : undefined;
-        },
-        undo: async () => undefined,
-      }),
-      awaitGeneration: async () => '',
-      version: async () => '1',
-    },
+    performerFor: () => ({
+      run: async ({ action }: { action: Action }) => {
+        actions.push(action);
+        if (action.kind === 'inspect') write(world.during ?? {});
+        if (action.kind === 'survey' && world.refused) throw world.refused;
+        if (action.kind === 'fetch')
+          return { commit: action.commit || 'new', ...(action.bounds && isBounded && { isBounded }) };
+        if (action.kind === 'inspect')
+          return {
+            ...release,
+            commit: action.commit,
+            ...(action.owned && takes && { takes, takesBeside, balanced }),
+          };
+        return action.kind === 'survey' ? { ...survey, holds: false, creates: false } : undefined;
+      },
+      undo: async () => undefined,
+    }),
+    peer: fakePeers(),
     faults: { reach: async () => undefined },
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   } as unknown as Deps;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { Existing } from '../../../../src/engine/planner/deploy-input.ts';
+import type { Existing } from '../../../../src/cluster/records.ts';
 import { assertMaster, assertReplicas } from '../../../../src/handlers/apps/targets.ts';
 
 const existing = (slave: string | null): Existing => ({

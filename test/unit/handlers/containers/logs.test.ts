@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { LogsRequest } from '../../../../src/generated/covey/v1/LogsRequest.ts';
 import { logs } from '../../../../src/handlers/containers/logs.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' as const } };
 const request = { app: 'shop', service: 'web', container: '', since: '1h', follow: true, node: '' };
@@ -23,12 +24,12 @@ function cluster(...masters: string[]) {
       },
     },
     members: async () => ['n1', 'n2'].map((name) => ({ name, state: 'alive' })),
-    nodes: {
-      async *logs(node: string, given: LogsRequest) {
-        asked.push([node, given]);
+    peer: fakePeers({
+      async *ContainerLogs(node, given) {
+        asked.push([node, given as LogsRequest]);
         yield { container: node };
       },
-    },
+    }),
   } as unknown as Deps;
   return { asked, read: logs(deps) };
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { formatInternalRoot } from '../../../../src/app/internal-root.ts';
-import { type Context, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import { type CoordinatedOperation, coordinate } from '../../../../src/engine/operations/coordinate.ts';
 import type { Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
@@ -59,7 +59,7 @@ const step = { id: 'certificates@node2', node: 'node2', action: { kind: 'certifi
 /** A coordinator whose node2 answers to the step as it is told. */
 function coordinator(performer: Partial<Performer>) {
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
-  return coordinate(deps, { app: 'shop', performer } as unknown as Context).performer;
+  return coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
 }
 
 it('a node that does not know the step, being of an older version, holds nothing up', async () => {

@@ -3,6 +3,7 @@ import type { Examined } from '../../../../src/doctor/check.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { doctor, doctorHere } from '../../../../src/handlers/nodes/doctor.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
 const fine: Examined = { check: 'store', state: 'ok', found: 'fine', hint: '' };
@@ -20,18 +21,18 @@ function cluster(
     node: 'n1',
     examine: async () => [fine],
     members: async () => members.map(([name, state]) => ({ name, state, address: '', server: true })),
-    nodes: {
-      examine: async (node: string, signal: AbortSignal) => {
-        if (node === 'n2') return [{ node, ...fine }];
+    peer: fakePeers({
+      Doctor: async (node, _, { signal }) => {
+        if (node === 'n2') return { findings: [{ node, ...fine }] };
         if (node !== 'n3') throw new CoveyError('not-found', `No node is named ${node}.`);
         return await new Promise<never>((_, reject) =>
           signal.addEventListener('abort', () => reject(signal.reason)),
         );
       },
-    },
+    }),
     bounds: { examine: 50 },
   };
-  return deps as unknown as Pick<Deps, 'node' | 'members' | 'nodes' | 'bounds'> & {
+  return deps as unknown as Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & {
     examine: () => Promise<Examined[]>;
   };
 }

@@ -7,6 +7,7 @@ import { leaveCluster, leaveHere, removeNode } from '../../../../src/handlers/no
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,
@@ -57,18 +58,18 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
           .map(entry),
       get: async (key: string) => entry(key),
     },
-    nodes: {
-      leave: async (node: string) => {
+    peer: fakePeers({
+      Leave: async (node: string) => {
         did.push(`leave ${node}`);
         now[node] = 'left';
       },
-      forget: async (at: string, node: string) => {
-        if (!(node in now)) return false;
+      Forget: async (at, { node = '' }) => {
+        if (!(node in now)) return { listed: false };
         did.push(`${at} forgets ${node}`);
         delete now[node];
-        return true;
+        return { listed: true };
       },
-    },
+    }),
     membership: {
       leave: async () => {
         did.push('leave by itself');
@@ -90,18 +91,21 @@ describe('a node that is alive', () => {
 
   it('has left where its answer is cut off by that, and has not where Consul does not say so', async () => {
     const world = cluster();
-    const { leave: leaves } = world.deps.nodes;
+    const { peer } = world.deps;
     const cutOff = new CoveyError('unavailable', 'Connection dropped');
-    world.deps.nodes.leave = async (node, signal) => {
-      await leaves(node, signal);
-      throw cutOff;
-    };
+    world.deps.peer = fakePeers(
+      {
+        Leave: async (node, request, options) => {
+          await peer(node).Leave(request, options);
+          throw cutOff;
+        },
+      },
+      peer,
+    );
     expect(await leave(world)).toEqual({ node: 'node4' });
     const other = cluster();
     other.deps.bounds.acknowledge = 10;
-    other.deps.nodes.leave = async () => {
-      throw cutOff;
-    };
+    other.deps.peer = fakePeers({ Leave: () => Promise.reject(cutOff) }, other.deps.peer);
     await expect(leave(other)).rejects.toBe(cutOff);
   });
 
@@ -200,7 +204,7 @@ describe('a node that is alive', () => {
 
   it('is told to have left also where Consul here is slow to say so', async () => {
     const world = cluster();
-    world.deps.nodes.leave = async () => undefined;
+    world.deps.peer = fakePeers({ Leave: async () => ({}) }, world.deps.peer);
     expect(await leave(world)).toEqual({ node: 'node4' });
     expect(world.warn.mock.calls.flat()).toContain(
       'The local Consul agent does not report yet that the node has left',

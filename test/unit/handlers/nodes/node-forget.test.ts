@@ -5,6 +5,7 @@ import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts'
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const caller = { name: 'alice', role: 'operator' } as const;
 const call: CallContext = { signal: new AbortController().signal, caller };
@@ -30,17 +31,17 @@ function cluster(answers: Record<string, Answers>, here: Member['state'] | undef
     logger: createLogger({ level: 'silent' }),
     members: async () => [...live, member('node5', 'failed'), ...(here ? [member('node4', here)] : [])],
     kv: { list: async () => [] },
-    nodes: {
-      forget: async (at: string, node: string, signal: AbortSignal) => {
+    peer: fakePeers({
+      Forget: async (at, { node }, { signal }) => {
         expect(node).toBe('node4');
         signal.throwIfAborted();
         const count = asked[at] ?? 0;
         asked[at] = count + 1;
         const answer = answers[at]?.[Math.min(count, answers[at].length - 1)];
         if (answer instanceof Error) throw answer;
-        return answer;
+        return { listed: answer };
       },
-    },
+    }),
     bounds: { acknowledge: 1_000 },
   };
   const world = deps as unknown as Deps;

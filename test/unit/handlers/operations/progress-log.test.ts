@@ -2,9 +2,10 @@ import { expect, test } from 'vitest';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { createSpoken, steps } from '../../../../src/handlers/operations/progress-log.ts';
+import { createProgressLog, steps } from '../../../../src/handlers/operations/progress-log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_main.11111';
 const { signal } = new AbortController();
@@ -17,9 +18,9 @@ const step = (id: string, state: 'RUNNING' | 'DONE', detail = ''): Progress => (
 /** Does an operation that says these things, then ends, with the error if there is one. */
 async function done(
   said: Progress[],
-  { error, spoken = createSpoken(), planOnly = false, requestId = 'id-1' } = {} as {
+  { error, spoken = createProgressLog(), planOnly = false, requestId = 'id-1' } = {} as {
     error?: CoveyError;
-    spoken?: ReturnType<typeof createSpoken>;
+    spoken?: ReturnType<typeof createProgressLog>;
     planOnly?: boolean;
     requestId?: string;
   },
@@ -34,7 +35,7 @@ async function done(
 }
 
 test('who follows an operation gets all that counts of it, also from its middle on', async () => {
-  const spoken = createSpoken();
+  const spoken = createProgressLog();
   const goOn = Promise.withResolvers<void>();
   const operation = spoken.remembered(async function* (): AsyncGenerator<Progress> {
     yield* [
@@ -89,11 +90,11 @@ test('the node is asked that coordinates it, or did', async () => {
   };
   const deps = {
     kv: { get: async (key: string) => keys[key] && { value: JSON.stringify(keys[key]), session: 's' } },
-    nodes: {
-      async *follow(node: string) {
+    peer: fakePeers({
+      async *Steps(node: string) {
         yield { warning: node };
       },
-    },
+    }),
   } as unknown as Deps;
   const asked = (id: string) => Array.fromAsync(steps(deps)({ app: APP, id }, call));
   expect(await asked('old')).toEqual([{ warning: 'n2' }]);

@@ -5,18 +5,15 @@ import { createGate, withKnown } from '../../../../src/cluster/gate.ts';
 import { viewOf } from '../../../../src/cluster/view.ts';
 import type { Lock } from '../../../../src/consul/lock.ts';
 import { newEntry } from '../../../../src/engine/journal.ts';
+import { lastDestroyed, restoreKnownRecord } from '../../../../src/engine/operations/known-record.ts';
 import { recover } from '../../../../src/engine/operations/recover.ts';
 import type { Action, Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import {
-  lastDestroyed,
-  records,
-  settleRecords,
-  writeBack,
-} from '../../../../src/handlers/records/disputes.ts';
+import { records, settleRecords } from '../../../../src/handlers/records/disputes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
+import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
@@ -94,27 +91,26 @@ async function contradicted({
     },
     bounds: { examine: 1_000 },
     fenceOfNobody: async () => 1,
-    nodes: {
-      performer: () => ({
-        run: async ({ node, action }: Step) => {
-          const found = data[node];
-          if (found === undefined) throw new CoveyError('unavailable', `${node} does not answer`);
-          done.push([node, action]);
-          const asked = action.kind === 'survey' ? action.volumes : [];
-          const has = (names: string[] = []) => asked.filter((volume) => names.includes(volume));
-          const replicas = has(found.kept).map((volume) => [volume, { snapshot: `${volume}@then`, at: 7 }]);
-          return {
-            volumes: has(found.live),
-            images: { 'shop:1': 'sha256:2' },
-            running: true,
-            replicas: Object.fromEntries(replicas),
-            containers: [container],
-            holds: false,
-            creates: false,
-          };
-        },
-      }),
-    },
+    appKeyPrefixes: APP_KEY_PREFIXES,
+    performerFor: () => ({
+      run: async ({ node, action }: Step) => {
+        const found = data[node];
+        if (found === undefined) throw new CoveyError('unavailable', `${node} does not answer`);
+        done.push([node, action]);
+        const asked = action.kind === 'survey' ? action.volumes : [];
+        const has = (names: string[] = []) => asked.filter((volume) => names.includes(volume));
+        const replicas = has(found.kept).map((volume) => [volume, { snapshot: `${volume}@then`, at: 7 }]);
+        return {
+          volumes: has(found.live),
+          images: { 'shop:1': 'sha256:2' },
+          running: true,
+          replicas: Object.fromEntries(replicas),
+          containers: [container],
+          holds: false,
+          creates: false,
+        };
+      },
+    }),
   } as unknown as Deps;
   while ((await said.list('covey/known/')).length < 2) await new Promise(setImmediate);
   view = await look();
@@ -300,10 +296,10 @@ describe('the data of an app that Consul has on another node', () => {
 
 it('before an operation the last known record is written back, once', async () => {
   const { said, deps, lock } = await contradicted();
-  expect(await writeBack(deps, 'shop', lock)).toBe(true);
+  expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(true);
   expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
-  expect(await writeBack(deps, 'shop', lock)).toBe(false);
-  expect(await writeBack(deps, 'new', lock)).toBe(false);
+  expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(false);
+  expect(await restoreKnownRecord(deps, 'new', lock)).toBe(false);
 });
 
 it('drops the journal of an older backup that no node has told of yet', async () => {

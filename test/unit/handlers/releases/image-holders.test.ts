@@ -4,6 +4,7 @@ import { formatReleases } from '../../../../src/app/releases.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { locateImages, releases } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' as const } };
@@ -27,14 +28,14 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
       get: async (key: string) => (key in stored ? entry(key) : undefined),
     },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, address: '', state: 'alive' })),
-    nodes: {
-      snapshots: async (node: string, { images: wanted = [] }: { images?: string[] }) => {
+    peer: fakePeers({
+      Snapshots: async (node: string, { images: wanted = [] }: { images?: string[] }) => {
         asked.push(node);
         const here = held[node];
         if (here === undefined) throw new CoveyError('unavailable', `${node} is away`);
         return { images: wanted.filter((id) => here.includes(id)) };
       },
-    },
+    }),
   } as unknown as Deps;
   return { deps, asked };
 }

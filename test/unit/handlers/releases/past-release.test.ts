@@ -1,17 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../src/app/releases.ts';
-import {
-  committing,
-  loadReleases,
-  namedByReleases,
-  releasesOrNew,
-} from '../../../../src/cluster/releases.ts';
-import type { Plan } from '../../../../src/engine/plan.ts';
+import { formatReleases } from '../../../../src/app/releases.ts';
+import { loadReleases, namedByReleases, releasesOrNew } from '../../../../src/cluster/releases.ts';
+import { releasesAfter } from '../../../../src/engine/operations/change.ts';
+import type { Results } from '../../../../src/engine/results.ts';
 import { rollback } from '../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { assertHeld, choicesOf, findTarget } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const { signal } = new AbortController();
 const record = (id: string) => ({
@@ -50,12 +48,12 @@ it('a snapshot that the master lacks is refused, with the nodes that have it', a
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
   const deps = {
     bounds: { observe: 1_000 },
-    nodes: {
-      snapshots: async (node: string) => {
+    peer: fakePeers({
+      Snapshots: async (node: string) => {
         if (node === 'n3') throw new CoveyError('unavailable', 'n3 is away');
         return { snapshots };
       },
-    },
+    }),
   } as unknown as Deps;
   const about = { existing, target: past, choices, signal };
   await assertHeld(deps, { ...about, held: { snapshots }, live: ['n1'] });
@@ -93,11 +91,9 @@ describe('releases that cannot be read', () => {
 
 it('what is committed takes images and snapshots from what the steps gave', () => {
   const data = { from: 'snapshot@n1', snapshots: { cache: 'cache@1' } };
-  const plan = { sources: { images: 'build@n1', data } } as unknown as Plan;
-  const change = committing({
-    plan,
-    record: record('next'),
-    existing,
+  const records = { from: existing.record, to: record('next') };
+  const release = {
+    sources: { images: 'build@n1', data },
     releases: [past],
     survey: {
       images: { web: 'i1' },
@@ -105,12 +101,13 @@ it('what is committed takes images and snapshots from what the steps gave', () =
         { id: 'c', service: 'worker', name: 'w', image: 'web', imageId: 'i0', spare: false, lasting: false },
       ],
     },
-  });
+  };
   const results = new Map<string, unknown>([
     ['build@n1', { images: { 'shop-web': 'i2' }, services: { web: 'i2' }, added: [] }],
     ['snapshot@n1', { snapshots: { db: 'db@2' } }],
   ]);
-  const { releases } = JSON.parse(change.releases?.(results) ?? '') as { releases: PastRelease[] };
+  const stored = (given: Results) => formatReleases(releasesAfter(release, records, given));
+  const { releases } = JSON.parse(stored(results)) as { releases: PastRelease[] };
   expect(releases.map(({ record: { deploy_id: id } }) => id)).toEqual(['then', 'now', 'next']);
   expect(releases[1]).toMatchObject({
     images: { node: 'n1', ids: { web: 'i1' }, services: { worker: 'i0' } },
@@ -121,6 +118,6 @@ it('what is committed takes images and snapshots from what the steps gave', () =
     ended: null,
   });
   // A master of version 0.1.0 tells nothing of its images.
-  const untold = JSON.parse(change.releases?.(new Map()) ?? '') as { releases: PastRelease[] };
+  const untold = JSON.parse(stored(new Map())) as { releases: PastRelease[] };
   expect(untold.releases[2]?.images).toEqual({ node: 'n1', ids: {} });
 });

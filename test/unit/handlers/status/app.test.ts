@@ -12,6 +12,7 @@ import { app } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { identities } from '../../../support/status.ts';
 
 const NAME = 'shop_master.ddb14';
@@ -78,7 +79,10 @@ async function asked(told: Told, name = NAME) {
   const deps = {
     kv: { get: async (key: string) => find(key) },
     memory: { ...memoryOf({ nodes }), view: () => view },
-    nodes: { snapshots, outdated },
+    peer: fakePeers({
+      Snapshots: snapshots,
+      Outdated: async () => ({ images: await outdated() }),
+    }),
     problemTimes: createProblemTimes(),
     bounds: { observe: 1_000 },
   } as unknown as Deps;

@@ -10,6 +10,7 @@ import { createProblemTimes } from '../../../../src/handlers/status/problem-time
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const record = (nodes: string[], services = ['web']) =>
@@ -145,9 +146,9 @@ describe('an app on several nodes', () => {
     const { balanced } = await told(nodes);
     expect((await apps({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
     const kv = { get: async () => undefined };
-    const peers = { snapshots: async () => ({}), outdated: async () => [] };
+    const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
     const problemTimes = createProblemTimes();
-    const deps = { memory, problemTimes, kv, nodes: peers, bounds: { observe: 1_000 } } as unknown as Deps;
+    const deps = { memory, problemTimes, kv, peer, bounds: { observe: 1_000 } } as unknown as Deps;
     const one = await app(deps)({ app: 'shop' }, call);
     expect(one.app?.balanced).toEqual(balanced);
     expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);
@@ -218,7 +219,8 @@ describe('a database whose members decide by majority', () => {
     const nodes = healths.map((health, at) => node(`n${at + 1}`, member('replica', health)));
     const memory = memoryOf({ nodes, records: { shop: postgres } });
     const shop = { name: 'shop', index: 1, record: parseRecord('shop', postgres) };
-    const stop = () => assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as Plan);
+    const stop = () =>
+      assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as unknown as Plan);
     if (isRefused)
       expect(stop).toThrow(
         /^The operation would stop the member of db on n1, and only \d of 3 members are healthy/,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { cutStatus } from '../../../../src/access/cuts.ts';
 import { createSight } from '../../../../src/access/sight.ts';
+import { seenApp } from '../../../../src/cluster/tenant-sight.ts';
 import { examine } from '../../../../src/doctor/check.ts';
 import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
-import { seenApp } from '../../../../src/handlers/access/seen.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { commands } from '../../../../src/peer/schedule/commands.ts';
 import { memoryOf } from '../../../support/memory.ts';

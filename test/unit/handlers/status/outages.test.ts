@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { cutStatus } from '../../../../src/access/cuts.ts';
 import { createSight } from '../../../../src/access/sight.ts';
+import { seenApp } from '../../../../src/cluster/tenant-sight.ts';
 import type { Member } from '../../../../src/consul/members.ts';
-import { seenApp } from '../../../../src/handlers/access/seen.ts';
 import { apps } from '../../../../src/handlers/status/apps.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { memoryOf, type Remembered } from '../../../support/memory.ts';

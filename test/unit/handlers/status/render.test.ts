@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { render, renderHere } from '../../../../src/handlers/status/render.ts';
 import type { Texts } from '../../../../src/proxy/texts.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
 const request = { app: '', node: '', diff: false };
@@ -22,7 +23,9 @@ function cluster(records: Record<string, string>) {
   const deps = {
     node: 'here',
     kv: { list: async () => entries },
-    nodes: { render: async (node: string) => ({ node }) },
+    peer: fakePeers({
+      Render: async (node: string) => ({ node }),
+    }),
   };
   return render(deps as unknown as Deps);
 }

@@ -5,6 +5,7 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { traffic, trafficHere } from '../../../../src/handlers/status/traffic.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { memoryOf } from '../../../support/memory.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_main.11111';
 const TEN_MINUTES = 600_000;
@@ -36,14 +37,14 @@ async function asked(byNode: Record<string, Partial<Told> | CoveyError>, app = A
       })),
       records: { [APP]: record },
     }),
-    nodes: {
-      traffic: async (node: string) => {
+    peer: fakePeers({
+      Traffic: async (node: string) => {
         const told = byNode[node];
         if (!told || told instanceof CoveyError) throw told;
         const none = { sites: [], services: [], problems: [], certificates: [], past: [] };
         return { since: 10 * TEN_MINUTES, ...none, ...told };
       },
-    },
+    }),
     bounds: { observe: 1_000 },
   } as unknown as Deps;
   return traffic(deps)({ app }, context);

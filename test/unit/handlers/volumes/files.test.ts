@@ -7,6 +7,7 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { files, filesHere } from '../../../../src/handlers/volumes/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { lookAt } from '../../../../src/volumes/look.ts';
+import { fakePeers } from '../../../support/peers.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 
 const APP = 'shop_master.ddb14';
@@ -52,7 +53,9 @@ function cluster(state = 'alive') {
   const deps = {
     members: async () => [{ name: 'n1', address: '', state }],
     kv: { list: async () => [entry] },
-    nodes: { files: (node: string, request: FilesRequest) => (node === 'n1' ? here(request, call) : []) },
+    peer: fakePeers({
+      VolumeFiles: (node, request) => (node === 'n1' ? here(request as FilesRequest, call) : []),
+    }),
     backups: {
       list: async (app: string) =>
         app === APP ? [1, 2].map((at) => ({ app, id: `b${at}`, at, node: 'n1', volumes: [VOLUME] })) : [],

@@ -4,6 +4,7 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { retentionHere, retentionOfAll } from '../../../../src/handlers/volumes/retention.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Purger } from '../../../../src/volumes/purge.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const signal = new AbortController().signal;
 const call = { signal, caller: { name: 'alice', role: 'operator' as const } };
@@ -49,14 +50,16 @@ it('all masters and slaves are asked, and one that does not answer is told', asy
   const asked: [string, string][] = [];
   const deps = {
     bounds: { examine: 1_000 },
-    nodes: {
-      retention: async (node: string, name: string) => {
+    peer: fakePeers({
+      Retention: async (node, { app: name = '' }) => {
         asked.push([node, name]);
         if (node === 'node2') throw new CoveyError('unavailable', 'node2 is away');
-        return [{ app: 'shop', volume: 'db', node, pattern, snapshots: 1, remove: [], held: '' }];
+        return {
+          retention: [{ app: 'shop', volume: 'db', node, pattern, snapshots: 1, remove: [], held: '' }],
+        };
       },
-    },
-  } as unknown as Pick<Deps, 'nodes' | 'bounds'>;
+    }),
+  } as unknown as Pick<Deps, 'peer' | 'bounds'>;
   expect(await retentionOfAll(deps, [app('shop')], 'shop', signal)).toEqual([
     { app: 'shop', volume: 'db', node: 'node1', pattern, snapshots: 1, remove: [], held: '' },
     {
@@ -74,8 +77,10 @@ it('all masters and slaves are asked, and one that does not answer is told', asy
 });
 
 it('so are all nodes that have a volume of their own', async () => {
-  const nodes = { retention: async (node: string) => [{ app: 'shop', volume: 'db', node }] };
-  const deps = { bounds: { examine: 1_000 }, nodes } as unknown as Pick<Deps, 'nodes' | 'bounds'>;
+  const peer = fakePeers({
+    Retention: async (node) => ({ retention: [{ app: 'shop', volume: 'db', node }] }),
+  });
+  const deps = { bounds: { examine: 1_000 }, peer } as unknown as Pick<Deps, 'peer' | 'bounds'>;
   const balanced = { nodes: ['node1', 'node3'], services: ['db'], hosts: [], volumes: ['db'] };
   const shop = app('shop', { slave: null, volumes: [], balanced, schedules: [{ volume: 'db' }] });
   expect((await retentionOfAll(deps, [shop], '', signal)).map(({ node }) => node)).toEqual(balanced.nodes);

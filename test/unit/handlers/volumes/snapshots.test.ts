@@ -3,6 +3,7 @@ import type { NodeSnapshotsReply } from '../../../../src/generated/covey/v1/Node
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { NodeDeps } from '../../../../src/handlers/nodes/node.ts';
 import { snapshots, snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
+import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_master.ddb14';
 const OLD = 'shopmasterddb14_db@2026-03-01T09:00:00.000000';
@@ -27,14 +28,14 @@ function cluster(held: Record<string, NodeSnapshotsReply>, records: Record<strin
       list: async () =>
         Object.entries(records).map(([key, value]) => ({ key, value, modifyIndex: 1, createIndex: 1 })),
     },
-    nodes: {
-      snapshots: async (node: string, about: unknown) => {
+    peer: fakePeers({
+      Snapshots: async (node: string, about: unknown) => {
         asked.push(about);
         const reply = held[node];
         if (reply === undefined) throw new Error(`${node} hangs`);
         return reply;
       },
-    },
+    }),
     bounds: { observe: 1_000 },
   } as unknown as Deps;
   return { asked, list: (app: string, node = '') => snapshots(deps)({ app, node }, call) };

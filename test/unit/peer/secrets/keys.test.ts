@@ -2,8 +2,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Others } from '../../../../src/peer/address.ts';
 import { createKeyGivers } from '../../../../src/peer/secrets/keys.ts';
+import type { PeerDirectory } from '../../../../src/rpc/peer-client.ts';
 import { newKey } from '../../../../src/secrets/cipher.ts';
 import { openKeyring } from '../../../../src/secrets/keyring.ts';
 
@@ -13,7 +13,7 @@ it.each([
   ['another key', newKey().bytes, 'node2 sent an encryption key that does not match the fingerprint abc.'],
   ['what is no key', Buffer.alloc(7), 'An encryption key for secrets must have 32 bytes, not 7.'],
 ])('does not take %s', async (_, key, message) => {
-  const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as Others['channels'];
+  const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as PeerDirectory['channels'];
   const givers = createKeyGivers({ channels, port: 1, address: async () => '127.0.0.1' });
   await expect(givers.give('node2', 'abc', signal)).rejects.toMatchObject({ code: 'invalid', message });
 });

@@ -2,19 +2,22 @@ import { expect, it } from 'vitest';
 import type { AppRecord } from '../../../../../src/app/record.ts';
 import { checkArchitectures } from '../../../../../src/handlers/apps/deploy/architectures.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../../support/peers.ts';
 import { warningTexts } from '../../../../support/warnings.ts';
 
 /** `older` runs a version that reports no architecture. */
 const ARCHITECTURES: Record<string, string> = { x1: 'amd64', x2: 'amd64', arm: 'arm64', older: '' };
 const live = [...Object.keys(ARCHITECTURES), 'unreachable'];
-const nodes = {
-  architecture: async (node: string) =>
-    ARCHITECTURES[node] ?? Promise.reject(new CoveyError('unavailable', `${node} is unreachable`)),
-};
+const peer = fakePeers({
+  Hello: async (node) => {
+    if (!(node in ARCHITECTURES)) throw new CoveyError('unavailable', `${node} is unreachable`);
+    return { architecture: ARCHITECTURES[node] };
+  },
+});
 const on = (master: string, slave: string | null = null, more = {}) =>
   ({ master, slave, ...more }) as AppRecord;
 const check = (record: AppRecord, old?: AppRecord) =>
-  checkArchitectures(nodes, { record, old, live }, new AbortController().signal);
+  checkArchitectures(peer, { record, old, live }, new AbortController().signal);
 
 it.each([
   ['a new app', on('x1', 'arm'), undefined],

@@ -10,6 +10,7 @@ import { deploy } from '../../../../../src/handlers/apps/deploy/handler.ts';
 import { rollback } from '../../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
+import { fakePeers } from '../../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;
 const repoOf = (app: string) => `https://git.example.com/${app}`;
@@ -81,23 +82,23 @@ async function deployed(
     },
     members: async () =>
       ['n1', 'n2', 'n3'].map((name) => ({ name, address: '10.0.0.1', state: 'alive', server: true })),
-    nodes: {
-      snapshots: async () => ({ snapshots: [SNAPSHOT] }),
-      containers: async () => [],
-      performer: () => ({
-        run: async ({ node, action }: { node: string; action: Action }) => {
-          done.push(`${action.kind}@${node}`);
-          for (const [key, value] of action.kind === 'build' ? Object.entries(meanwhile) : [])
-            entries.push({ key, value: JSON.stringify(value), modifyIndex: 8, createIndex: 8 });
-          if (action.kind === 'survey') needed.push(action.host?.external.map(({ name }) => name));
-          if (action.kind !== 'inspect') return results[action.kind];
-          const { isOld = false, nodes = [] } = action;
-          const about = { config, project, commit: 'c', driver, hasUpdateScript: false, isOld, nodes };
-          return describeRelease({ ...about, ...source });
-        },
-        undo: async () => undefined,
-      }),
-    },
+    performerFor: () => ({
+      run: async ({ node, action }: { node: string; action: Action }) => {
+        done.push(`${action.kind}@${node}`);
+        for (const [key, value] of action.kind === 'build' ? Object.entries(meanwhile) : [])
+          entries.push({ key, value: JSON.stringify(value), modifyIndex: 8, createIndex: 8 });
+        if (action.kind === 'survey') needed.push(action.host?.external.map(({ name }) => name));
+        if (action.kind !== 'inspect') return results[action.kind];
+        const { isOld = false, nodes = [] } = action;
+        const about = { config, project, commit: 'c', driver, hasUpdateScript: false, isOld, nodes };
+        return describeRelease({ ...about, ...source });
+      },
+      undo: async () => undefined,
+    }),
+    peer: fakePeers({
+      Snapshots: async () => ({ snapshots: [SNAPSHOT] }),
+      Observe: async () => ({ containers: [] }),
+    }),
     faults: { reach: async () => undefined },
     bounds: { undo: 1_000, observe: 1_000, acknowledge: 1_000, hold: 1_000 },
   } as unknown as Deps;

@@ -3,6 +3,7 @@ import type { Operation } from '../../../../../src/engine/operations/operation.t
 import { isNewest } from '../../../../../src/handlers/apps/deploy/newest.ts';
 import type { Deps } from '../../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../../support/peers.ts';
 
 const { signal } = new AbortController();
 const record = { repo_url: 'https://git.example.com/shop', branch: 'master', master: 'n1', deploy_id: 'd1' };
@@ -13,7 +14,9 @@ async function found(outdated: () => Promise<object[]>, requestId = 'r1') {
   const said: unknown[] = [];
   const deps = {
     kv: { get: async () => ({ value: JSON.stringify(record), modifyIndex: 7 }) },
-    nodes: { outdated },
+    peer: fakePeers({
+      Outdated: async () => ({ images: await outdated() }),
+    }),
   } as unknown as Deps;
   const operation = {
     app: 'shop',

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
-import type { ActionDeps } from '../../../../../src/engine/actions/action.ts';
 import { health } from '../../../../../src/engine/actions/health.ts';
-import { findUnnamed } from '../../../../../src/handlers/apps/deploy/next-record.ts';
+import { findUnnamedVolumes } from '../../../../../src/engine/operations/change.ts';
+import { planDeploy } from '../../../../../src/engine/planner/deploy.ts';
+import type { StepFakes } from '../../../../support/steps.ts';
 import { aWarning } from '../../../../support/warnings.ts';
-import { plan } from '../../../engine/planner/cases.ts';
+import { input } from '../../../engine/planner/cases.ts';
 
 const driver = 'ours';
 const volume = (name: string, target: string, writable = true) => ({
@@ -26,7 +27,7 @@ async function waited(mounts: object[], except: string[] = []): Promise<unknown>
     engine: { containers: async () => containers },
     health: { timeout: 60_000, steady: 0 },
     cutover: { hold: 0, drain: 0 },
-  } as unknown as ActionDeps;
+  } as unknown as StepFakes;
   const action = { kind: 'health' as const, folder: '/f', project: 'foo', sites: [], except };
   const mandate = { app: 'foo', fence: 1, operation: 'o' };
   const { signal } = new AbortController();
@@ -41,13 +42,20 @@ it('what an image keeps in a volume of its own is said once: in the plan where i
     volume('v', '/v'),
   ]);
   expect(result).toEqual({ unnamed: ['db:/seen', 'db:/srv/box'] });
-  const moved = plan({ before: { master: 'n1' }, after: { master: 'n2' } });
-  const { found } = findUnnamed(moved, { master: 'n2', known: ['db:/seen'], driver });
+  const move = input({ before: { master: 'n1' }, after: { master: 'n2' } });
+  const known = ['db:/seen'];
+  const moved = planDeploy({
+    ...move,
+    release: { ...move.release, driver },
+    oldSurvey: move.oldSurvey && { ...move.oldSurvey, unnamed: known },
+  });
   expect(moved.warnings).toEqual([
     aWarning('data-not-replicated', { subject: 'db:/seen', fix: expect.stringContaining('driver: ours') }),
   ]);
-  expect(found(new Map([['health@n2', result]]))).toEqual({
-    more: { unnamed: ['db:/seen', 'db:/srv/box'] },
+  expect(
+    findUnnamedVolumes({ stepId: 'health@n2', known, driver }, new Map([['health@n2', result]])),
+  ).toEqual({
+    all: ['db:/seen', 'db:/srv/box'],
     warnings: [aWarning('data-not-replicated', { subject: 'db:/srv/box' })],
   });
 });
@@ -57,7 +65,9 @@ it('knows those also of services that run on while others are replaced', async (
 });
 
 it('says that nobody has looked where the node’s peer is of an older version', () => {
-  const first = plan({ after: { master: 'n1' } });
-  const { found } = findUnnamed(first, { master: 'n1', known: [], driver });
-  expect(found(new Map([['health@n1', undefined]]))).toEqual({ more: { unnamed: null }, warnings: [] });
+  const unnamed = { stepId: 'health@n1', known: [], driver };
+  expect(findUnnamedVolumes(unnamed, new Map([['health@n1', undefined]]))).toEqual({
+    all: null,
+    warnings: [],
+  });
 });

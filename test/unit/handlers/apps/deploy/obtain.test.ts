@@ -8,6 +8,7 @@ import {
   ranBefore,
 } from '../../../../../src/handlers/apps/deploy/obtain.ts';
 import { CoveyError, type ErrorCode } from '../../../../../src/lib/errors.ts';
+import { fakePeers } from '../../../../support/peers.ts';
 
 const COMMIT = '0123456789012345678901234567890123456789';
 const fetch: Obtain['fetch'] = {
@@ -34,12 +35,12 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
       master: 'n1',
       others,
       fetch: { ...fetch, ran },
-      nodes: {
-        version: async (node) => {
+      peer: fakePeers({
+        Hello: async (node) => {
           if (silent.includes(node)) throw new CoveyError('unavailable', `${node} does not answer`);
-          return '1';
+          return { version: '1' };
         },
-      },
+      }),
       operation: {
         signal: new AbortController().signal,
         app: 'foo',

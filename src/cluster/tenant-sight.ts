@@ -1,0 +1,42 @@
+import { createSight, type SeenApp, type Sight } from '../access/sight.ts';
+import { normaliseRepo, projectOf } from '../app/identity.ts';
+import type { Member } from '../consul/members.ts';
+import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import type { ViewedApp } from './view.ts';
+
+/** Converts an app for `createSight`. An unreadable record is treated as having no tenant. */
+export function seenApp(app: ViewedApp): SeenApp {
+  const { name } = app;
+  const of = { name, project: projectOf(name) };
+  if (!('record' in app))
+    return { ...of, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
+  const { owner, repo_url: repo, master, slave, volumes } = app.record;
+  return {
+    ...of,
+    owner: owner ?? undefined,
+    repo: normaliseRepo(repo),
+    master,
+    slave: slave ?? undefined,
+    volumes,
+  };
+}
+
+/** Returns the error redacted for a tenant. Its cause is the original error. */
+export function seenError(thrown: unknown, text: (text: string) => string): CoveyError {
+  const { code, message, hint } = asCoveyError(thrown);
+  const shown = hint === undefined ? {} : { hint: text(hint) };
+  return new CoveyError(code, text(message), { cause: thrown, ...shown });
+}
+
+/** A tenant who reads the output of an operation. */
+export interface TenantViewer {
+  tenant: string;
+  members: readonly Member[];
+  /** Text that the tenant has supplied, which is never redacted. */
+  requested: string;
+}
+
+/** Returns the filter that hides the other owners' apps from the tenant. */
+export function sightOf({ tenant, members, requested }: TenantViewer, apps: readonly ViewedApp[]): Sight {
+  return createSight(tenant, { apps: apps.map(seenApp), nodes: members }, requested);
+}

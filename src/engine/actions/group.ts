@@ -1,0 +1,28 @@
+import type { ActionSchema, NodeKind } from './kind.ts';
+
+/** Kinds of steps, together with the dependencies that they run with on this node. */
+export interface BoundSteps {
+  kinds: readonly object[];
+  deps: unknown;
+}
+
+/** Kinds of steps that get their dependencies from the same place. */
+interface StepGroup<Kinds extends readonly AnyNodeKind[]> {
+  kinds: Kinds;
+  bind: (deps: DepsOf<Kinds>) => BoundSteps;
+}
+
+type AnyNodeKind = { schema: ActionSchema; run: NodeKind<never, never>['run'] };
+
+/** The intersection of the dependencies that the kinds declare. */
+type DepsOf<Kinds extends readonly AnyNodeKind[]> = Kinds[number]['run'] extends (
+  deps: infer Deps,
+  action: never,
+  options: never,
+) => unknown
+  ? Deps
+  : never;
+
+export function stepGroup<Kinds extends readonly AnyNodeKind[]>(...kinds: Kinds): StepGroup<Kinds> {
+  return { kinds, bind: (deps) => ({ kinds, deps }) };
+}

@@ -1,0 +1,66 @@
+import type { Course } from '../../app/claims.ts';
+import { type AppRecord, parseRecord } from '../../app/record.ts';
+import { type Existing, loadRecords, type Records } from '../../cluster/records.ts';
+import { seenError, sightOf, type TenantViewer } from '../../cluster/tenant-sight.ts';
+import type { Kv } from '../../consul/kv.ts';
+import { comingRecords } from '../journal.ts';
+import type { Performer } from '../runner.ts';
+import { refuseClashes } from './clashes.ts';
+import { refuseSplitHosts } from './split-hosts.ts';
+
+/** The claims of a new record, and the state that they were first checked against. */
+export interface ClaimsRecheck {
+  /** The step that announces the record to other operations once it is in the journal. */
+  stepId: string;
+  app: { name: string; record: AppRecord };
+  course: Course;
+  /** The records at the time of the first check. */
+  records: Records;
+  /** Names of the live members. */
+  live: readonly string[];
+  /** Set if errors must be redacted for a tenant. */
+  viewer: TenantViewer | undefined;
+}
+
+/**
+ * Returns a performer that checks the claims again before it runs the step `stepId`, because other
+ * apps may have claimed the same names while the images were built. Nothing has been stopped yet.
+ * The step is in the journal by then, so of two competing operations at least one sees the other.
+ */
+export function withClaimsRecheck(performer: Performer, kv: Kv, claims: ClaimsRecheck): Performer {
+  return {
+    ...performer,
+    run: async (step, options) => {
+      if (step.id === claims.stepId) await assertStillUnclaimed(kv, claims, options.signal);
+      return performer.run(step, options);
+    },
+  };
+}
+
+async function assertStillUnclaimed(
+  kv: Kv,
+  { app, course, records, live, viewer }: ClaimsRecheck,
+  signal: AbortSignal,
+): Promise<void> {
+  const others = (await changedApps(kv, records.readable, signal)).filter(({ name }) => name !== app.name);
+  try {
+    for (const other of others) refuseClashes(app, [other], [], course);
+    await refuseSplitHosts(app, others, { kv, course, live, signal });
+  } catch (thrown) {
+    const apps = [...records.readable, ...records.unreadable, ...others];
+    throw viewer ? seenError(thrown, sightOf(viewer, apps).text) : thrown;
+  }
+}
+
+/** Returns the records that changed since `known` was read, and those about to be committed. */
+async function changedApps(kv: Kv, known: readonly Existing[], signal: AbortSignal): Promise<Existing[]> {
+  // Journals first: an operation that commits between the two reads is then among the records.
+  const coming = [...(await comingRecords(kv, signal))].map(([name, text]) => ({
+    name,
+    record: parseRecord(name, text),
+    index: 0,
+  }));
+  const indexes = new Map(known.map(({ name, index }) => [name, index]));
+  const { readable } = await loadRecords(kv, signal);
+  return [...readable.filter(({ name, index }) => indexes.get(name) !== index), ...coming];
+}

@@ -1,0 +1,149 @@
+import { APP_PREFIX, KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
+import { formatKnown, lastRevision, nextRevision } from '../../app/known.ts';
+import { unnamedWarnings } from '../../app/outside.ts';
+import { type AppRecord, formatRecord } from '../../app/record.ts';
+import { formatReleases, idsOf, originsOf, type PastRelease, withRelease } from '../../app/releases.ts';
+import type { Existing } from '../../cluster/records.ts';
+import type { KvOp } from '../../consul/kv.ts';
+import type { Problem } from '../../lib/problem.ts';
+import { healthResult } from '../actions/health.ts';
+import { buildResult } from '../actions/images.ts';
+import type { Survey } from '../actions/survey.ts';
+import type { ClaimsRecheck } from '../claims/recheck.ts';
+import type { ReleaseSources } from '../plan.ts';
+import { runningOn } from '../planner/release-steps.ts';
+import { type Results, snapshotResult } from '../results.ts';
+import { formerOwnerWrite, type QuotaUse } from './ownership.ts';
+
+/** What an operation does to the app's record: writes it, deletes it (null), or leaves it. */
+export type Change = RecordUpdate | null | 'unchanged';
+
+export interface RecordUpdate {
+  record: AppRecord;
+  /** Absent if the app keeps its release. */
+  release?: NewRelease;
+  /** Set to store the anonymous volumes that the new containers have. */
+  unnamed?: UnnamedVolumes;
+  /** Set to check a tenant's quotas again in the commit. */
+  quota?: QuotaUse | undefined;
+  /** Set to check the record's claims again before anything is stopped. */
+  claims?: ClaimsRecheck | undefined;
+}
+
+/** The input for adding a release to the app's list of releases. */
+export interface NewRelease {
+  /** The list so far. */
+  releases: readonly PastRelease[];
+  /** The steps whose results contain the new images and the previous release's snapshots. */
+  sources: ReleaseSources;
+  /** The containers of the previous release. */
+  survey: Pick<Survey, 'images' | 'containers'>;
+}
+
+/** An image's anonymous volumes only show once its container exists. */
+export interface UnnamedVolumes {
+  /** The `health` step on the master, whose result lists them. */
+  stepId: string;
+  /** Those that the plan already warns about, each as `service:/path`. */
+  known: readonly string[];
+  /** The driver of replicated volumes. */
+  driver: string | undefined;
+}
+
+/** Returns the update, or undefined if the change does not write a record. */
+export const updateOf = (change: Change): RecordUpdate | undefined =>
+  change === null || change === 'unchanged' ? undefined : change;
+
+interface CommitInput {
+  app: string;
+  change: Change;
+  existing: Existing | undefined;
+  /** The last revision of a destroyed app of the same name. */
+  destroyed?: number;
+}
+
+/** Returns the writes that commit a change. They fail if the record is no longer `existing`. */
+export function commitWrites(
+  { app, change, existing, destroyed }: CommitInput,
+  results: Results,
+  appKeyPrefixes: readonly string[],
+): KvOp[] {
+  const { index = 0, record } = existing ?? {};
+  const key = `${APP_PREFIX}${app}`;
+  if (change === 'unchanged') return [{ op: 'check-index', key, index }];
+  if (change === null)
+    return [{ op: 'delete-cas', key, index }, ...removalWrites(app, record, appKeyPrefixes)];
+  const next = {
+    ...change.record,
+    ...(change.unnamed && { unnamed: findUnnamedVolumes(change.unnamed, results).all }),
+    revision: nextRevision(Date.now(), record, destroyed),
+  };
+  const releases =
+    change.release && releasesAfter(change.release, { from: record, to: change.record }, results);
+  return [
+    { op: 'cas', key, index, value: formatRecord(next) },
+    { op: 'delete', key: `${KNOWN_PREFIX}${app}` },
+    // No index is compared: the lock's guard ensures that the list has not changed.
+    ...(releases
+      ? [{ op: 'set', key: `${RELEASES_PREFIX}${app}`, value: formatReleases(releases) } as const]
+      : []),
+  ];
+}
+
+/** Returns the writes that accompany the removal of an app's record. */
+export function removalWrites(
+  app: string,
+  record: AppRecord | undefined,
+  appKeyPrefixes: readonly string[],
+): KvOp[] {
+  return [
+    ...[...appKeyPrefixes, RELEASES_PREFIX].map((prefix): KvOp => ({ op: 'delete', key: `${prefix}${app}` })),
+    // Without this marker, nodes would assume that Consul has lost the record.
+    {
+      op: 'set',
+      key: `${KNOWN_PREFIX}${app}`,
+      value: formatKnown({ destroyed: record ? lastRevision(record) : 0 }),
+    },
+    formerOwnerWrite(app, record),
+  ];
+}
+
+/** Returns the app's releases after the record `to` has replaced `from`. */
+export function releasesAfter(
+  { releases, sources, survey }: NewRelease,
+  { from, to }: { from: AppRecord | undefined; to: AppRecord },
+  results: Results,
+): PastRelease[] {
+  // A master of version 0.1.0 reports no images, so a rollback builds them again.
+  const built = buildResult.safeParse(results.get(sources.images)).data;
+  const { images: ids = {}, services, architecture } = built ?? {};
+  const images = {
+    node: to.master,
+    ids,
+    ...(services && { services }),
+    ...(architecture && { architecture }),
+  };
+  const origins = originsOf(idsOf(images), built?.origins ?? {}, releases);
+  const snapshots = snapshotResult.safeParse(results.get(sources.data.from)).data?.snapshots;
+  return withRelease(releases, {
+    leaving: from && {
+      record: from,
+      images: { node: from.master, ids: survey.images, services: runningOn(survey) },
+      ended: { at: Date.now(), snapshots: { ...sources.data.snapshots, ...snapshots } },
+    },
+    arriving: { record: to, images: { ...images, ...(Object.keys(origins).length > 0 && { origins }) } },
+  });
+}
+
+/**
+ * Returns the anonymous volumes of the new containers, and warnings for those that the plan did not
+ * mention. `all` is null if the master's peer is too old to report them.
+ */
+export function findUnnamedVolumes(
+  { stepId, known, driver }: UnnamedVolumes,
+  results: Results,
+): { all: string[] | null; warnings: Problem[] } {
+  const all = healthResult.safeParse(results.get(stepId)).data?.unnamed ?? null;
+  const added = (all ?? []).filter((volume) => !known.includes(volume));
+  return { all, warnings: unnamedWarnings(added, driver) };
+}

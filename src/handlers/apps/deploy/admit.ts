@@ -1,0 +1,74 @@
+import { volumesOfBoth } from '../../../app/claims.ts';
+import { parseApi } from '../../../app/follow.ts';
+import { assertNoVolumeLost } from '../../../app/record.ts';
+import {
+  claimant,
+  claimsOf,
+  loadSwarm,
+  refuseClashes,
+  refuseSwarmClashes,
+} from '../../../engine/claims/clashes.ts';
+import { refuseSplitHosts } from '../../../engine/claims/split-hosts.ts';
+import { assertJudged } from '../ownership.ts';
+import { assertReplicas } from '../targets.ts';
+import { checkArchitectures } from './architectures.ts';
+import { nextRecord } from './next-record.ts';
+import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, SurveyedDeploy } from './stages.ts';
+
+/** Checks the tenant's quotas and the nodes' architectures, and builds the new record. */
+export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): Promise<AdmittedDeploy> {
+  const { operation, spec, existing, old, others, live, members, course, owner, hasRun, release } = deploy;
+  const quotaWarnings = owner
+    ? assertJudged(owner, { takes: release.takes, others, hasRun, master: spec.master })
+    : [];
+  const record = nextRecord({
+    identity: spec.identity,
+    master: deploy.masterMember,
+    slave: spec.slave,
+    declinesSlave: spec.declinesSlave,
+    trial: spec.trial,
+    isTakeover: course.isTakeover,
+    members,
+    release,
+    existing,
+    deployId: operation.requestId,
+    owner: owner?.name,
+    // A blocked tenant must not get automatic deploys because an operator has moved the app.
+    deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
+  });
+  if (release.follow?.report) parseApi(release.follow.report, spec.identity.repoUrl);
+  // A failover waits for no other node, and builds the images that its node cannot run.
+  const architectureWarnings = course.isTakeover
+    ? []
+    : await checkArchitectures(deps.peer, { record, old, live }, operation.signal);
+  return { ...deploy, record, quotaWarnings, architectureWarnings };
+}
+
+/** Checks that the record claims nothing of another app, and that the app loses no volume. */
+export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy): Promise<PlacedDeploy> {
+  const { spec, existing, old, others, live, course, record, volumes, survey, oldSurvey, foreign } = deploy;
+  const { signal } = deploy.operation;
+  const app = { name: spec.identity.name, record };
+  const claimWarnings = [
+    ...refuseClashes(app, others, foreign, course),
+    ...(await refuseSplitHosts(app, others, { kv, course, live, signal })),
+  ];
+  const swarm = await loadSwarm(kv, signal);
+  refuseSwarmClashes(claimant(app), existing && claimsOf(existing), swarm);
+
+  const ofBoth = volumesOfBoth({ old, record }, others, foreign);
+  // Snapshots replace neither undeclared volumes nor those that another app also writes to.
+  const choices =
+    spec.data.from === 'snapshots'
+      ? spec.data.choices.filter(({ volume }) => record.volumes.includes(volume) && !ofBoth.includes(volume))
+      : [];
+  if (existing && course.isTakeover) {
+    const kept = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
+    assertReplicas(existing, spec.master, kept, survey.replicas);
+  } else if (existing) {
+    const used = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
+    assertNoVolumeLost(existing.record, used, (oldSurvey ?? survey).volumes);
+  }
+  const data = spec.data.from === 'snapshots' ? { ...spec.data, choices } : spec.data;
+  return { ...deploy, claimWarnings, ofBoth, data };
+}

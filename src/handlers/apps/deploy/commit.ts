@@ -1,0 +1,36 @@
+import { claimsAnew } from '../../../engine/claims/clashes.ts';
+import type { RecordUpdate } from '../../../engine/operations/change.ts';
+import type { ActionKind } from '../../../engine/plan.ts';
+import { knownUnnamedVolumes } from '../../../engine/planner/deploy.ts';
+import type { PlannedRelease } from './plan.ts';
+import type { PlacedDeploy } from './stages.ts';
+
+/** Describes what the engine writes in the commit, and what it checks again beforehand. */
+export function recordUpdateFor(deploy: PlacedDeploy, { input, plan }: PlannedRelease): RecordUpdate {
+  const { operation, old, records, live, course, viewer, owner, hasRun, record, releases } = deploy;
+  const { takes, driver } = deploy.release;
+  const stepOnMaster = (kind: ActionKind) =>
+    plan.steps.find(({ node, action }) => action.kind === kind && node === record.master)?.id ?? '';
+  return {
+    record,
+    release: { releases, sources: plan.sources, survey: deploy.oldSurvey ?? deploy.survey },
+    unnamed: { stepId: stepOnMaster('health'), known: knownUnnamedVolumes(input), driver },
+    ...(owner &&
+      takes &&
+      !hasRun && {
+        quota: { tenant: owner, isNewApp: old === undefined, deployId: operation.requestId, takes },
+      }),
+    // A failover cannot wait for a competing app to give way.
+    ...(!course.isTakeover &&
+      claimsAnew(record, old) && {
+        claims: {
+          stepId: stepOnMaster('check'),
+          app: { name: operation.app, record },
+          course,
+          records,
+          live,
+          viewer,
+        },
+      }),
+  };
+}

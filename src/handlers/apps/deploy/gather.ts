@@ -1,0 +1,143 @@
+import { chosenNames, ownVolumes, sparedVolumes } from '../../../app/claims.ts';
+import type { HostNeeds } from '../../../app/definition/host-needs.ts';
+import { deployFolder } from '../../../app/record.ts';
+import { releaseSchema } from '../../../app/release.ts';
+import { releasesOrNew } from '../../../cluster/releases.ts';
+import { warningProgress } from '../../../lib/warnings.ts';
+import { withChangedSecrets } from '../../secrets/changed.ts';
+import { lookAt } from '../look.ts';
+import { ownerOf, ranOf, takenBy } from '../ownership.ts';
+import { liveMember } from '../targets.ts';
+import { withArchitecture } from './architectures.ts';
+import { takingOnAll } from './next-record.ts';
+import { askedInOrder, obtain, ranBefore } from './obtain.ts';
+import type {
+  AdmittedDeploy,
+  DeployDeps,
+  FetchedDeploy,
+  InspectedDeploy,
+  RequestedDeploy,
+  SurveyedDeploy,
+} from './stages.ts';
+
+/** Loads the app's releases and owner, and fetches the requested commit onto the master. */
+export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): Promise<FetchedDeploy> {
+  const { operation, spec, existing, old, live, members, course, fetch } = deploy;
+  const { master, identity } = spec;
+  const { signal } = operation;
+  const masterMember = liveMember('master', master, members);
+  const stored = await releasesOrNew(deps.kv, identity.name, {
+    signal,
+    warn: (warning) => operation.emit(warningProgress(identity.name, warning)),
+  });
+  // A failover waits for no other node. The commit stores the architectures that are added here.
+  const releases = await Promise.all(
+    stored.map(async (each) => ({
+      ...each,
+      images: await withArchitecture(deps.peer, each.images, { live: course.isTakeover ? [] : live, signal }),
+    })),
+  );
+  const ran =
+    spec.ran ??
+    ranBefore(deps.deployRoot, { existing, releases, master, live, commit: fetch.commit || old?.commit });
+  const owner = await ownerOf(deps, existing, operation.tenant, signal);
+  const admittedCommits = owner ? ranOf(owner, existing, releases) : [];
+  const { commit } = await obtain({
+    operation,
+    peer: deps.peer,
+    master,
+    others: askedInOrder(deps.node, existing, spec.slave, live),
+    fetch: {
+      ...fetch,
+      ran,
+      ...(owner && { bounds: { repositories: owner.limits.repositories, ran: admittedCommits } }),
+    },
+    orRan: course.isTakeover,
+  });
+  return { ...deploy, masterMember, releases, owner, commit, hasRun: admittedCommits.includes(commit) };
+}
+
+/** Reads and validates the fetched release on the master, including a tenant's policy. */
+export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): Promise<InspectedDeploy> {
+  const { operation, spec, old, others, members, course, fetch, owner, commit, hasRun } = deploy;
+  const { name: app } = spec.identity;
+  if (owner?.fault && !hasRun) throw owner.fault;
+  // For a commit that has run, the policy only yields warnings, which a failover does not wait for.
+  const checksPolicy = owner && !(hasRun && course.isTakeover);
+  const result = await operation.prepare(spec.master, 'validate the release', {
+    kind: 'inspect',
+    folder: fetch.folder,
+    project: fetch.project,
+    commit,
+    // A commit that has run is read by the rules of its time. Legacy records name no commit.
+    isOld: spec.target !== undefined || (old !== undefined && (old.commit ?? commit) === commit),
+    nodes: members.map(({ address }) => address),
+    ...(old?.master === spec.master && { before: deployFolder(deps.deployRoot, app, old) }),
+    ...(checksPolicy && {
+      owned: { name: owner.name, limits: owner.limits, taken: takenBy(others, owner), ran: hasRun },
+    }),
+  });
+  const release = takingOnAll(releaseSchema.parse(result), spec.master, members);
+  return {
+    ...deploy,
+    release: await withChangedSecrets(deps.vault, release, { app, old }, operation.signal),
+  };
+}
+
+/**
+ * Inspects the app's containers and volumes on the old master, unless it is lost, and on the new
+ * one. Errors: `refused` if the release could not start on the new master.
+ */
+export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDeploy> {
+  const { operation, spec, old, others, owner, release, record } = deploy;
+  const { name, project, repoUrl: repo, branch } = spec.identity;
+  const { isTakeover } = deploy.course;
+  const volumes = release.volumes.map((volume) => volume.full);
+  const first = old ? undefined : { repo, branch, owner: owner?.name };
+  const query = {
+    operation,
+    name,
+    volumes,
+    first,
+    replicas: isTakeover,
+    answers: !isTakeover && Boolean(old?.balanced),
+  };
+  const oldSurvey =
+    old && !isTakeover && old.master !== spec.master ? await lookAt(old.master, query) : undefined;
+  const names = chosenNames(project, record);
+  const survey = await lookAt(spec.master, {
+    ...query,
+    // For the estimate of a move.
+    states: oldSurvey !== undefined && operation.dryRun,
+    names: { ...names, volumes: [...new Set([...names.volumes, ...volumes, ...(old?.volumes ?? [])])] },
+    host: hostNeeds(deploy),
+  });
+  return {
+    ...deploy,
+    volumes,
+    first,
+    survey,
+    oldSurvey,
+    spared: sparedVolumes([old, record], others),
+    // Another user of a volume that has the app's prefix is not a clash. The plan warns about it.
+    foreign: survey.others?.filter(({ kind, value }) => kind !== 'volume' || names.volumes.includes(value)),
+  };
+}
+
+/**
+ * Returns what must exist on the master beforehand. update.sh may create external volumes and
+ * networks, and another app's volume arrives with that app's own failover.
+ */
+function hostNeeds({ spec, release, others, course }: AdmittedDeploy): HostNeeds | undefined {
+  const isScripted = spec.update && release.hasUpdateScript;
+  const arriving = course.isTakeover ? others.flatMap(ownVolumes) : [];
+  return (
+    release.host && {
+      ...release.host,
+      external: release.host.external.filter(
+        ({ kind, name }) =>
+          kind === 'secret' || (!isScripted && !(kind === 'volume' && arriving.includes(name))),
+      ),
+    }
+  );
+}

@@ -1,0 +1,104 @@
+import { type Sight, withTexts } from '../../../access/sight.ts';
+import { sharedFolders, sparingOthers } from '../../../app/claims.ts';
+import { majorityWarnings, takeoverCaveats } from '../../../app/definition/schedules.ts';
+import type { PastRelease } from '../../../app/releases.ts';
+import { isMaintained } from '../../../engine/operations/maintenance.ts';
+import type { Plan } from '../../../engine/plan.ts';
+import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
+import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import { locateImages } from '../../releases/releases.ts';
+import { secretWarnings } from '../../secrets/unreceived.ts';
+import { lookAtFurther } from '../look.ts';
+import { withArchitecture } from './architectures.ts';
+import { expectedOf } from './move-estimate.ts';
+import type { DeployDeps, PlacedDeploy } from './stages.ts';
+
+export interface PlannedRelease {
+  input: DeployInput;
+  plan: DeployPlan;
+}
+
+/** Completes the planner's input and returns the plan. A failover queries no other node for it. */
+export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promise<PlannedRelease> {
+  const { operation, spec, existing, old, others, live, release, record, volumes, first, survey } = deploy;
+  const { name } = spec.identity;
+  const { signal } = operation;
+  const { isTakeover } = deploy.course;
+  const input: DeployInput = {
+    coordinator: deps.node,
+    root: deps.deployRoot,
+    insecure: deps.insecure,
+    identity: spec.identity,
+    target: spec.target,
+    newest: spec.newest,
+    update: spec.update,
+    folder: deploy.fetch.folder,
+    existing: existing && sparingOthers(existing, others),
+    spared: deploy.spared,
+    ofBoth: deploy.ofBoth,
+    data: deploy.data,
+    releases: deploy.releases,
+    oldSurvey: deploy.oldSurvey,
+    survey,
+    record,
+    release,
+    live,
+    images: await imagesToReuse(deps, deploy),
+    inMaintenance: await isMaintained(deps.kv, name, signal),
+    // After a failover, the other nodes follow the record automatically.
+    further: isTakeover
+      ? {}
+      : await lookAtFurther({ operation, name, old, record, volumes, live, first, host: release.host }),
+    warnings: [
+      ...deploy.quotaWarnings,
+      ...deploy.claimWarnings,
+      ...deploy.architectureWarnings,
+      ...sharedFolders({ name, record }, others),
+      ...takeoverCaveats(release, record.slave),
+      ...majorityWarnings(record, deploy.members),
+      ...(isTakeover
+        ? []
+        : await secretWarnings(deps.vault, release, { app: name, owner: deploy.owner?.name }, signal)),
+    ],
+    now: Date.now(),
+  };
+  const plan = planDeploy(input);
+  if (!old || !deploy.oldSurvey || !operation.dryRun) return { input, plan };
+  return { input, plan: { ...plan, expected: await expectedOf(deps, operation, { old, record, survey }) } };
+}
+
+/** Returns the plan with other owners' apps hidden in its warnings. */
+export function redactWarnings(plan: Plan, sight: Sight): Plan {
+  return {
+    ...plan,
+    // Kind, reason and severity are fixed values, even if another app has a volume of that name.
+    warnings: plan.warnings.map(({ kind, reason, severity, ...texts }) => ({
+      kind,
+      reason,
+      severity,
+      ...withTexts(texts, sight.text),
+    })),
+  };
+}
+
+/** Returns the images to reuse and a node that has them, or null to build and pull all images. */
+async function imagesToReuse(deps: DeployDeps, deploy: PlacedDeploy): Promise<DeployInput['images']> {
+  const { spec, live, course } = deploy;
+  const { signal } = deploy.operation;
+  const images = spec.images
+    ? await withArchitecture(deps.peer, spec.images, { live: course.isTakeover ? [] : live, signal })
+    : runningImages(deploy);
+  // In a failover, the new master either has the images or builds them.
+  return images && !course.isTakeover
+    ? locateImages(deps, { app: spec.identity.name, master: spec.master, live, signal }, images)
+    : images;
+}
+
+/** Returns the running release's images if its commit moves or was requested explicitly. */
+function runningImages({ spec, old, live, releases, commit }: PlacedDeploy): PastRelease['images'] | null {
+  if (spec.newest || commit !== old?.commit || (old.master === spec.master && spec.commit === ''))
+    return null;
+  const images = releases.find(({ record }) => record.deploy_id === old.deploy_id)?.images;
+  if (images === undefined || Object.keys(images.ids).length === 0) return null;
+  return { ...images, node: live.includes(images.node) ? images.node : spec.master };
+}

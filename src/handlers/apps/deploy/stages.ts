@@ -1,0 +1,98 @@
+import type { Course } from '../../../app/claims.ts';
+import type { Identity } from '../../../app/identity.ts';
+import type { AppRecord } from '../../../app/record.ts';
+import type { Release } from '../../../app/release.ts';
+import type { PastRelease } from '../../../app/releases.ts';
+import type { Trial } from '../../../app/trial.ts';
+import type { Existing, Records } from '../../../cluster/records.ts';
+import type { TenantViewer } from '../../../cluster/tenant-sight.ts';
+import type { Member } from '../../../consul/members.ts';
+import type { Survey } from '../../../engine/actions/survey.ts';
+import type { Operation } from '../../../engine/operations/operation.ts';
+import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
+import type { Problem } from '../../../lib/problem.ts';
+import type { Deps } from '../../deps.ts';
+import type { Owner } from '../ownership.ts';
+import type { Obtain } from './obtain.ts';
+
+export type DeployDeps = Pick<
+  Deps,
+  'node' | 'kv' | 'members' | 'peer' | 'vault' | 'deployRoot' | 'insecure' | 'bounds'
+>;
+
+/** The state of an app and its cluster, read under the app's lock. */
+export interface AppState {
+  records: Records;
+  existing: Existing | undefined;
+  /** Names of the live members. */
+  live: string[];
+}
+
+/** The release to deploy, its nodes, and the source of its images and data. */
+export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'data' | 'update'> {
+  identity: Identity;
+  /** Empty for the newest commit of the branch. */
+  commit: string;
+  master: string;
+  /** Empty for no slave. */
+  slave: string;
+  /** The operator has chosen to run the app without a slave. */
+  declinesSlave?: boolean;
+  /** Use the registries' newest images, even if the commit is already running. */
+  newest?: boolean;
+  /** Set for a preview. If absent, the app keeps its current setting. */
+  trial?: Trial | undefined;
+  /** The nodes that have the release's files, if no record names them. */
+  ran?: Obtain['fetch']['ran'];
+}
+
+/** A deploy before its first step. Each phase returns its input with its own findings added. */
+export interface RequestedDeploy extends AppState {
+  operation: Operation;
+  spec: ReleaseSpec;
+  members: readonly Member[];
+  /** The app's current record. Undefined for a new app. */
+  old: AppRecord | undefined;
+  /** The readable records of all other apps. */
+  others: readonly Existing[];
+  course: Course;
+  /** The action that fetches the release into its new directory. */
+  fetch: Obtain['fetch'];
+  /** Set if a tenant has requested the deploy. */
+  viewer: TenantViewer | undefined;
+}
+
+export interface FetchedDeploy extends RequestedDeploy {
+  masterMember: Member;
+  /** The app's earlier releases. */
+  releases: readonly PastRelease[];
+  /** Undefined if the app belongs to no tenant. */
+  owner: Owner | undefined;
+  commit: string;
+  /** The commit has already run for this tenant, so a policy violation is only a warning. */
+  hasRun: boolean;
+}
+
+export interface InspectedDeploy extends FetchedDeploy {
+  release: Release;
+}
+
+export interface AdmittedDeploy extends InspectedDeploy {
+  /** The record to commit. */
+  record: AppRecord;
+  quotaWarnings: readonly Problem[];
+  architectureWarnings: readonly Problem[];
+}
+
+export interface SurveyedDeploy extends AdmittedDeploy, Pick<DeployInput, 'survey' | 'oldSurvey' | 'spared'> {
+  /** The full names of the release's volumes. */
+  volumes: readonly string[];
+  /** Set for a new app. */
+  first: { repo: string; branch: string; owner: string | undefined } | undefined;
+  /** Containers of other projects on the master that use the release's names or volumes. */
+  foreign: Survey['others'];
+}
+
+export interface PlacedDeploy extends SurveyedDeploy, Pick<DeployInput, 'ofBoth' | 'data'> {
+  claimWarnings: readonly Problem[];
+}

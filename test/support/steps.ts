@@ -1,0 +1,39 @@
+import {
+  certificateSteps,
+  cleanupSteps,
+  containerSteps,
+  createActions,
+  imageSteps,
+  type NodeActions,
+  proxySteps,
+  registrationSteps,
+  releaseSteps,
+  surveySteps,
+  tenantSteps,
+  transferSteps,
+  volumeSteps,
+} from '../../src/engine/actions/table.ts';
+
+const groups = [
+  releaseSteps,
+  surveySteps,
+  imageSteps,
+  containerSteps,
+  proxySteps,
+  certificateSteps,
+  registrationSteps,
+  tenantSteps,
+  volumeSteps,
+  transferSteps,
+  cleanupSteps,
+];
+
+/** The dependencies of all groups of steps. A test fakes those that its steps use. */
+export type StepFakes = (typeof groups)[number] extends { bind: (deps: infer Deps) => unknown }
+  ? Deps
+  : never;
+
+/** Returns the real steps of a node, with the same fakes for every group. */
+export function actionsWith(fakes: StepFakes): NodeActions {
+  return createActions(groups.map((group) => group.bind(fakes)));
+}
