@@ -60,6 +60,7 @@ const removeAt = (node: string) =>
     logger: createLogger({ level: 'silent' }),
     peer: (other: string) =>
       createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
+    bounds: { acknowledge: 15_000 },
   } as unknown as Deps)({ node: 'node4' }, call);
 
 it('one that has left goes off the list of all nodes, though they have compared their lists since', async () => {
