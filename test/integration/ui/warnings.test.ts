@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
-import { opened, useBrowser } from '../ui/browser.ts';
+import { opened, useBrowser } from './browser.ts';
 
 useBrowser();
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { madeUpOperation } from '../../support/made-up-desk.ts';
-import { barriers, opened, useBrowser } from '../ui/browser.ts';
+import { barriers, opened, useBrowser } from './browser.ts';
 
 useBrowser();
 
