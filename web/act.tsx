@@ -6,7 +6,7 @@ import type { Cluster } from './state.ts';
 import { Trouble } from './trouble.tsx';
 import { type Act, type Fields, firstFields, type Wanted, wantedBy } from './wanted.ts';
 import { Warnings, warningsIn } from './warnings.tsx';
-import { length, many, moment, pageOf, quoted, size, titleOf } from './words.ts';
+import { formatCount, length, moment, pageOf, quoted, size, titleOf } from './words.ts';
 
 export const TITLES: Record<Act['kind'], string> = {
   deploy: t('Deploy an app'),
@@ -26,25 +26,27 @@ export const TITLES: Record<Act['kind'], string> = {
   backup: t('Restore data'),
 };
 
-const DATA = {
+const ROLLBACK_SCOPES = {
   all: t('Code and data'),
   code: t('Code only (keep the current data)'),
   data: t('Data only'),
 } as const;
 
-/** What an act does, where the plan would say it in more words than somebody new understands. */
-function aboutOf(act: Act): string | undefined {
-  switch (act.kind) {
+/**
+ * Returns a plain description of an action, for users who cannot infer its effect from the plan.
+ */
+function describeAction(action: Act): string | undefined {
+  switch (action.kind) {
     case 'again':
       return t(
         'Fetches and builds the newest commit of {}, then replaces the running release with it.',
-        act.app.branch,
+        action.app.branch,
       );
     case 'move':
-      return act.isLost
+      return action.isLost
         ? t(
             '{} is unreachable. The app starts on another node from its replica, and loses the writes since the last replication.',
-            act.app.master,
+            action.app.master,
           )
         : undefined;
     case 'restart':
@@ -57,7 +59,7 @@ function aboutOf(act: Act): string | undefined {
       );
     case 'restore':
     case 'backup': {
-      const at = act.kind === 'backup' ? act.at : (act.snapshots[0]?.at ?? 0);
+      const at = action.kind === 'backup' ? action.at : (action.snapshots[0]?.at ?? 0);
       return t(
         'Restores the volumes to their state as of {}. The writes of the last {} are removed from the app and kept in a safety snapshot.',
         ...[moment(at), length(Date.now() - at)],
@@ -76,13 +78,13 @@ function aboutOf(act: Act): string | undefined {
         'Moves the apps off this node one at a time, each to the node that has its replica if possible. Each app keeps its running commit, as with covey drain --same-commit.',
       );
     case 'maintenance':
-      return act.app.maintenance
+      return action.app.maintenance
         ? t('Clients can reach the app again.')
         : t('Clients see the maintenance page. The app keeps running.');
     case 'follow':
-      return act.app.following
-        ? t('Commits pushed to {} will no longer be deployed automatically.', act.app.branch)
-        : t('Commits pushed to {} will be deployed automatically.', act.app.branch);
+      return action.app.following
+        ? t('Commits pushed to {} will no longer be deployed automatically.', action.app.branch)
+        : t('Commits pushed to {} will be deployed automatically.', action.app.branch);
     case 'destroy':
       return t('Stops the app and deletes its volumes. Their snapshots are kept.');
     default:
@@ -90,65 +92,69 @@ function aboutOf(act: Act): string | undefined {
   }
 }
 
-/** Who types for longer than this without a pause has not ended yet, in milliseconds. */
-const TYPING = 800;
+/** How long the form must stay unchanged before the plan is requested. */
+const PLAN_DEBOUNCE_MS = 800;
 
 interface Props {
-  act: Act;
+  action: Act;
   cluster: Cluster | undefined;
-  /** Names of the nodes that a tenant's apps may be on; empty: all. */
+  /** The nodes on which a tenant's apps may run. Empty if there is no restriction. */
   allowed: readonly string[];
   onClose: () => void;
 }
 
-/** Asks for what is still to be said, shows what would be done, and only then does it. */
-export function ActDialog({ act, cluster, allowed, onClose }: Props) {
+/**
+ * The dialog for an action. It prompts for the missing fields, shows the plan, and starts the
+ * action on confirmation.
+ */
+export function ActDialog({ action, cluster, allowed, onClose }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
-  const app = 'app' in act ? act.app : undefined;
-  const [fields, setFields] = useState(() => firstFields(act));
+  const app = 'app' in action ? action.app : undefined;
+  const [fields, setFields] = useState(() => firstFields(action));
   const [typed, setTyped] = useState('');
-  const begun = useBusy();
-  const [refusal, setRefusal] = useState<Refusal>();
-  const wanted = wantedBy(act, fields);
-  const { plan, error = refusal, isAsking, look } = usePlan(wanted);
-  const isSwitch = act.kind === 'maintenance' || act.kind === 'follow';
-  /** No peer plans a backup, which changes nothing of the app. */
-  const isPlanned = !isSwitch && act.kind !== 'back-up';
+  const submission = useBusy();
+  const [startError, setStartError] = useState<Refusal>();
+  const call = wantedBy(action, fields);
+  const { plan, error = startError, isLoading, requestPlan } = usePlan(call);
+  const isToggle = action.kind === 'maintenance' || action.kind === 'follow';
+  /** Peers compute no plan for a toggle, or for a backup, which does not change the app. */
+  const isPlanned = !isToggle && action.kind !== 'back-up';
   const isReady = !isPlanned || plan !== undefined;
-  const isBusy = isAsking || begun.isBusy;
+  const isBusy = isLoading || submission.isBusy;
   useEffect(() => {
     dialog.current?.showModal();
-    if (isPlanned) void look();
-    // It is about the page that it was opened on.
+    if (isPlanned) void requestPlan();
+    // The dialog belongs to the page on which it was opened, so navigation closes it.
     const onLeave = () => dialog.current?.close();
     window.addEventListener('hashchange', onLeave);
     return () => window.removeEventListener('hashchange', onLeave);
   }, []);
-  // Who has said all that is needed sees what it would do, or why that can't be.
+  // Once the form is complete, show the plan, or the reason why the action is not possible.
   useEffect(() => {
-    if (!isPlanned || !wanted || plan || error || isAsking) return;
-    const timer = setTimeout(look, TYPING);
+    if (!isPlanned || !call || plan || error || isLoading) return;
+    const timer = setTimeout(requestPlan, PLAN_DEBOUNCE_MS);
     return () => clearTimeout(timer);
-  }, [JSON.stringify(wanted), isAsking]);
-  const set = (more: Partial<Fields>) => setFields({ ...fields, ...more });
-  const begin = async ({ method, request }: Wanted) => {
+  }, [JSON.stringify(call), isLoading]);
+  const set = (changes: Partial<Fields>) => setFields({ ...fields, ...changes });
+  const start = async ({ method, request }: Wanted) => {
     try {
-      // A rollback is from the release that somebody has seen the plan for, or refused.
+      // `from` makes the peer reject the rollback if the release has changed since the user saw the
+      // plan.
       const from = method === 'Rollback' ? { from: plan?.plan?.from } : {};
-      if (isSwitch) await ask(method, request);
+      if (isToggle) await ask(method, request);
       else await ask('begin', { method, request: { ...request, ...from } });
       dialog.current?.close();
     } catch (thrown) {
-      setRefusal(thrown as Refusal);
+      setStartError(thrown as Refusal);
     }
   };
-  const go = (event: SubmitEvent) => {
+  const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
-    if (!wanted || isAsking) return;
-    if (isReady) void begun.alone(() => begin(wanted));
-    else void look();
+    if (!call || isLoading) return;
+    if (isReady) void submission.runExclusive(() => start(call));
+    else void requestPlan();
   };
-  const nodeField = (name: 'master' | 'slave', title: string, but: string) => (
+  const nodeField = (name: 'master' | 'slave', title: string, excluded: string) => (
     <label>
       {title}
       <select
@@ -158,11 +164,11 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
       >
         <option value="">{name === 'master' ? t('Choose a node') : t('None')}</option>
         {cluster?.nodes
-          .filter((node) => node.state === 'alive' && !node.silent && node.name !== but)
+          .filter((node) => node.state === 'alive' && !node.silent && node.name !== excluded)
           .filter((node) => allowed.length === 0 || allowed.includes(node.name))
           .map((node) => (
             <option key={node.name} value={node.name}>
-              {node.name} ({many(node.masters, 'app')})
+              {node.name} ({formatCount(node.masters, 'app')})
             </option>
           ))}
       </select>
@@ -181,43 +187,44 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
       />
     </label>
   );
-  const same =
-    act.kind === 'deploy' &&
+  const existing =
+    action.kind === 'deploy' &&
     cluster?.apps.find((each) => each.repo === fields.repo && each.branch === fields.branch);
-  const title = act.kind === 'move' && act.isLost ? t('Fail over') : TITLES[act.kind];
-  const isOn = act.kind === 'maintenance' ? act.app.maintenance : Boolean(app?.following);
-  const name = !isSwitch ? title : isOn ? t('Disable') : t('Enable');
-  const about = aboutOf(act);
+  const title = action.kind === 'move' && action.isLost ? t('Fail over') : TITLES[action.kind];
+  const isOn = action.kind === 'maintenance' ? action.app.maintenance : Boolean(app?.following);
+  const name = !isToggle ? title : isOn ? t('Disable') : t('Enable');
+  const description = describeAction(action);
   return (
     <dialog ref={dialog} onClose={onClose} aria-labelledby="act">
-      <form onSubmit={go}>
+      <form onSubmit={onSubmit}>
         <h2 id="act">
           {title}
           {app && <span class="soft"> {titleOf(app)}</span>}
-          {act.kind === 'drain' && <span class="soft"> {act.node}</span>}
+          {action.kind === 'drain' && <span class="soft"> {action.node}</span>}
         </h2>
-        {about && <p>{about}</p>}
-        {act.kind === 'deploy' && textField('repo', t('Git repository'), 'https://git.example.com/shop.git')}
-        {act.kind === 'deploy' && textField('branch', t('Branch or tag'))}
-        {same && (
+        {description && <p>{description}</p>}
+        {action.kind === 'deploy' &&
+          textField('repo', t('Git repository'), 'https://git.example.com/shop.git')}
+        {action.kind === 'deploy' && textField('branch', t('Branch or tag'))}
+        {existing && (
           <p class="warning">
             {rich(
               'This app already runs on {} as {}. It will be redeployed.',
-              same.master,
-              <a href={pageOf(same.name)}>{same.name}</a>,
+              existing.master,
+              <a href={pageOf(existing.name)}>{existing.name}</a>,
             )}{' '}
             {fields.master &&
-              fields.master !== same.master &&
+              fields.master !== existing.master &&
               t('It will also be moved to {}.', fields.master)}
           </p>
         )}
-        {(act.kind === 'deploy' || act.kind === 'move') && (
+        {(action.kind === 'deploy' || action.kind === 'move') && (
           <>
             {nodeField('master', t('Master: runs the app'), app?.master ?? '')}
             {nodeField('slave', t('Slave: stores a replica for failover'), fields.master)}
           </>
         )}
-        {act.kind === 'migrate' && (
+        {action.kind === 'migrate' && (
           <label>
             {t('Source app')}
             <select
@@ -227,7 +234,7 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
             >
               <option value="">{t('Choose an app')}</option>
               {cluster?.apps
-                .filter((each) => each.name !== act.app.name && each.volumes.length > 0)
+                .filter((each) => each.name !== action.app.name && each.volumes.length > 0)
                 .map((each) => (
                   <option key={each.name} value={each.name}>
                     {each.name}
@@ -236,9 +243,9 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
             </select>
           </label>
         )}
-        {act.kind === 'rollback' && (
+        {action.kind === 'rollback' && (
           <fieldset>
-            <legend>{t('Roll back to the state as of {}', moment(act.release.endedAt))}</legend>
+            <legend>{t('Roll back to the state as of {}', moment(action.release.endedAt))}</legend>
             {(['all', 'code', 'data'] as const).map((data) => (
               <label key={data} class="choice">
                 <input
@@ -247,12 +254,12 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
                   checked={fields.data === data}
                   onChange={() => set({ data })}
                 />
-                {DATA[data]}
+                {ROLLBACK_SCOPES[data]}
               </label>
             ))}
           </fieldset>
         )}
-        {act.kind === 'drain' && (
+        {action.kind === 'drain' && (
           <label class="choice">
             <input
               type="checkbox"
@@ -263,17 +270,21 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
           </label>
         )}
         {isPlanned && (
-          <Preview plan={plan} isAsking={isAsking} isOpen={act.kind === 'drain' || act.kind === 'drill'} />
+          <PlanSummary
+            plan={plan}
+            isLoading={isLoading}
+            isOpen={action.kind === 'drain' || action.kind === 'drill'}
+          />
         )}
         <Trouble error={error} />
-        {wanted && (
+        {call && (
           <p class="command">
-            <code>covey {wanted.command.map(quoted).join(' ')}</code>
+            <code>covey {call.command.map(quoted).join(' ')}</code>
           </p>
         )}
-        {act.kind === 'destroy' && (
+        {action.kind === 'destroy' && (
           <label>
-            {t('Type {} to confirm', act.app.name)}
+            {t('Type {} to confirm', action.app.name)}
             <input
               value={typed}
               spellcheck={false}
@@ -288,12 +299,12 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
           </button>
           <button
             type="submit"
-            class={act.kind === 'destroy' ? 'main grave' : 'main'}
-            disabled={act.kind === 'destroy' && typed !== act.app.name}
-            // Not `disabled`, which would take the focus from it.
+            class={action.kind === 'destroy' ? 'main grave' : 'main'}
+            disabled={action.kind === 'destroy' && typed !== action.app.name}
+            // `disabled` would remove the focus from the button.
             aria-disabled={isBusy}
           >
-            {isReady || isAsking ? name : t('Show the plan')}
+            {isReady || isLoading ? name : t('Show the plan')}
           </button>
         </div>
       </form>
@@ -301,11 +312,11 @@ export function ActDialog({ act, cluster, allowed, onClose }: Props) {
   );
 }
 
-/** Does nothing again before it is done: a second click is soon made. */
+/** Ignores a call while the previous one is still running, for example after a double click. */
 function useBusy() {
   const busy = useRef(false);
   const [isBusy, setIsBusy] = useState(false);
-  const alone = async (work: () => Promise<void>) => {
+  const runExclusive = async (work: () => Promise<void>) => {
     if (busy.current) return;
     busy.current = true;
     setIsBusy(true);
@@ -313,42 +324,42 @@ function useBusy() {
     busy.current = false;
     setIsBusy(false);
   };
-  return { isBusy, alone };
+  return { isBusy, runExclusive };
 }
 
 /**
- * The plan for what is wanted. One is asked for after the other: to make it the peer holds the
- * app's lock, and fetches the repository.
+ * Fetches the plan for a call. Only one request runs at a time, because the peer holds the app's
+ * lock and fetches the repository while it plans.
  */
-function usePlan(wanted: Wanted | undefined) {
-  const request = JSON.stringify(wanted && { [wanted.method.toLowerCase()]: wanted.request });
-  const [found, setFound] = useState<{ request?: string; plan?: PlanReply; error?: Refusal }>({});
-  const { isBusy: isAsking, alone } = useBusy();
-  const ended = useRef(new AbortController());
-  useEffect(() => () => ended.current.abort(), []);
-  const look = () =>
-    alone(async () => {
+function usePlan(call: Wanted | undefined) {
+  const request = JSON.stringify(call && { [call.method.toLowerCase()]: call.request });
+  const [result, setResult] = useState<{ request?: string; plan?: PlanReply; error?: Refusal }>({});
+  const { isBusy: isLoading, runExclusive } = useBusy();
+  const controller = useRef(new AbortController());
+  useEffect(() => () => controller.current.abort(), []);
+  const requestPlan = () =>
+    runExclusive(async () => {
       if (request === undefined) return;
-      setFound({});
-      const found = ask<PlanReply>('Plan', JSON.parse(request), ended.current.signal).then(
+      setResult({});
+      const pending = ask<PlanReply>('Plan', JSON.parse(request), controller.current.signal).then(
         (plan) => ({ plan }),
         (error: Refusal) => ({ error }),
       );
-      setFound({ request, ...(await found) });
+      setResult({ request, ...(await pending) });
     });
-  // What was found for something else is of no use.
-  const { plan, error } = found.request === request ? found : {};
-  return { plan, error, isAsking, look };
+  // Discard a result that belongs to an earlier version of the form.
+  const { plan, error } = result.request === request ? result : {};
+  return { plan, error, isLoading, requestPlan };
 }
 
-/** What would be done, as the peer says it. */
-function Preview({
+/** Shows the estimates, warnings and steps of a plan. */
+function PlanSummary({
   plan,
-  isAsking,
+  isLoading,
   isOpen,
 }: {
   plan: PlanReply | undefined;
-  isAsking: boolean;
+  isLoading: boolean;
   isOpen: boolean;
 }) {
   const steps = plan?.plan?.steps ?? [];
@@ -356,7 +367,7 @@ function Preview({
   return (
     <>
       <div role="status">
-        {isAsking && <p class="soft">{t('Computing the plan. Nothing has changed yet.')}</p>}
+        {isLoading && <p class="soft">{t('Computing the plan. Nothing has changed yet.')}</p>}
         {bytes >= 0 && (
           <p>{t('About {} will be transferred, most of it while the app is still running.', size(bytes))}</p>
         )}
@@ -372,7 +383,7 @@ function Preview({
       </div>
       {plan && (
         <details open={isOpen}>
-          <summary>{many(steps.length, 'step')}</summary>
+          <summary>{formatCount(steps.length, 'step')}</summary>
           <ol class="steps">
             {steps.map((step) => (
               <li key={step.id}>

@@ -1,6 +1,6 @@
 import { t } from './say.ts';
 
-/** What covey says when it can't do something. */
+/** An error returned by the API, or a failure to reach it. */
 export class Refusal extends Error {
   readonly code: string;
   readonly hint: string;
@@ -11,93 +11,111 @@ export class Refusal extends Error {
   }
 }
 
-const KEPT = 'covey-key';
+const TOKEN_STORAGE_KEY = 'covey-key';
 
-/** The code where not the cluster lacks something, but this page its `covey ui`. */
+/**
+ * The error code for a lost connection to the server of this page (`covey ui` or a node), as
+ * opposed to an error in the cluster.
+ */
 export const GONE = 'gone';
 
-/** The key comes behind the # of the address, once. It is for each tab, also one opened by a link. */
+/**
+ * Moves the key from the URL fragment, where it is passed once, into local storage. All tabs share
+ * it, including those opened from a link.
+ */
 export function takeKey(): void {
   const [, key] = /^#([\w-]{32})$/.exec(location.hash) ?? [];
   if (key === undefined) return;
-  localStorage.setItem(KEPT, key);
+  localStorage.setItem(TOKEN_STORAGE_KEY, key);
   history.replaceState(null, '', '/#/');
 }
 
-/** Whether a node has these pages, for who signs in; else they are of his own `covey ui`. */
+/**
+ * True if a node serves the web UI, which requires sign-in. False if the user's own `covey ui`
+ * serves it.
+ */
 export const isOfNode = location.protocol === 'https:';
 
-/** Why somebody has to sign in again. */
-const WHY = 'covey-why';
-export const whyOut = (): string | null => sessionStorage.getItem(WHY);
+/** The session storage key for the reason why the user has to sign in again. */
+const REASON_STORAGE_KEY = 'covey-why';
+export const whyOut = (): string | null => sessionStorage.getItem(REASON_STORAGE_KEY);
 
-export const isSignedIn = (): boolean => !isOfNode || localStorage.getItem(KEPT) !== null;
+export const isSignedIn = (): boolean => !isOfNode || localStorage.getItem(TOKEN_STORAGE_KEY) !== null;
 
-/** All that the page has asked for is asked for anew. */
+/** Stores the token and reloads the page, so that all data is fetched again with it. */
 export function signIn(token: string): void {
-  sessionStorage.removeItem(WHY);
-  // A header can't hold more, and no token has it.
-  localStorage.setItem(KEPT, token.replace(/[^!-~]/g, '?'));
+  sessionStorage.removeItem(REASON_STORAGE_KEY);
+  // A header allows only printable ASCII, and a valid token contains nothing else.
+  localStorage.setItem(TOKEN_STORAGE_KEY, token.replace(/[^!-~]/g, '?'));
   location.reload();
 }
 
-function leave(why?: string): void {
-  if (why !== undefined) sessionStorage.setItem(WHY, why);
-  localStorage.removeItem(KEPT);
+function clearSession(reason?: string): void {
+  if (reason !== undefined) sessionStorage.setItem(REASON_STORAGE_KEY, reason);
+  localStorage.removeItem(TOKEN_STORAGE_KEY);
   location.reload();
 }
 
-/** Longest wait for a node when somebody signs out, in milliseconds. */
-const PATIENCE = 3_000;
+const SIGN_OUT_TIMEOUT_MS = 3_000;
 
-/** Also ends the session of who has signed in by a provider. */
+/** Signs out. After single sign-on, this also closes the session on the node. */
 export async function signOut(): Promise<void> {
-  await ask('sign-out', {}, AbortSignal.timeout(PATIENCE)).catch(() => undefined); // it ends by itself later
-  leave();
+  // If the call fails, the session expires later.
+  await ask('sign-out', {}, AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS)).catch(() => undefined);
+  clearSession();
 }
 
-/** In milliseconds: how long nodes may take to hear of a new token, and between two looks. */
-const [HEARD, LOOK] = [10_000, 200];
+/** How long the nodes may take to receive a new token, and the interval between two checks. */
+const [TOKEN_TIMEOUT_MS, TOKEN_POLL_MS] = [10_000, 200];
 
-/** Resolves once the node that answers this browser knows a token that was just made. */
+/**
+ * Resolves once the node that serves this browser accepts a newly created token, or after the
+ * timeout.
+ */
 export async function untilKnown(token: string): Promise<void> {
-  const until = Date.now() + HEARD;
+  const deadline = Date.now() + TOKEN_TIMEOUT_MS;
   for (;;) {
     const { status } = await fetch('/api/WhoAmI', {
       method: 'POST',
       headers: { 'x-covey-key': token },
       body: '{}',
     });
-    if (status !== 401 || Date.now() > until) return;
-    await new Promise((resolve) => setTimeout(resolve, LOOK));
+    if (status !== 401 || Date.now() > deadline) return;
+    await new Promise((resolve) => setTimeout(resolve, TOKEN_POLL_MS));
   }
 }
 
-/** Who answers is heard of more often than this, in milliseconds, also where he has nothing to say. */
-const SILENCE = 15_000;
+/**
+ * The server sends data more often than this even on an idle stream, so a longer gap means that the
+ * connection is lost.
+ */
+const IDLE_TIMEOUT_MS = 15_000;
 
-/** The answers of a call, as they come. Leaving the loop ends it. Errors: `Refusal`. */
+/**
+ * Yields the replies of a call as they arrive. Leaving the loop cancels the call. Errors:
+ * `ApiError`.
+ */
 export async function* stream<Reply>(
   path: string,
   request: object,
   signal?: AbortSignal,
 ): AsyncGenerator<Reply, void, undefined> {
-  const ended = new AbortController();
+  const finished = new AbortController();
   const lost = new AbortController();
-  const bounded = AbortSignal.any([ended.signal, lost.signal, ...(signal ? [signal] : [])]);
-  let silence: ReturnType<typeof setTimeout> | undefined;
-  const isHeard = () => {
-    clearTimeout(silence);
-    silence = setTimeout(() => lost.abort(), SILENCE);
+  const combined = AbortSignal.any([finished.signal, lost.signal, ...(signal ? [signal] : [])]);
+  let idleTimer: ReturnType<typeof setTimeout> | undefined;
+  const resetIdleTimer = () => {
+    clearTimeout(idleTimer);
+    idleTimer = setTimeout(() => lost.abort(), IDLE_TIMEOUT_MS);
   };
-  isHeard();
-  const key = localStorage.getItem(KEPT);
+  resetIdleTimer();
+  const key = localStorage.getItem(TOKEN_STORAGE_KEY);
   try {
     const response = await fetch(`/api/${path}`, {
       method: 'POST',
       headers: { 'x-covey-key': key ?? '' },
       body: JSON.stringify(request),
-      signal: bounded,
+      signal: combined,
     });
     if (response.status === 403) {
       throw new Refusal({
@@ -108,19 +126,20 @@ export async function* stream<Reply>(
     }
     if (response.status === 401) {
       const { error } = (await response.json()) as { error: Refusal };
-      // Of several that are refused the first says why; and another tab may have signed in anew.
-      if (key !== null && key === localStorage.getItem(KEPT))
-        leave([error.message, error.hint].join('\n').trim());
+      // If several calls are rejected, only the first one stores the reason. Also, another tab may
+      // have signed in with a new token, which must not be removed.
+      if (key !== null && key === localStorage.getItem(TOKEN_STORAGE_KEY))
+        clearSession([error.message, error.hint].join('\n').trim());
       else location.reload();
-      await new Promise(() => undefined); // the page goes
+      await new Promise(() => undefined); // Never resolves, because the page is reloading.
     }
-    for await (const line of linesOf(response, isHeard)) {
+    for await (const line of readLines(response, resetIdleTimer)) {
       const { reply, error } = JSON.parse(line) as { reply?: Reply; error?: Refusal };
       if (error) throw new Refusal(error);
       if (reply) yield reply;
     }
   } catch (thrown) {
-    if (thrown instanceof Refusal || (bounded.aborted && !lost.signal.aborted)) throw thrown;
+    if (thrown instanceof Refusal || (combined.aborted && !lost.signal.aborted)) throw thrown;
     throw new Refusal(
       isOfNode
         ? {
@@ -137,29 +156,29 @@ export async function* stream<Reply>(
           },
     );
   } finally {
-    clearTimeout(silence);
-    ended.abort();
+    clearTimeout(idleTimer);
+    finished.abort();
   }
 }
 
-/** The one answer of a call. */
+/** Makes a call and returns its single reply. */
 export async function ask<Reply>(path: string, request: object = {}, signal?: AbortSignal): Promise<Reply> {
   for await (const reply of stream<Reply>(path, request, signal)) return reply;
   throw new Refusal({ code: 'internal', message: t('The {} call returned no response.', path), hint: '' });
 }
 
-/** What an answer has in base64. */
+/** Decodes a base64 field of a reply. */
 export const bytesOf = (text: string): Uint8Array<ArrayBuffer> =>
   Uint8Array.from(atob(text), (each) => each.charCodeAt(0));
 
-async function* linesOf({ body }: Response, onPart: () => void): AsyncGenerator<string> {
-  // Not every browser lets one loop over a stream.
+async function* readLines({ body }: Response, onChunk: () => void): AsyncGenerator<string> {
+  // Not every browser supports async iteration over a stream.
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = '';
   for (;;) {
     const { value, done } = (await reader?.read()) ?? { value: undefined, done: true };
     if (done) return;
-    onPart();
+    onChunk();
     const lines = (rest + value).split('\n');
     rest = lines.pop() ?? '';
     yield* lines.filter((line) => line !== '');

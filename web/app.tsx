@@ -16,48 +16,53 @@ import { type Place, Terminal } from './terminal.tsx';
 import { PastUse, Requests, type Use, useTraffic } from './traffic.tsx';
 import { Trouble } from './trouble.tsx';
 import type { Act } from './wanted.ts';
-import { ago, deployedAt, length, many, moment, siteOf, size, stepsOf, titleOf } from './words.ts';
+import { ago, deployedAt, formatCount, length, moment, siteOf, size, stepsOf, titleOf } from './words.ts';
 
-/** So long before its end somebody should look why it was not renewed, in milliseconds. */
-const SOON = 7 * 86_400_000;
+/** A certificate that expires this soon should have been renewed, and is shown as a warning. */
+const EXPIRY_WARNING_MS = 7 * 86_400_000;
 
-/** Until when the certificate of a site is good. Those that an app brings itself nobody knows here. */
-function Secured({ url, use: { now } }: { url: string; use: Use }) {
+/**
+ * Shows the issuer and expiry of a site's certificate. Shows nothing for a certificate that the app
+ * supplies itself, because peers do not report those.
+ */
+function CertificateInfo({ url, traffic: { data } }: { url: string; traffic: Use }) {
   const { protocol, hostname } = new URL(siteOf(url) ?? location.href);
-  const held = now?.certificates.find(({ host }) => host === hostname || isBelow(hostname, host));
-  if (siteOf(url) === undefined || protocol !== 'https:' || !held) return null;
-  const isLate = held.until < Date.now() + SOON;
+  const certificate = data?.certificates.find(
+    ({ host }) => host === hostname || matchesWildcard(hostname, host),
+  );
+  if (siteOf(url) === undefined || protocol !== 'https:' || !certificate) return null;
+  const expiresSoon = certificate.until < Date.now() + EXPIRY_WARNING_MS;
   return (
-    <span class={isLate ? 'warning' : 'soft'}>
+    <span class={expiresSoon ? 'warning' : 'soft'}>
       {' '}
-      {t('certificate from {}, valid until {}', held.issuer, moment(held.until))}
+      {t('certificate from {}, valid until {}', certificate.issuer, moment(certificate.until))}
     </span>
   );
 }
 
-/** Whether a name is one of those that a wildcard stands for. */
-const isBelow = (name: string, wildcard: string) =>
+/** Returns whether a host name matches a wildcard such as `*.example.com`. */
+const matchesWildcard = (name: string, wildcard: string) =>
   wildcard.startsWith('*.') && name.slice(name.indexOf('.')) === wildcard.slice(1);
 
 interface Props {
   name: string;
   cluster: Cluster | undefined;
-  /** Not there for who may only look. */
-  onAct: ((act: Act) => void) | undefined;
-  /** He has his definition in git, and may not see by what the node runs it. */
+  /** Undefined for a read-only user. */
+  onAction: ((action: Act) => void) | undefined;
+  /** A tenant may not see the deployed compose file, only their own file in git. */
   isTenant: boolean;
 }
 
-export function AppPage({ name, cluster, onAct, isTenant }: Props) {
-  const { now, error } = useFollowed(async (signal) => {
-    const [all, snapshots] = await Promise.all([
+export function AppPage({ name, cluster, onAction, isTenant }: Props) {
+  const { data, error } = useFollowed(async (signal) => {
+    const [reply, snapshots] = await Promise.all([
       ask<AppReply>('App', { app: name }, signal),
       ask<SnapshotsReply>('Snapshots', { app: name }, signal),
     ]);
-    return { ...all, snapshots: snapshots.snapshots };
+    return { ...reply, snapshots: snapshots.snapshots };
   }, name);
-  const use = useTraffic(name);
-  const [place, setPlace] = useState<Place>();
+  const traffic = useTraffic(name);
+  const [terminalTarget, setTerminalTarget] = useState<Place>();
   const [volume, setVolume] = useState<string>();
   if (error?.code === 'not-found')
     return (
@@ -71,44 +76,48 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
         </p>
       </section>
     );
-  if (now?.app == null)
-    return error ? <Trouble error={error} isBelow /> : <p class="soft">{t('Loading {}…', name)}</p>;
-  const { app, problems, details, containers, volumes, releases, lock } = now;
-  const present = releases.find(({ endedAt }) => endedAt === 0);
+  if (data?.app == null)
+    return error ? <Trouble error={error} isNested /> : <p class="soft">{t('Loading {}…', name)}</p>;
+  const { app, problems, details, containers, volumes, releases, lock } = data;
+  const currentRelease = releases.find(({ endedAt }) => endedAt === 0);
   return (
     <>
       <header class="title">
         <h1>{titleOf(app)}</h1>
-        {onAct && (
+        {onAction && (
           <div class="acts">
             {cluster && isLost(app, cluster.nodes) ? (
-              <button type="button" class="main" onClick={() => onAct({ kind: 'move', app, isLost: true })}>
+              <button
+                type="button"
+                class="main"
+                onClick={() => onAction({ kind: 'move', app, isLost: true })}
+              >
                 {t('Fail over')}
               </button>
             ) : (
               <>
-                <button type="button" class="main" onClick={() => onAct({ kind: 'again', app })}>
+                <button type="button" class="main" onClick={() => onAction({ kind: 'again', app })}>
                   {t('Deploy')}
                 </button>
-                <button type="button" onClick={() => onAct({ kind: 'move', app })}>
+                <button type="button" onClick={() => onAction({ kind: 'move', app })}>
                   {t('Move')}
                 </button>
               </>
             )}
             {volumes.length > 0 && (
-              <button type="button" onClick={() => onAct({ kind: 'snapshot', app })}>
+              <button type="button" onClick={() => onAction({ kind: 'snapshot', app })}>
                 {t('Snapshot')}
               </button>
             )}
-            <button type="button" onClick={() => onAct({ kind: 'maintenance', app })}>
+            <button type="button" onClick={() => onAction({ kind: 'maintenance', app })}>
               {app.maintenance ? t('End maintenance') : t('Maintenance')}
             </button>
             {app.urls.length > 0 && (
-              <button type="button" onClick={() => onAct({ kind: 'drill', app })}>
+              <button type="button" onClick={() => onAction({ kind: 'drill', app })}>
                 {t('Drill')}
               </button>
             )}
-            <button type="button" class="grave" onClick={() => onAct({ kind: 'destroy', app })}>
+            <button type="button" class="grave" onClick={() => onAction({ kind: 'destroy', app })}>
               {t('Destroy')}
             </button>
           </div>
@@ -122,7 +131,8 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           ...(app.trial ? [t('preview of {}', app.trial.of)] : []),
           ...(app.trial?.until ? [t('expires {}', ago(app.trial.until))] : []),
         ].join(', ')}
-        . {app.branch} {present?.commit.slice(0, 10)}, {t('deployed {}', ago(deployedAt(app.deployDate)))}.
+        . {app.branch} {currentRelease?.commit.slice(0, 10)},{' '}
+        {t('deployed {}', ago(deployedAt(app.deployDate)))}.
       </p>
       <p class="soft">
         {app.following && (
@@ -138,8 +148,8 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
             />
           </span>
         )}
-        {onAct && (
-          <button type="button" class="quiet" onClick={() => onAct({ kind: 'follow', app })}>
+        {onAction && (
+          <button type="button" class="quiet" onClick={() => onAction({ kind: 'follow', app })}>
             {app.following ? t('Disable automatic deploys') : t('Enable automatic deploys')}
           </button>
         )}
@@ -154,7 +164,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           . {lock.requestId && <a href={stepsOf(app.name, lock.requestId)}>{t('Show the steps')}</a>}
         </p>
       )}
-      <Trouble error={error} isBelow />
+      <Trouble error={error} isNested />
       {problems.length > 0 && (
         <section class="needs" aria-label={t('Problems')}>
           <ul>
@@ -169,13 +179,15 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           </ul>
         </section>
       )}
-      {place?.app === app.name && <Terminal place={place} onClose={() => setPlace(undefined)} />}
+      {terminalTarget?.app === app.name && (
+        <Terminal target={terminalTarget} onClose={() => setTerminalTarget(undefined)} />
+      )}
       {volume !== undefined && volumes.some((each) => each.volume === volume) && (
         <Files
           key={volume}
           app={app.name}
           volume={volume}
-          snapshots={now.snapshots.filter(
+          snapshots={data.snapshots.filter(
             ({ node, kind, ...each }) =>
               each.volume === volume && node === app.master && !['unfinished', 'part'].includes(kind),
           )}
@@ -187,17 +199,17 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
           {app.urls.length > 0 && (
             <section class="sheet">
               <h2>{t('Requests')}</h2>
-              <Requests use={use} />
+              <Requests traffic={traffic} />
             </section>
           )}
           <Timeline
             app={app.name}
             releases={releases}
-            snapshots={now.snapshots}
+            snapshots={data.snapshots}
             master={app.master}
-            onAct={onAct && ((act) => onAct({ ...act, app }))}
+            onAction={onAction && ((action) => onAction({ ...action, app }))}
           />
-          {onAct && !isTenant && <Definition app={app.name} release={app.deployId} />}
+          {onAction && !isTenant && <Definition app={app.name} release={app.deployId} />}
           <section class="sheet">
             <h2>{t('Logs')}</h2>
             <Logs app={app.name} />
@@ -213,7 +225,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                   <a href={siteOf(url)} target="_blank" rel="noreferrer">
                     {url}
                   </a>
-                  <Secured url={url} use={use} />
+                  <CertificateInfo url={url} traffic={traffic} />
                 </li>
               ))}
             </ul>
@@ -232,16 +244,16 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                       <td>
                         {completed ? t('completed') : word(health || state)}
                         {member && `, ${doing(member)}`}
-                        {restarts > 0 && `, ${t('restarted {}', many(restarts, 'time'))}`}
+                        {restarts > 0 && `, ${t('restarted {}', formatCount(restarts, 'time'))}`}
                         {node !== app.master && `, ${t('on {}', node)}`}
-                        <Used use={use} node={node} service={service} />
+                        <ServiceUsage traffic={traffic} node={node} service={service} />
                       </td>
                       <td>
-                        {onAct && state === 'running' && (
+                        {onAction && state === 'running' && (
                           <button
                             type="button"
                             aria-label={t('Terminal in {}', service)}
-                            onClick={() => setPlace({ app: app.name, container, node })}
+                            onClick={() => setTerminalTarget({ app: app.name, container, node })}
                           >
                             {t('Terminal')}
                           </button>
@@ -252,7 +264,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                 )}
               </tbody>
             </table>
-            <PastUse use={use} node={app.master} />
+            <PastUse traffic={traffic} node={app.master} />
           </section>
           <section class="sheet">
             <h2>{t('Data')}</h2>
@@ -275,7 +287,7 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                       )}
                     </td>
                     <td>
-                      {onAct && (
+                      {onAction && (
                         <button
                           type="button"
                           aria-label={t('Files of {}', shortName(volume))}
@@ -289,8 +301,8 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
                 ))}
               </tbody>
             </table>
-            {onAct && volumes.length > 0 && (cluster?.apps.length ?? 0) > 1 && (
-              <button type="button" class="quiet" onClick={() => onAct({ kind: 'migrate', app })}>
+            {onAction && volumes.length > 0 && (cluster?.apps.length ?? 0) > 1 && (
+              <button type="button" class="quiet" onClick={() => onAction({ kind: 'migrate', app })}>
                 {t('Copy data from another app')}
               </button>
             )}
@@ -302,15 +314,15 @@ export function AppPage({ name, cluster, onAct, isTenant }: Props) {
   );
 }
 
-/** What the containers of a service take of their node, together. */
-function Used({ use, node, service }: { use: Use; node: string; service: string }) {
-  const its = use.now?.services.find((each) => each.node === node && each.service === service);
-  if (!its) return null;
-  const cpu = use.cpu.get(keyOf(its));
+/** Shows the combined CPU and memory usage of a service's containers on one node. */
+function ServiceUsage({ traffic, node, service }: { traffic: Use; node: string; service: string }) {
+  const usage = traffic.data?.services.find((each) => each.node === node && each.service === service);
+  if (!usage) return null;
+  const cpu = traffic.cpu.get(keyOf(usage));
   return (
     <span class="used">
       {cpu !== undefined && `${t('CPU')} ${cpu} %, `}
-      {size(its.memoryBytes)}
+      {size(usage.memoryBytes)}
     </span>
   );
 }

@@ -1,4 +1,4 @@
-/** The build makes its text of a style sheet. */
+/** The build imports a style sheet as a string. */
 declare module '*.css' {
   const text: string;
   export default text;

@@ -7,7 +7,10 @@ import type { VolumeStatus__Output as Volume } from '../src/generated/covey/v1/V
 import { t, word } from './say.ts';
 import { ago, clock, size } from './words.ts';
 
-/** What all nodes tell of their apps, by app: thousands are looked up for each picture. */
+/**
+ * The containers and volumes that the nodes report, indexed by app because each render makes
+ * thousands of lookups.
+ */
 export interface Facts {
   containers: ReadonlyMap<string, readonly Container[]>;
   volumes: ReadonlyMap<string, readonly Volume[]>;
@@ -25,11 +28,11 @@ export const factsOf = ({ nodes }: Status): Facts => ({
   ),
 });
 
-/** Its node is away: another one may take over. */
+/** Returns whether the app's master is not alive, in which case the app can fail over. */
 export const isLost = ({ master }: App, nodes: readonly Node[]): boolean =>
   !nodes.some(({ name, state }) => name === master && state === 'alive');
 
-/** How an app is, in a word or two. */
+/** Returns a short label for the state of an app, and whether that state is a fault. */
 export function stateOf(app: App, facts: Facts): { word: string; isWrong: boolean } {
   if (app.error !== '') return { word: t('invalid record'), isWrong: true };
   if (app.state === 'unknown') return { word: t('unknown'), isWrong: true };
@@ -45,51 +48,62 @@ export function stateOf(app: App, facts: Facts): { word: string; isWrong: boolea
   return { word: isStarting ? word('starting') : t('running'), isWrong: false };
 }
 
-/** What the member of a database on several nodes does. */
+/** Describes the role of a member of a database cluster, including a follower's lag. */
 export function doing({ role, lagBytes }: { role: string; lagBytes: number }): string {
   if (role === 'leader') return t('leader');
   return lagBytes > 0 ? t('follower, {} behind', size(lagBytes)) : t('follower');
 }
 
-/** How old the copy of an app's data is that its slave has: its oldest volume counts. */
+/** Describes the age of the app's replica on its slave. The oldest volume determines the age. */
 export function replicaOf(app: App, { volumes }: Facts): string {
-  const copied = (volumes.get(app.name) ?? []).filter(({ replicatedTo }) => replicatedTo === app.slave);
-  if (copied.length === 0) return t('ready for failover');
-  const oldest = Math.min(...copied.map(({ replicatedAt }) => replicatedAt));
+  const replicated = (volumes.get(app.name) ?? []).filter(({ replicatedTo }) => replicatedTo === app.slave);
+  if (replicated.length === 0) return t('ready for failover');
+  const oldest = Math.min(...replicated.map(({ replicatedAt }) => replicatedAt));
   return oldest === 0 ? t('no replica yet') : t('replicated {}', ago(oldest));
 }
 
-/** Names a service on a node. */
+/** Returns a map key for a service on a node. */
 export const keyOf = ({ node, service }: { node: string; service: string }): string => `${node} ${service}`;
 
-/** Between two looks, as far as the same containers have run. */
+/**
+ * Returns the CPU usage of each service between two samples, in percent of one core. Omits a
+ * service that is new or whose containers restarted.
+ */
 export function cpuOf(before: readonly ServiceUse[], after: readonly ServiceUse[]): Map<string, number> {
-  const were = new Map(before.map((each) => [keyOf(each), each]));
+  const previousByKey = new Map(before.map((each) => [keyOf(each), each]));
   return new Map(
     after.flatMap((each) => {
-      const was = were.get(keyOf(each));
-      if (!was || each.at <= was.at || each.cpuMs < was.cpuMs) return [];
-      return [[keyOf(each), Math.round(((each.cpuMs - was.cpuMs) / (each.at - was.at)) * 100)]];
+      const previous = previousByKey.get(keyOf(each));
+      if (!previous || each.at <= previous.at || each.cpuMs < previous.cpuMs) return [];
+      return [[keyOf(each), Math.round(((each.cpuMs - previous.cpuMs) / (each.at - previous.at)) * 100)]];
     }),
   );
 }
 
-/** Milliseconds that a number of a day is of. */
-const SPAN = 10 * 60_000;
+/** The time that one value of a 24-hour series covers. */
+const INTERVAL_MS = 10 * 60_000;
 
-/** When the time of a number began, where that of the last one did so at `since`. */
+/**
+ * Returns a function that formats the start time of the value at an index. `since` is the start
+ * time of the last value.
+ */
 export const timesOf =
   (since: number, count: number) =>
   (at: number): string =>
-    at >= count - 1 ? t('now') : clock(since - (count - 1 - at) * SPAN);
+    at >= count - 1 ? t('now') : clock(since - (count - 1 - at) * INTERVAL_MS);
 
-/** A rate of less time than this would jump, in milliseconds. */
-const LEAST = 60_000;
+/** A rate is computed over at least this time, because it would fluctuate over a shorter one. */
+const MIN_RATE_WINDOW_MS = 60_000;
 
-/** Requests a second, of which the last number is of a time that goes on. */
+/**
+ * Converts request counts to requests per second. The last count belongs to the current, incomplete
+ * interval.
+ */
 export const ratesOf = (requests: readonly number[], since: number, now: number): number[] =>
   requests.map((count, at) => {
     const isLast = at === requests.length - 1;
-    const lasted = isLast ? Math.min(SPAN, Math.max(LEAST, now - since)) : SPAN;
-    return count < 0 ? count : (count / lasted) * 1_000;
+    const durationMs = isLast
+      ? Math.min(INTERVAL_MS, Math.max(MIN_RATE_WINDOW_MS, now - since))
+      : INTERVAL_MS;
+    return count < 0 ? count : (count / durationMs) * 1_000;
   });

@@ -6,19 +6,22 @@ import { t } from './say.ts';
 import { Trouble } from './trouble.tsx';
 import { moment, size } from './words.ts';
 
-/** A volume as its compose file calls it. */
+/** Returns the name of a volume as written in the compose file, without the project prefix. */
 export const shortName = (volume: string) => volume.slice(volume.indexOf('_') + 1);
 
-/** Entries of one folder that are shown: more helps nobody. */
-const MOST = 2_000;
+/**
+ * The maximum number of entries that are shown for one directory. A longer list would not be
+ * useful.
+ */
+const MAX_ENTRIES = 2_000;
 
-interface Answer {
+interface FilesReply {
   entry?: FileEntry | null;
-  /** In base64. */
+  /** A chunk of the file, in base64. */
   data?: string;
 }
 
-/** What a volume of an app holds, or held: to look at and to take. */
+/** Lets the user browse and download the files of a volume or of one of its snapshots. */
 export function Files({
   app,
   volume,
@@ -34,30 +37,34 @@ export function Files({
   const [path, setPath] = useState<readonly string[]>([]);
   const [entries, setEntries] = useState<readonly FileEntry[]>();
   const [error, setError] = useState<Refusal>();
-  const [taken, setTaken] = useState('');
-  const place = path.join('/');
+  const [progress, setProgress] = useState('');
+  const directory = path.join('/');
   const box = useRef<HTMLElement>(null);
-  // It opens far from the button that was pressed.
+  // Move the focus here, because the panel opens far from the button that was pressed.
   useEffect(() => box.current?.focus(), []);
   useEffect(() => {
-    const ended = new AbortController();
+    const controller = new AbortController();
     setEntries(undefined);
     setError(undefined);
-    const request = { app, volume, snapshot, path: place };
-    listed(request, ended.signal).then(setEntries, (thrown: Refusal) => {
-      if (!ended.signal.aborted) setError(thrown);
+    const request = { app, volume, snapshot, path: directory };
+    listDirectory(request, controller.signal).then(setEntries, (thrown: Refusal) => {
+      if (!controller.signal.aborted) setError(thrown);
     });
-    return () => ended.abort();
-  }, [app, volume, snapshot, place]);
-  const take = async ({ name, size: whole }: FileEntry) => {
+    return () => controller.abort();
+  }, [app, volume, snapshot, directory]);
+  const download = async ({ name, size: totalBytes }: FileEntry) => {
     setError(undefined);
-    const told = (bytes: number) => setTaken(`${name}: ${t('{} of {}', size(bytes), size(whole))}`);
+    const onProgress = (bytes: number) =>
+      setProgress(`${name}: ${t('{} of {}', size(bytes), size(totalBytes))}`);
     try {
-      save(name, await fetched({ app, volume, snapshot, path: [...path, name].join('/') }, whole, told));
+      save(
+        name,
+        await fetchFile({ app, volume, snapshot, path: [...path, name].join('/') }, totalBytes, onProgress),
+      );
     } catch (thrown) {
       setError(thrown as Refusal);
     }
-    setTaken('');
+    setProgress('');
   };
   return (
     <section class="sheet files" ref={box} tabIndex={-1} aria-label={t('Files of {}', shortName(volume))}>
@@ -89,11 +96,11 @@ export function Files({
         ))}
       </nav>
       <Trouble error={error} />
-      <p role="status">{taken}</p>
+      <p role="status">{progress}</p>
       {entries?.length === 0 && <p class="soft">{t('This directory is empty.')}</p>}
       <table>
         <tbody>
-          {entries?.slice(0, MOST).map((entry) => (
+          {entries?.slice(0, MAX_ENTRIES).map((entry) => (
             <tr key={entry.name}>
               <th scope="row">
                 {entry.kind === 'FOLDER' ? (
@@ -101,7 +108,7 @@ export function Files({
                     {entry.name}/
                   </button>
                 ) : entry.kind === 'FILE' ? (
-                  <button type="button" title={t('Download')} onClick={() => take(entry)}>
+                  <button type="button" title={t('Download')} onClick={() => download(entry)}>
                     {entry.name}
                   </button>
                 ) : (
@@ -114,56 +121,62 @@ export function Files({
           ))}
         </tbody>
       </table>
-      {entries && entries.length > MOST && <p class="soft">{t('{} more', entries.length - MOST)}</p>}
+      {entries && entries.length > MAX_ENTRIES && (
+        <p class="soft">{t('{} more', entries.length - MAX_ENTRIES)}</p>
+      )}
     </section>
   );
 }
 
-const names = new Intl.Collator('en', { numeric: true });
+const collator = new Intl.Collator('en', { numeric: true });
 
-/** Folders first, by name. */
-async function listed(request: object, signal: AbortSignal): Promise<FileEntry[]> {
-  const found: FileEntry[] = [];
-  for await (const { entry } of stream<Answer>('Files', request, signal)) if (entry) found.push(entry);
+/** Returns the entries of a directory, sorted by name with the subdirectories first. */
+async function listDirectory(request: object, signal: AbortSignal): Promise<FileEntry[]> {
+  const entries: FileEntry[] = [];
+  for await (const { entry } of stream<FilesReply>('Files', request, signal)) if (entry) entries.push(entry);
   const rank = ({ kind }: FileEntry) => (kind === 'FOLDER' ? 0 : 1);
-  return found.sort((a, b) => rank(a) - rank(b) || names.compare(a.name, b.name));
+  return entries.sort((a, b) => rank(a) - rank(b) || collator.compare(a.name, b.name));
 }
 
-/** Parts that a browser may put on its disk, in bytes. */
-const PART = 16 * 1024 * 1024;
+/** A download is collected in blobs of this size, which the browser may move to disk. */
+const BLOB_BYTES = 16 * 1024 * 1024;
 
-async function fetched(request: object, whole: number, told: (bytes: number) => void): Promise<Blob> {
+async function fetchFile(
+  request: object,
+  totalBytes: number,
+  onProgress: (bytes: number) => void,
+): Promise<Blob> {
   const parts: Blob[] = [];
-  let fresh: BlobPart[] = [];
-  let [bytes, kept] = [0, 0];
-  told(0);
-  for await (const { data } of stream<Answer>('Files', request)) {
+  let pending: BlobPart[] = [];
+  let [bytes, flushedBytes] = [0, 0];
+  onProgress(0);
+  for await (const { data } of stream<FilesReply>('Files', request)) {
     const part = bytesOf(data ?? '');
-    fresh.push(part);
+    pending.push(part);
     bytes += part.length;
-    if (bytes - kept < PART) continue;
-    parts.push(new Blob(fresh));
-    fresh = [];
-    kept = bytes;
-    told(bytes);
+    if (bytes - flushedBytes < BLOB_BYTES) continue;
+    parts.push(new Blob(pending));
+    pending = [];
+    flushedBytes = bytes;
+    onProgress(bytes);
   }
-  // A node that stops ends its answers well.
-  if (bytes < whole) {
+  // A node that shuts down closes its streams without an error, so check the size.
+  if (bytes < totalBytes) {
     throw new Refusal({
       code: 'unavailable',
-      message: t('The download is incomplete: received {} of {}.', size(bytes), size(whole)),
+      message: t('The download is incomplete: received {} of {}.', size(bytes), size(totalBytes)),
       hint: t('Try again. The node may be shutting down, or the file may have been truncated.'),
     });
   }
-  return new Blob([...parts, ...fresh], { type: 'application/octet-stream' });
+  return new Blob([...parts, ...pending], { type: 'application/octet-stream' });
 }
 
-/** It is handed to the browser as a download, whatever it is: nothing of it is shown or run. */
+/** Saves a file as a download, whatever its type, so that the browser never displays or runs it. */
 function save(name: string, file: Blob): void {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(file);
   link.download = name;
   link.click();
-  // The browser has it by then; the address alone would hold it in memory.
+  // The browser has read the file by then, and the URL would keep it in memory.
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }

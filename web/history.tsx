@@ -7,24 +7,24 @@ import { useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
 import { length, moment, pageOf, stepsOf } from './words.ts';
 
-/** What was done to all apps, the newest first. */
+/** Shows the recent operations on all apps, newest first. */
 export function HistoryPage() {
-  const { now, error } = useFollowed((signal) => ask<HistoryReply>('History', { limit: 200 }, signal));
+  const { data, error } = useFollowed((signal) => ask<HistoryReply>('History', { limit: 200 }, signal));
   return (
     <>
       <h1>{t('History')}</h1>
-      <Trouble error={error} isBelow />
-      {now && (
+      <Trouble error={error} isNested />
+      {data && (
         <section class="sheet">
-          {now.operations.length === 0 && <p class="soft">{t('No operations yet.')}</p>}
-          <Operations operations={now.operations} />
+          {data.operations.length === 0 && <p class="soft">{t('No operations yet.')}</p>}
+          <Operations operations={data.operations} />
         </section>
       )}
     </>
   );
 }
 
-/** The newest first. */
+/** Lists operations, newest first. */
 export const Operations = ({ operations }: { operations: readonly PastOperation[] }) => (
   <ol class="history">
     {operations.toReversed().map((operation) => (
@@ -47,13 +47,20 @@ export const Operations = ({ operations }: { operations: readonly PastOperation[
   </ol>
 );
 
-/** What it was and how it ended; it leads to the steps. */
+/** Shows an operation and its outcome as a link to its steps. */
 export const Sentence = ({ operation }: { operation: PastOperation }) => (
-  <a href={stepsOf(operation.app, operation.id)}>{sentenceOf(operation)}</a>
+  <a href={stepsOf(operation.app, operation.id)}>{describeOperation(operation)}</a>
 );
 
-function sentenceOf({ operation, outcome, fromMaster, toMaster, begun, ended }: PastOperation): string {
+function describeOperation({
+  operation,
+  outcome,
+  fromMaster,
+  toMaster,
+  begun,
+  ended,
+}: PastOperation): string {
   const isMoved = fromMaster && toMaster && fromMaster !== toMaster;
-  const what = isMoved ? t('{} from {} to {}', word(operation), fromMaster, toMaster) : word(operation);
-  return t('{} {} after {}', what, word(outcome), length(ended - begun));
+  const title = isMoved ? t('{} from {} to {}', word(operation), fromMaster, toMaster) : word(operation);
+  return t('{} {} after {}', title, word(outcome), length(ended - begun));
 }

@@ -13,62 +13,62 @@ interface Line {
   isError: boolean;
 }
 
-/** Older lines go: the page is no archive. */
-const MOST = 1_000;
-/** Many lines come at once: they are shown together, in milliseconds. */
-const TOGETHER = 250;
-const time = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' });
+/** Older lines are dropped, because the page is not an archive. */
+const MAX_LINES = 1_000;
+/** Lines arrive in bursts, so they are collected for this time and rendered together. */
+const BATCH_MS = 250;
+const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' });
 
-/** What the containers of an app write, as it comes. */
+/** Shows the live output of an app's containers. */
 export function Logs({ app }: { app: string }) {
   const [lines, setLines] = useState<readonly Line[]>([]);
-  const [wanted, setWanted] = useState('');
+  const [filter, setFilter] = useState('');
   const [error, setError] = useState<Refusal>();
   const box = useRef<HTMLElement>(null);
   const isAtEnd = useRef(true);
   useEffect(() => {
-    const ended = new AbortController();
-    let fresh: Line[] = [];
+    const controller = new AbortController();
+    let pending: Line[] = [];
     let count = 0;
-    let isNew = true;
-    const show = () => {
-      const added = fresh;
+    let isNewStream = true;
+    const flush = () => {
+      const added = pending;
       if (added.length === 0) return;
-      const isFirst = isNew;
-      fresh = [];
-      isNew = false;
+      const isFirst = isNewStream;
+      pending = [];
+      isNewStream = false;
       setError(undefined);
-      setLines((now) => [...(isFirst ? [] : now), ...added].slice(-MOST));
+      setLines((current) => [...(isFirst ? [] : current), ...added].slice(-MAX_LINES));
     };
     void follow<LogsEvent>(
-      { path: 'Logs', request: { app, follow: true, tail: 200 }, signal: ended.signal },
+      { path: 'Logs', request: { app, follow: true, tail: 200 }, signal: controller.signal },
       {
-        // It begins with the last lines again: those that are there go when the first one comes.
-        begin: () => {
-          fresh = [];
-          isNew = true;
+        // A new stream repeats the last lines, so its first batch replaces the displayed ones.
+        start: () => {
+          pending = [];
+          isNewStream = true;
         },
         reply: ({ service, line, stream, time: at }) => {
-          if (fresh.length === 0) setTimeout(show, TOGETHER);
+          if (pending.length === 0) setTimeout(flush, BATCH_MS);
           count += 1;
-          fresh.push({
+          pending.push({
             id: count,
             service,
             isError: stream === 'STDERR',
-            time: time.format(Date.parse(at)),
-            text: String(line), // the server makes text of its bytes
+            time: timeFormat.format(Date.parse(at)),
+            text: String(line), // The server has already decoded the bytes.
           });
         },
         end: setError,
       },
     );
-    return () => ended.abort();
+    return () => controller.abort();
   }, [app]);
   useEffect(() => {
     if (isAtEnd.current && box.current) box.current.scrollTop = box.current.scrollHeight;
-  }, [lines, wanted]);
-  const word = wanted.toLowerCase();
-  const shown = lines.filter(({ text, service }) => `${service} ${text}`.toLowerCase().includes(word));
+  }, [lines, filter]);
+  const needle = filter.toLowerCase();
+  const shown = lines.filter(({ text, service }) => `${service} ${text}`.toLowerCase().includes(needle));
   return (
     <>
       <label class="filter">
@@ -76,15 +76,15 @@ export function Logs({ app }: { app: string }) {
         <input
           type="search"
           placeholder={t('Filter lines')}
-          value={wanted}
-          onInput={({ currentTarget }) => setWanted(currentTarget.value)}
+          value={filter}
+          onInput={({ currentTarget }) => setFilter(currentTarget.value)}
         />
       </label>
-      <Trouble error={error} isBelow />
+      <Trouble error={error} isNested />
       <section
         class="log"
         ref={box}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
         tabIndex={0}
         aria-label={t('Logs')}
         onScroll={({ currentTarget: { scrollTop, scrollHeight, clientHeight } }) => {

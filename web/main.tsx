@@ -16,17 +16,17 @@ import { UsersPage } from './users.tsx';
 import type { Act } from './wanted.ts';
 
 const PAGES = { '': t('Cluster'), history: t('History'), users: t('Users') } as const;
-/** Who may make users; a node's own certificate may do everything. */
-const ADMINS = ['admin', 'peer'];
+/** The roles that may manage users. `peer` is a node's own certificate, which has full access. */
+const ADMIN_ROLES = ['admin', 'peer'];
 
-function Pages() {
-  const [page = '', about = '', id = ''] = usePlace();
-  const { now: cluster, error } = useCluster();
-  const { now: me, error: unknown } = useFollowed<WhoAmI>((signal) => ask('WhoAmI', {}, signal));
-  const [act, setAct] = useState<Act>();
-  // A peer that does not know the question takes everybody who has a certificate.
-  const onAct = (me ? me.role !== 'viewer' : unknown) ? setAct : undefined;
-  const [wanted, setWanted] = useState('');
+function WebUi() {
+  const [page = '', appName = '', id = ''] = usePlace();
+  const { data: cluster, error } = useCluster();
+  const { data: me, error: identityError } = useFollowed<WhoAmI>((signal) => ask('WhoAmI', {}, signal));
+  const [action, setAction] = useState<Act>();
+  // An older peer does not implement `WhoAmI` and grants full access to anyone with a certificate.
+  const onAction = (me ? me.role !== 'viewer' : identityError) ? setAction : undefined;
+  const [query, setQuery] = useState('');
   const search = useRef<HTMLInputElement>(null);
   useEffect(() => {
     const onKey = (event: KeyboardEvent) => {
@@ -39,19 +39,20 @@ function Pages() {
     return () => document.removeEventListener('keydown', onKey);
   }, []);
   const main = useRef<HTMLElement>(null);
-  const title = page === 'app' || page === 'operation' ? about : PAGES[page as keyof typeof PAGES];
+  const title = page === 'app' || page === 'operation' ? appName : PAGES[page as keyof typeof PAGES];
   const isFirst = useRef(true);
   useEffect(() => {
     document.title = `${title ?? 'covey'} – covey`;
-    // The link that led here may be gone, and who types in the search field goes on with it.
+    // Move the focus to the new page, because the clicked link may be gone. Leave it in the search
+    // field while the user is typing there.
     if (!isFirst.current && document.activeElement !== search.current) {
       main.current?.focus({ preventScroll: true });
       window.scrollTo(0, 0);
     }
     isFirst.current = false;
   }, [title]);
-  const find = (text: string) => {
-    setWanted(text);
+  const onSearch = (text: string) => {
+    setQuery(text);
     if (page !== '') location.hash = '#/';
   };
   return (
@@ -62,7 +63,7 @@ function Pages() {
         </a>
         <nav aria-label={t('Pages')}>
           {Object.entries(PAGES).map(([name, title]) =>
-            name === 'users' && !ADMINS.includes(me?.role ?? '') ? null : (
+            name === 'users' && !ADMIN_ROLES.includes(me?.role ?? '') ? null : (
               <a key={name} href={`#/${name}`} aria-current={page === name ? 'page' : undefined}>
                 {title}
               </a>
@@ -80,20 +81,20 @@ function Pages() {
             ref={search}
             type="search"
             placeholder={t('Search')}
-            value={wanted}
-            onInput={({ currentTarget }) => find(currentTarget.value)}
+            value={query}
+            onInput={({ currentTarget }) => onSearch(currentTarget.value)}
           />
           <kbd>/</kbd>
         </label>
-        {onAct && (
-          <button type="button" class="main" onClick={() => setAct({ kind: 'deploy' })}>
+        {onAction && (
+          <button type="button" class="main" onClick={() => setAction({ kind: 'deploy' })}>
             {t('Deploy an app')}
           </button>
         )}
       </header>
       <main ref={main} tabIndex={-1}>
-        <Renewal />
-        {/* What the cluster alone lacks, the other pages say of what they ask for. */}
+        <UpgradeNotice />
+        {/* These pages show the errors of their own calls, so only a lost connection is shown here. */}
         {(error?.code === GONE || !['app', 'history', 'operation'].includes(page)) && (
           <Trouble error={error} />
         )}
@@ -101,33 +102,33 @@ function Pages() {
           <p class="soft">{t('Loading the cluster status…')}</p>
         )}
         {page === 'app' ? (
-          <AppPage name={about} cluster={cluster} onAct={onAct} isTenant={me?.role === 'tenant'} />
+          <AppPage name={appName} cluster={cluster} onAction={onAction} isTenant={me?.role === 'tenant'} />
         ) : page === 'operation' ? (
-          <OperationPage app={about} id={id} />
+          <OperationPage app={appName} id={id} />
         ) : page === 'history' ? (
           <HistoryPage />
         ) : page === 'users' ? (
           <UsersPage />
         ) : (
-          cluster && <ClusterPage cluster={cluster} wanted={wanted} onAct={onAct} />
+          cluster && <ClusterPage cluster={cluster} query={query} onAction={onAction} />
         )}
       </main>
-      <Language />
+      <LanguagePicker />
       <Running />
-      {act && (
+      {action && (
         <ActDialog
-          act={act}
+          action={action}
           cluster={cluster}
           allowed={me?.limits?.nodes ?? []}
-          onClose={() => setAct(undefined)}
+          onClose={() => setAction(undefined)}
         />
       )}
     </>
   );
 }
 
-/** After an upgrade, for a page that was open before. */
-const Renewal = () =>
+/** Offers a reload if covey was upgraded after the page was loaded. */
+const UpgradeNotice = () =>
   useIsOld() && (
     <p role="status" class="notices">
       {t('covey was upgraded after this page was loaded.')}{' '}
@@ -137,7 +138,7 @@ const Renewal = () =>
     </p>
   );
 
-const Language = () => (
+const LanguagePicker = () => (
   <footer>
     <label>
       {t('Language')}{' '}
@@ -163,12 +164,12 @@ document.documentElement.lang = language;
 if (isOfNode && location.pathname === '/signed-in') render(<SignedIn />, document.body);
 else if (isSignedIn()) {
   void followLive();
-  render(<Pages />, document.body);
+  render(<WebUi />, document.body);
 } else {
   render(
     <>
       <SignIn />
-      <Language />
+      <LanguagePicker />
     </>,
     document.body,
   );

@@ -10,47 +10,48 @@ import { Trouble } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
 import { moment, pageOf } from './words.ts';
 
-/** It may still be told, by another peer or once there is a plan. */
-const PASSING = [GONE, 'unavailable', 'not-found'];
+/** After these errors the steps may still arrive, from another peer or once the plan exists. */
+const RETRYABLE_CODES = [GONE, 'unavailable', 'not-found'];
 
 /**
- * One operation, whoever has asked for it: its steps as they go, and how it ended. Its address is
- * for others too.
+ * Shows the live steps and the outcome of an operation, whichever user started it. The URL can be
+ * shared.
  */
 export function OperationPage({ app, id }: { app: string; id: string }) {
-  const [now, setNow] = useState<Operation>();
+  const [operation, setOperation] = useState<Operation>();
   const [error, setError] = useState<Refusal>();
-  const [isOver, setIsOver] = useState(false);
-  const { now: history } = useFollowed(
+  const [isFinished, setIsFinished] = useState(false);
+  const { data: history } = useFollowed(
     (signal) => ask<HistoryReply>('History', { app, limit: 100 }, signal),
     `${app} ${id}`,
   );
   const past = history?.operations.findLast((each) => each.id === id);
   useEffect(() => {
-    setNow(undefined);
+    setOperation(undefined);
     setError(undefined);
-    setIsOver(false);
-    const ended = new AbortController();
+    setIsFinished(false);
+    const controller = new AbortController();
     void follow<Operation>(
-      { path: 'follow', request: { app, id }, signal: ended.signal },
+      { path: 'follow', request: { app, id }, signal: controller.signal },
       {
-        reply: setNow,
-        end: (refusal) => {
-          setError(refusal);
-          if (refusal && PASSING.includes(refusal.code)) return;
-          setIsOver(true);
-          ended.abort();
+        reply: setOperation,
+        end: (streamError) => {
+          setError(streamError);
+          if (streamError && RETRYABLE_CODES.includes(streamError.code)) return;
+          setIsFinished(true);
+          controller.abort();
         },
       },
     );
-    return () => ended.abort();
+    return () => controller.abort();
   }, [app, id]);
-  // Once it has ended the history knows, and steps that nobody has told by then are lost.
-  const isLost = past !== undefined && !now;
-  const isRunning = !isOver && past === undefined;
+  // The history lists an operation once it has finished. Steps that have not arrived by then are no
+  // longer available.
+  const areStepsLost = past !== undefined && !operation;
+  const isRunning = !isFinished && past === undefined;
   return (
     <>
-      <h1>{now ? titleOf(now) : t('Operation')}</h1>
+      <h1>{operation ? titleOf(operation) : t('Operation')}</h1>
       <p>
         <a href={pageOf(app)}>{app}</a>
         {past && (
@@ -66,15 +67,15 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
       {past?.errorMessage ? (
         <Trouble error={{ code: past.errorCode, message: past.errorMessage, hint: error?.hint ?? '' }} />
       ) : (
-        !isLost && <Trouble error={error} isBelow />
+        !areStepsLost && <Trouble error={error} isNested />
       )}
-      {isLost && <p class="soft">{t('The steps of this operation are no longer available.')}</p>}
-      {now && (
+      {areStepsLost && <p class="soft">{t('The steps of this operation are no longer available.')}</p>}
+      {operation && (
         <section class="sheet whole">
-          {isRunning && <p role="status">{wordOf(now)}</p>}
-          <Warnings warnings={now.warnings} />
-          <Steps operation={isRunning ? now : { ...now, ended: past?.ended ?? Date.now() }} />
-          {now.output.length > 0 && <Output operation={now} />}
+          {isRunning && <p role="status">{wordOf(operation)}</p>}
+          <Warnings warnings={operation.warnings} />
+          <Steps operation={isRunning ? operation : { ...operation, ended: past?.ended ?? Date.now() }} />
+          {operation.output.length > 0 && <Output operation={operation} />}
         </section>
       )}
     </>

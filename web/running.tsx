@@ -7,39 +7,41 @@ import { rich, t, word } from './say.ts';
 import { useOperations } from './state.ts';
 import { Trouble } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
-import { length, many, numeral, stepsOf } from './words.ts';
+import { formatCount, length, numeral, stepsOf } from './words.ts';
 
 /**
- * Those that have ended well are told of for so long, in milliseconds; the others, and what came
- * with a warning, until somebody closes them.
+ * How long a successful operation stays visible. One that failed, has warnings or is a drill stays
+ * until the user closes it.
  */
-const TOLD = 20_000;
+const SUCCESS_VISIBLE_MS = 20_000;
 
-const isKept = ({ ended, error, warnings, load }: Operation) =>
+const staysVisible = ({ ended, error, warnings, load }: Operation) =>
   ended === undefined || error !== undefined || warnings.length > 0 || load !== undefined;
 
-/** What is under way, whatever page one looks at. */
+/** Shows the running and recently finished operations on every page. */
 export function Running() {
   const all = useOperations();
   const [now, setNow] = useState(Date.now());
-  const shown = all.filter((each) => isKept(each) || now - (each.ended ?? 0) < TOLD);
-  const next = Math.min(...shown.flatMap((each) => (isKept(each) ? [] : [(each.ended ?? 0) + TOLD])));
+  const shown = all.filter((each) => staysVisible(each) || now - (each.ended ?? 0) < SUCCESS_VISIBLE_MS);
+  const nextHideAt = Math.min(
+    ...shown.flatMap((each) => (staysVisible(each) ? [] : [(each.ended ?? 0) + SUCCESS_VISIBLE_MS])),
+  );
   useEffect(() => {
-    if (!Number.isFinite(next)) return;
-    const timer = setTimeout(() => setNow(Date.now()), Math.max(0, next - Date.now()) + 1);
+    if (!Number.isFinite(nextHideAt)) return;
+    const timer = setTimeout(() => setNow(Date.now()), Math.max(0, nextHideAt - Date.now()) + 1);
     return () => clearTimeout(timer);
-  }, [next]);
+  }, [nextHideAt]);
   const last = shown.findLast(({ ended }) => ended !== undefined);
   return (
     <>
-      {/* That one has ended is said aloud, not each of its steps. */}
+      {/* Screen readers announce that an operation has finished, but not each step. */}
       <p class="unseen" role="status">
         {last && `${titleOf(last)}: ${wordOf(last)}`}
       </p>
       {shown.length > 0 && (
         <section class="under-way" aria-label={t('Running operations')}>
           {shown.map((operation) => (
-            <One key={operation.id} operation={operation} />
+            <OperationPanel key={operation.id} operation={operation} />
           ))}
         </section>
       )}
@@ -47,12 +49,15 @@ export function Running() {
   );
 }
 
-/** Peers know these by the id that they have here. */
-const SHARED = ['Deploy', 'Destroy', 'Rollback'];
+/**
+ * Peers store these operations under the same ID as the UI, so that a link to them works for other
+ * users.
+ */
+const SHAREABLE_METHODS = ['Deploy', 'Destroy', 'Rollback'];
 
-const FINAL = ['DONE', 'FAILED', 'UNDONE'];
-const nowOf = ({ steps }: Operation) =>
-  Object.values(steps).findLast(({ state }) => !FINAL.includes(String(state)));
+const FINAL_STATES = ['DONE', 'FAILED', 'UNDONE'];
+const currentStepOf = ({ steps }: Operation) =>
+  Object.values(steps).findLast(({ state }) => !FINAL_STATES.includes(String(state)));
 
 export const titleOf = ({ plan, method }: Operation) =>
   `${word(plan?.operation ?? method.toLowerCase())} ${plan?.app ?? ''}`.trim();
@@ -61,17 +66,17 @@ export function wordOf(operation: Operation): string {
   const { ended, error, begun, plan } = operation;
   if (error) return error.code === 'cancelled' ? t('cancelled') : t('failed');
   if (ended !== undefined) return t('done in {}', length(ended - begun));
-  const now = nowOf(operation);
-  if (now) return t('{} on {}', now.title, now.node);
+  const step = currentStepOf(operation);
+  if (step) return t('{} on {}', step.title, step.node);
   return plan ? '' : t('computing the plan');
 }
 
-function One({ operation }: { operation: Operation }) {
+function OperationPanel({ operation }: { operation: Operation }) {
   const { id, method, plan, steps, ended, error, warnings, output } = operation;
-  const [refusal, setRefusal] = useState<Refusal>();
-  const tell = (what: 'cancel' | 'forget') => void ask(what, { id }).catch(setRefusal);
+  const [callError, setCallError] = useState<Refusal>();
+  const send = (command: 'cancel' | 'forget') => void ask(command, { id }).catch(setCallError);
   const done = Object.values(steps).filter(({ state }) => state === 'DONE').length;
-  const all = plan?.steps.length ?? 0;
+  const total = plan?.steps.length ?? 0;
   const title = titleOf(operation);
   return (
     <details
@@ -81,10 +86,10 @@ function One({ operation }: { operation: Operation }) {
       <summary>
         <b>{title}</b>
         {ended === undefined && (
-          <progress max={Math.max(1, all)} value={all === 0 ? undefined : done} aria-label={title} />
+          <progress max={Math.max(1, total)} value={total === 0 ? undefined : done} aria-label={title} />
         )}
         <span>{wordOf(operation)}</span>
-        {ended === undefined && <span class="soft detail">{nowOf(operation)?.detail}</span>}
+        {ended === undefined && <span class="soft detail">{currentStepOf(operation)?.detail}</span>}
       </summary>
       <Trouble error={error} />
       {error?.code === 'unavailable' && plan && (
@@ -95,21 +100,21 @@ function One({ operation }: { operation: Operation }) {
           )}
         </p>
       )}
-      <Trouble error={refusal} />
+      <Trouble error={callError} />
       {ended === undefined ? (
-        <button type="button" onClick={() => tell('cancel')}>
+        <button type="button" onClick={() => send('cancel')}>
           {t('Cancel and undo')}
         </button>
       ) : (
-        <button type="button" onClick={() => tell('forget')}>
+        <button type="button" onClick={() => send('forget')}>
           {t('Close')}
         </button>
       )}
       <Warnings warnings={warnings} />
       {error && output.length > 0 && <Output operation={operation} />}
-      {operation.load && <Requests load={operation.load} />}
+      {operation.load && <DrillCharts load={operation.load} />}
       <Steps operation={operation} />
-      {plan && SHARED.includes(method) && (
+      {plan && SHAREABLE_METHODS.includes(method) && (
         <p>
           <a href={stepsOf(plan.app, id)}>{t('Shareable link')}</a>
         </p>
@@ -118,10 +123,10 @@ function One({ operation }: { operation: Operation }) {
   );
 }
 
-/** How the requests of a drill fare. */
-function Requests({ load: { span, requests, failed, longest } }: { load: Load }) {
+/** Charts the requests of a drill. */
+function DrillCharts({ load: { span, requests, failed, longest } }: { load: Load }) {
   const sum = (numbers: readonly number[]) => numbers.reduce((all, each) => all + each, 0);
-  const all = many(sum(requests), 'request');
+  const all = formatCount(sum(requests), 'request');
   return (
     <>
       <p class={sum(failed) > 0 ? 'warning' : 'well'}>
@@ -132,10 +137,10 @@ function Requests({ load: { span, requests, failed, longest } }: { load: Load })
           {
             title: t('Requests'),
             numbers: requests.map((each) => (each / span) * 1_000),
-            say: (value) => t('{} per second', numeral(value)),
+            format: (value) => t('{} per second', numeral(value)),
           },
-          { title: t('Failed'), numbers: failed, say: numeral, isBad: sum(failed) > 0 },
-          { title: t('Longest wait'), numbers: longest, say: (value) => `${numeral(value)} ms` },
+          { title: t('Failed'), numbers: failed, format: numeral, isBad: sum(failed) > 0 },
+          { title: t('Longest wait'), numbers: longest, format: (value) => `${numeral(value)} ms` },
         ]}
         timeOf={(at) => length(at * span)}
       />
@@ -143,12 +148,12 @@ function Requests({ load: { span, requests, failed, longest } }: { load: Load })
   );
 }
 
-/** The steps of its plan, and how far each is. */
+/** Lists the steps of an operation's plan with their states. */
 export const Steps = ({ operation: { plan, steps, ended } }: { operation: Operation }) => (
   <ol class="steps">
     {(plan?.steps ?? []).map((step) => {
       const last = String(steps[step.id]?.state ?? '').toLowerCase();
-      // Of one that was given up nobody tells how its steps end.
+      // An aborted operation sends no final state for the steps that were running.
       const state = ended !== undefined && last === 'running' ? '' : last;
       return (
         <li key={step.id} class={state}>
@@ -159,13 +164,15 @@ export const Steps = ({ operation: { plan, steps, ended } }: { operation: Operat
   </ol>
 );
 
-/** What its steps wrote last. Why it failed stands at the end. */
+/**
+ * Shows the recent output of the steps, scrolled to the bottom, where the cause of a failure is.
+ */
 export function Output({ operation: { output } }: { operation: Operation }) {
-  const written = useRef<HTMLElement>(null);
-  useEffect(() => written.current?.scrollTo(0, written.current.scrollHeight), [output.length]);
+  const box = useRef<HTMLElement>(null);
+  useEffect(() => box.current?.scrollTo(0, box.current.scrollHeight), [output.length]);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: who has no mouse scrolls it by keys
-    <section class="log" ref={written} tabIndex={0} aria-label={t('Recent output')}>
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users need the focus to scroll
+    <section class="log" ref={box} tabIndex={0} aria-label={t('Recent output')}>
       {output.join('\n')}
     </section>
   );

@@ -1,49 +1,58 @@
 import { FRENCH } from './french.ts';
 
-/** What the pages speak, by the names that these languages have for themselves. */
+/** The languages of the web UI, each with its native name. */
 export const LANGUAGES = { en: 'English', fr: 'Français' } as const;
 type Language = keyof typeof LANGUAGES;
 
-const KEPT = 'covey-language';
-const isKnown = (name: string | null | undefined): name is Language =>
+const LANGUAGE_STORAGE_KEY = 'covey-language';
+const isSupported = (name: string | null | undefined): name is Language =>
   name != null && Object.hasOwn(LANGUAGES, name);
 
-/** What somebody has chosen here, else the first of his browser's that there is. */
-function languageOf(): Language {
-  const kept = typeof localStorage === 'undefined' ? undefined : localStorage.getItem(KEPT);
-  if (isKnown(kept)) return kept;
-  return navigator.languages.map((each) => each.slice(0, 2)).find(isKnown) ?? 'en';
+/**
+ * Returns the language that the user selected, or else the first supported one in the browser's
+ * preferences.
+ */
+function detectLanguage(): Language {
+  const stored = typeof localStorage === 'undefined' ? undefined : localStorage.getItem(LANGUAGE_STORAGE_KEY);
+  if (isSupported(stored)) return stored;
+  return navigator.languages.map((each) => each.slice(0, 2)).find(isSupported) ?? 'en';
 }
 
-export const language = languageOf();
+export const language = detectLanguage();
 
-/** How dates and numbers are written. */
+/** The locale for dates and numbers. */
 export const locale = { en: 'en-GB', fr: 'fr-FR' }[language];
 
-/** Counts once the pages are loaded anew: that is when their texts are made. */
-export const choose = (name: string): void => localStorage.setItem(KEPT, name);
+/**
+ * Stores the selected language. It takes effect after a reload, because many texts are translated
+ * at load time.
+ */
+export const choose = (name: string): void => localStorage.setItem(LANGUAGE_STORAGE_KEY, name);
 
-const textFor = (english: string): string => (language === 'fr' && FRENCH[english]) || english;
+const translate = (english: string): string => (language === 'fr' && FRENCH[english]) || english;
 
-/** `{}` stands for the next of the values, `{1}` for the second one. */
-const PLACE = /\{(\d?)\}/;
+/** `{}` stands for the next value, `{1}` for the second one. */
+const PLACEHOLDER = /\{(\d?)\}/;
 
-/** A text of ours, written in English where it stands; the test beside it finds those without French. */
+/**
+ * Translates an English text and fills in its placeholders. `test/unit/web/french.test.ts` fails
+ * for a text that has no translation.
+ */
 export function t(english: string, ...values: readonly (string | number)[]): string {
-  return filled(textFor(english), values).join('');
+  return fillPlaceholders(translate(english), values).join('');
 }
 
-/** The same with links and the like in it. */
+/** Like `t`, but the values may be elements, such as links. */
 export function rich<Values extends readonly unknown[]>(
   english: string,
   ...values: Values
 ): (Values[number] | string)[] {
-  return filled(textFor(english), values);
+  return fillPlaceholders(translate(english), values);
 }
 
-function filled<Value>(text: string, values: readonly Value[]): (Value | string)[] {
+function fillPlaceholders<Value>(text: string, values: readonly Value[]): (Value | string)[] {
   let next = 0;
-  return text.split(PLACE).map((part, at) => {
+  return text.split(PLACEHOLDER).map((part, at) => {
     if (at % 2 === 0) return part;
     const index = part === '' ? next : Number(part);
     next += 1;
@@ -56,4 +65,4 @@ const ENGLISH_TERMS = new Map([['prove', 'test restore']]);
 
 /** Returns the term for an API value, such as a state or an operation, or else the value itself. */
 export const word = (value: string): string =>
-  (language === 'en' && ENGLISH_TERMS.get(value)) || textFor(value);
+  (language === 'en' && ENGLISH_TERMS.get(value)) || translate(value);

@@ -1,14 +1,14 @@
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
-import look from '@xterm/xterm/css/xterm.css';
+import xtermCss from '@xterm/xterm/css/xterm.css';
 
-/** Characters that a terminal shows. */
+/** The size of a terminal, in characters. */
 export interface Size {
   rows: number;
   columns: number;
 }
 
-/** What the page needs of a terminal: it is a large program, loaded when one is opened. */
+/** A terminal emulator. xterm is large, so this module is loaded only when a terminal is opened. */
 export interface Screen {
   size(): Size;
   write(bytes: Uint8Array): void;
@@ -17,15 +17,15 @@ export interface Screen {
 }
 
 /**
- * A terminal that fills the element.
- * @param told.onKeys gets what is typed or pasted
+ * Creates a terminal that fills the element.
+ * @param handlers.onKeys receives typed or pasted text
  */
 export function createScreen(
   element: HTMLElement,
-  told: { onKeys: (text: string) => void; onSize: (size: Size) => void },
+  handlers: { onKeys: (text: string) => void; onSize: (size: Size) => void },
 ): Screen {
   const forbidStyles = allowStyles();
-  const themeNow = () => {
+  const currentTheme = () => {
     const { color, backgroundColor } = getComputedStyle(element);
     return {
       foreground: color,
@@ -35,7 +35,7 @@ export function createScreen(
     };
   };
   const terminal = new Terminal({
-    theme: themeNow(),
+    theme: currentTheme(),
     fontFamily: getComputedStyle(element).fontFamily,
     fontSize: 13,
     cursorBlink: true,
@@ -44,22 +44,22 @@ export function createScreen(
   });
   const isDark = matchMedia('(prefers-color-scheme: dark)');
   const onTheme = () => {
-    terminal.options.theme = themeNow();
+    terminal.options.theme = currentTheme();
   };
   isDark.addEventListener('change', onTheme);
   const fit = new FitAddon();
   terminal.loadAddon(fit);
   terminal.open(element);
   terminal.attachCustomKeyEventHandler((event) => {
-    // Else who has no mouse could not get out.
+    // Leave Shift+Tab to the browser, so that keyboard users can move the focus out.
     if (event.key === 'Tab' && event.shiftKey) return false;
-    // With something marked it is to be copied; the next one interrupts.
+    // Ctrl+C copies if text is selected. That clears the selection, so the next Ctrl+C interrupts.
     return !(event.key === 'c' && event.ctrlKey && terminal.hasSelection());
   });
   const onCopy = () => setTimeout(() => terminal.clearSelection());
   element.addEventListener('copy', onCopy);
-  terminal.onData(told.onKeys);
-  terminal.onResize(({ rows, cols: columns }) => told.onSize({ rows, columns }));
+  terminal.onData(handlers.onKeys);
+  terminal.onResize(({ rows, cols: columns }) => handlers.onSize({ rows, columns }));
   fit.fit();
   const resized = new ResizeObserver(() => fit.fit());
   resized.observe(element);
@@ -78,9 +78,10 @@ export function createScreen(
 }
 
 /**
- * While a terminal is open: xterm writes styles as text into elements and attributes, which the
- * policy of the pages forbids, since others could do so too. As objects the same is allowed.
- * Gives what ends it.
+ * Lets xterm apply its styles while a terminal is open. xterm writes them as text into `style`
+ * elements and attributes, which the Content Security Policy forbids to prevent injection. The
+ * policy allows the same styles through the CSS object model, so this function redirects them
+ * there. Returns a function that undoes the change.
  */
 function allowStyles(): () => void {
   const sheets = new Set<CSSStyleSheet>();
@@ -91,14 +92,14 @@ function allowStyles(): () => void {
     document.adoptedStyleSheets.push(sheet);
     return sheet;
   };
-  adopt(look);
+  adopt(xtermCss);
   const create = Document.prototype.createElement;
   document.createElement = (name: string, options?: ElementCreationOptions) => {
     if (name === 'style') {
       const sheet = adopt('');
-      // One for styles is refused even where it is empty.
-      const instead = create.call(document, 'template');
-      return Object.defineProperty(instead, 'textContent', {
+      // The policy rejects even an empty `style` element.
+      const substitute = create.call(document, 'template');
+      return Object.defineProperty(substitute, 'textContent', {
         set: (text: string) => sheet.replaceSync(text),
       });
     }

@@ -4,19 +4,21 @@ import { ask, type Refusal, signIn, untilKnown, whyOut } from './api.ts';
 import { rich, t } from './say.ts';
 import { Trouble } from './trouble.tsx';
 
-/** By whom people can sign in but by a token, and where. */
-interface Ways {
+/** The single sign-on provider, if one is configured, and the origins on which it can be used. */
+interface SignInMethods {
   provider?: string;
   sites: readonly string[];
 }
 
-/** What this tab keeps while somebody is at the provider. */
-const TRY = 'covey-sign-in';
+/** The session storage key for the state of a sign-in while the user is at the provider. */
+const ATTEMPT_STORAGE_KEY = 'covey-sign-in';
 
-/** Goes to the provider, who leads back to `SignedIn`. */
-async function begin(): Promise<void> {
-  const { url, kept } = await ask<{ url: string; kept: object }>('sign-in/begin', { site: location.origin });
-  sessionStorage.setItem(TRY, JSON.stringify({ kept, place: location.hash }));
+/** Redirects to the provider, which redirects back to `SignInCallback`. */
+async function startSingleSignOn(): Promise<void> {
+  const { url, kept: providerState } = await ask<{ url: string; kept: object }>('sign-in/begin', {
+    site: location.origin,
+  });
+  sessionStorage.setItem(ATTEMPT_STORAGE_KEY, JSON.stringify({ kept: providerState, place: location.hash }));
   location.assign(url);
 }
 
@@ -27,16 +29,16 @@ const Frame = ({ children }: { children: ComponentChildren }) => (
   </main>
 );
 
-/** A token is all that somebody needs, and a browser may keep it as it keeps passwords. */
+/** The sign-in page. A token is sufficient, and the browser can store it like a password. */
 export function SignIn() {
-  const why = whyOut();
-  const [ways, setWays] = useState<Ways>({ sites: [] });
-  const [refusal, setRefusal] = useState<Refusal>();
+  const reason = whyOut();
+  const [methods, setMethods] = useState<SignInMethods>({ sites: [] });
+  const [error, setError] = useState<Refusal>();
   useEffect(() => {
-    // A node that does not answer is told of once somebody signs in.
-    ask<Ways>('sign-in/ways').then(setWays, () => undefined);
+    // Ignore the error: an unreachable node is reported when the user signs in.
+    ask<SignInMethods>('sign-in/ways').then(setMethods, () => undefined);
   }, []);
-  const { provider, sites } = ways;
+  const { provider, sites } = methods;
   const onSubmit = (event: SubmitEvent) => {
     event.preventDefault();
     const token = new FormData(event.currentTarget as HTMLFormElement).get('token');
@@ -44,12 +46,12 @@ export function SignIn() {
   };
   return (
     <Frame>
-      {why && <Trouble error={{ code: '', message: why, hint: '' }} />}
-      <Trouble error={refusal} />
+      {reason && <Trouble error={{ code: '', message: reason, hint: '' }} />}
+      <Trouble error={error} />
       {provider && (
         <section class="sheet" aria-label={t('Single sign-on')}>
           {sites.includes(location.origin) ? (
-            <button type="button" class="main" onClick={() => begin().catch(setRefusal)}>
+            <button type="button" class="main" onClick={() => startSingleSignOn().catch(setError)}>
               {t('Sign in with {}', provider)}
             </button>
           ) : (
@@ -80,39 +82,45 @@ export function SignIn() {
   );
 }
 
-/** Where the provider has led somebody back to: ends what `begin` has begun, and goes on from there. */
+/**
+ * The page to which the provider redirects. It completes the sign-in and returns to the page that
+ * the user had opened.
+ */
 export function SignedIn() {
-  const [refusal, setRefusal] = useState<Pick<Refusal, 'code' | 'message' | 'hint'>>();
+  const [error, setError] = useState<Pick<Refusal, 'code' | 'message' | 'hint'>>();
   useEffect(() => {
-    const tried = sessionStorage.getItem(TRY);
-    sessionStorage.removeItem(TRY);
+    const attempt = sessionStorage.getItem(ATTEMPT_STORAGE_KEY);
+    sessionStorage.removeItem(ATTEMPT_STORAGE_KEY);
     const query = location.search.slice(1);
-    // It counts once: neither the history nor a reload has it.
+    // The query is valid only once, so keep it out of the browser history and out of reloads.
     history.replaceState(null, '', '/signed-in');
     const finish = async () => {
-      if (tried === null) {
+      if (attempt === null) {
         throw {
           code: 'denied',
           message: t('No sign-in was started in this tab.'),
           hint: t('Sign in again.'),
         };
       }
-      const { kept, place } = JSON.parse(tried) as { kept: object; place: string };
+      const { kept: providerState, place: returnHash } = JSON.parse(attempt) as {
+        kept: object;
+        place: string;
+      };
       const { token } = await ask<{ token: string }>('sign-in/finish', {
         site: location.origin,
         query,
-        kept,
+        kept: providerState,
       });
       await untilKnown(token);
-      history.replaceState(null, '', `/${place}`);
+      history.replaceState(null, '', `/${returnHash}`);
       signIn(token);
     };
-    finish().catch(setRefusal);
+    finish().catch(setError);
   }, []);
   return (
     <Frame>
-      <Trouble error={refusal} />
-      {refusal ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signing in…')}</p>}
+      <Trouble error={error} />
+      {error ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signing in…')}</p>}
     </Frame>
   );
 }

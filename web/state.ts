@@ -8,169 +8,184 @@ import type { Operation } from '../src/ui/operations.ts';
 import { ask, GONE, type Refusal, stream } from './api.ts';
 import { placeOf } from './words.ts';
 
-/** All that the pages show of the cluster, as it was last told. */
+/** The most recently fetched state of the cluster. */
 export interface Cluster {
   apps: readonly App[];
   nodes: readonly Node[];
   status: Status;
 }
 
-/** In milliseconds: between two looks at least, after an error, and where nothing happens. */
-const [APART, AFTER_ERROR, AGAIN] = [1_500, 3_000, 15_000];
+/**
+ * The minimum time between two fetches, the delay after an error, and the interval while nothing
+ * changes.
+ */
+const [MIN_INTERVAL_MS, RETRY_DELAY_MS, IDLE_REFRESH_MS] = [1_500, 3_000, 15_000];
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-interface News {
+interface LiveUpdate {
   changes: number;
-  /** Of the pages that who answers has now. */
+  /** The version of the web UI that the server currently serves. */
   version: string;
   operations: readonly Operation[];
 }
 
 let operations: readonly Operation[] = [];
-/** Who answers has other pages by now than this one. */
-let isOld = false;
-/** Counts what happens in the cluster, as far as this page is told. */
-let happened = 0;
+/** True if the server now serves a different version of the web UI than the loaded one. */
+let isOutdated = false;
+/** Counts the changes in the cluster that were reported to this page. */
+let changeCount = 0;
 const listeners = new Set<() => void>();
 
-/** What is said of operations while they go on changes nothing in the cluster yet. */
-const markOf = ({ changes, operations: all }: News) =>
+/**
+ * Returns a value that changes if the cluster may have changed. The progress of a running operation
+ * does not affect it.
+ */
+const fingerprintOf = ({ changes, operations: all }: LiveUpdate) =>
   [changes, ...all.map(({ id, plan, ended }) => `${id} ${plan != null} ${ended}`)].join();
 
-/** Resolves once somebody sees the page, and `isSo`; it is asked after each change, and then. */
-async function seen(signal: AbortSignal, isSo: () => boolean, then = Number.POSITIVE_INFINITY) {
+/**
+ * Resolves once the page is visible and `condition` is true, or when `signal` aborts. The condition
+ * is checked after each change, and after `recheckMs`.
+ */
+async function waitUntilVisible(
+  signal: AbortSignal,
+  condition: () => boolean,
+  recheckMs = Number.POSITIVE_INFINITY,
+) {
   const { promise, resolve } = Promise.withResolvers<void>();
-  const look = () => (signal.aborted || (!document.hidden && isSo())) && resolve();
-  const timer = Number.isFinite(then) ? setTimeout(look, then) : undefined;
-  listeners.add(look);
-  document.addEventListener('visibilitychange', look);
-  signal.addEventListener('abort', look);
-  look();
+  const check = () => (signal.aborted || (!document.hidden && condition())) && resolve();
+  const timer = Number.isFinite(recheckMs) ? setTimeout(check, recheckMs) : undefined;
+  listeners.add(check);
+  document.addEventListener('visibilitychange', check);
+  signal.addEventListener('abort', check);
+  check();
   await promise;
   clearTimeout(timer);
-  listeners.delete(look);
-  document.removeEventListener('visibilitychange', look);
-  signal.removeEventListener('abort', look);
+  listeners.delete(check);
+  document.removeEventListener('visibilitychange', check);
+  signal.removeEventListener('abort', check);
 }
 
 /**
- * Follows a stream while somebody sees the page, since a browser has few connections for all its
- * tabs. Where it ends it is asked for anew.
+ * Reads a stream, and reconnects whenever it closes. The stream is open only while the page is
+ * visible, because all tabs share the browser's few connections.
  */
 export async function follow<Reply>(
   { path, request, signal }: { path: string; request: object; signal: AbortSignal },
-  told: { begin?: () => void; reply: (reply: Reply) => void; end: (error?: Refusal) => void },
+  handlers: { start?: () => void; reply: (reply: Reply) => void; end: (error?: Refusal) => void },
 ): Promise<void> {
   while (!signal.aborted) {
-    await seen(signal, () => true);
+    await waitUntilVisible(signal, () => true);
     const hidden = new AbortController();
     const onChange = () => document.hidden && hidden.abort();
     document.addEventListener('visibilitychange', onChange);
-    const until = AbortSignal.any([signal, hidden.signal]);
+    const combined = AbortSignal.any([signal, hidden.signal]);
     try {
-      told.begin?.();
-      for await (const reply of stream<Reply>(path, request, until)) told.reply(reply);
-      told.end();
+      handlers.start?.();
+      for await (const reply of stream<Reply>(path, request, combined)) handlers.reply(reply);
+      handlers.end();
     } catch (thrown) {
-      if (!until.aborted) told.end(thrown as Refusal);
+      if (!combined.aborted) handlers.end(thrown as Refusal);
     }
     document.removeEventListener('visibilitychange', onChange);
-    if (!until.aborted) await pause(AFTER_ERROR);
+    if (!combined.aborted) await pause(RETRY_DELAY_MS);
   }
 }
 
-/** Something has happened in the cluster: what the page shows is asked for anew. */
+/** Refetches everything that the page shows, after a change in the cluster. */
 export function lookAgain(): void {
-  happened += 1;
+  changeCount += 1;
   for (const listener of listeners) listener();
 }
 
-/** One connection for all that a page shows. */
+/** Subscribes to live updates. All components of the page share this one connection. */
 export function followLive(): Promise<void> {
-  let mark = '';
-  return follow<News>(
+  let previous = '';
+  return follow<LiveUpdate>(
     { path: 'live', request: {}, signal: new AbortController().signal },
     {
-      begin: () => {
-        mark = '';
+      start: () => {
+        previous = '';
       },
-      reply: (news) => {
-        operations = news.operations;
-        isOld = news.version !== document.querySelector<HTMLMetaElement>('meta[name=version]')?.content;
-        const now = markOf(news);
-        if (now !== mark) lookAgain();
+      reply: (update) => {
+        operations = update.operations;
+        isOutdated =
+          update.version !== document.querySelector<HTMLMetaElement>('meta[name=version]')?.content;
+        const fingerprint = fingerprintOf(update);
+        if (fingerprint !== previous) lookAgain();
         else for (const listener of listeners) listener();
-        mark = now;
+        previous = fingerprint;
       },
-      end: lookAgain, // what is asked for next says what is wrong
+      end: lookAgain, // The refetch reports the error.
     },
   );
 }
 
-/** Something that the stream tells. */
-function useLive<T>(look: () => T): T {
-  const [now, setNow] = useState(look);
+/** Returns a value that the live stream updates. */
+function useLive<T>(read: () => T): T {
+  const [value, setValue] = useState(read);
   useEffect(() => {
-    const listener = () => setNow(look);
+    const listener = () => setValue(read);
     listener();
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }, []);
-  return now;
+  return value;
 }
 
-/** What was begun from here, whether a page was open or not. */
+/** Returns the operations that were started from this web UI, even while no page was open. */
 export const useOperations = (): readonly Operation[] => useLive(() => operations);
 
-/** Whether the page is to be loaded anew. */
-export const useIsOld = (): boolean => useLive(() => isOld);
+/** Returns whether the page needs a reload because covey was upgraded. */
+export const useIsOld = (): boolean => useLive(() => isOutdated);
 
 export interface Followed<T> {
-  now?: T;
-  /** Why it is not known how it is now; it is asked again. */
+  data?: T;
+  /** The error of the last fetch. The fetch is retried, and `data` may be stale until then. */
   error?: Refusal;
 }
 
 /**
- * Follows something that is asked for as a whole: at once, after what happens in the cluster, and
- * now and then. Of a page that nobody sees it asks nothing.
- * @param of what it is: where that is another one, it begins anew
+ * Fetches a value immediately, after each change in the cluster, and periodically. Fetching pauses
+ * while the page is hidden.
+ * @param key identifies the value; a new key discards the value and starts over
  */
-export function useFollowed<T>(look: (signal: AbortSignal) => Promise<T>, of = ''): Followed<T> {
-  const [found, setFound] = useState<Followed<T> & { of: string }>({ of });
+export function useFollowed<T>(load: (signal: AbortSignal) => Promise<T>, key = ''): Followed<T> {
+  const [result, setResult] = useState<Followed<T> & { key: string }>({ key });
   useEffect(() => {
-    const ended = new AbortController();
-    const { signal } = ended;
-    // A browser breaks off what it asks for where the networks of its machine change.
-    let isDoubtful = false;
-    const begin = async () => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    // A browser aborts its requests if the machine's networks change, so retry a lost connection
+    // once before reporting it.
+    let hasRetried = false;
+    const poll = async () => {
       while (!signal.aborted) {
-        const before = happened;
-        const wait = await look(signal).then(
-          (now) => {
-            isDoubtful = false;
-            if (!signal.aborted) setFound({ of, now });
-            return AGAIN;
+        const before = changeCount;
+        const waitMs = await load(signal).then(
+          (data) => {
+            hasRetried = false;
+            if (!signal.aborted) setResult({ key, data });
+            return IDLE_REFRESH_MS;
           },
           (error: Refusal) => {
-            if (error.code === GONE && !isDoubtful) {
-              isDoubtful = true;
+            if (error.code === GONE && !hasRetried) {
+              hasRetried = true;
               return 0;
             }
-            if (!signal.aborted) setFound((last) => ({ ...(last.of === of ? last : { of }), error }));
-            return AFTER_ERROR;
+            if (!signal.aborted) setResult((last) => ({ ...(last.key === key ? last : { key }), error }));
+            return RETRY_DELAY_MS;
           },
         );
-        const due = Date.now() + wait;
-        await pause(APART);
-        await seen(signal, () => happened !== before || Date.now() >= due, wait);
+        const due = Date.now() + waitMs;
+        await pause(MIN_INTERVAL_MS);
+        await waitUntilVisible(signal, () => changeCount !== before || Date.now() >= due, waitMs);
       }
     };
-    void begin();
-    return () => ended.abort();
-  }, [of]);
-  // What is known of another one is not shown as if it were of this one.
-  return found.of === of ? found : {};
+    void poll();
+    return () => controller.abort();
+  }, [key]);
+  // Never return the value that was fetched for a previous key.
+  return result.key === key ? result : {};
 }
 
 export const useCluster = (): Followed<Cluster> =>
@@ -183,13 +198,13 @@ export const useCluster = (): Followed<Cluster> =>
     return { apps, nodes: nodes.filter(({ state }) => state !== 'left'), status };
   });
 
-/** What stands behind the # of the address: the page, and what it is about. */
+/** Returns the segments of the URL fragment: the page, followed by its parameters. */
 export function usePlace(): readonly string[] {
-  const [place, setPlace] = useState(() => placeOf(location.hash));
+  const [route, setRoute] = useState(() => placeOf(location.hash));
   useEffect(() => {
-    const onChange = () => setPlace(placeOf(location.hash));
+    const onChange = () => setRoute(placeOf(location.hash));
     window.addEventListener('hashchange', onChange);
     return () => window.removeEventListener('hashchange', onChange);
   }, []);
-  return place;
+  return route;
 }

@@ -3,45 +3,49 @@ import { ask, bytesOf, Refusal, stream } from './api.ts';
 import { t } from './say.ts';
 import { Trouble } from './trouble.tsx';
 
-/** The container that somebody wants to work in. */
+/** The container in which to open a shell. */
 export interface Place {
   app: string;
   container: string;
   node: string;
 }
 
-type Told = { id: string } | { bytes: string } | { exitCode: number };
+type TerminalEvent = { id: string } | { bytes: string } | { exitCode: number };
 
-/** So much of what was pasted goes at once, in characters; none is torn. */
-const PIECE = /^.{1,100000}/su;
+/**
+ * Matches the input for one request: up to 100,000 characters, without splitting a surrogate pair.
+ */
+const INPUT_CHUNK = /^.{1,100000}/su;
 
-/** A shell in a container, until it ends or is closed. */
-export function Terminal({ place, onClose }: { place: Place; onClose: () => void }) {
-  const { app, container, node } = place;
+/** Shows a shell in a container until the shell exits or the user closes it. */
+export function Terminal({ target, onClose }: { target: Place; onClose: () => void }) {
+  const { app, container, node } = target;
   const box = useRef<HTMLDivElement>(null);
   const [error, setError] = useState<Refusal>();
-  const [end, setEnd] = useState<string>();
-  const [turn, setTurn] = useState(0);
+  const [exitMessage, setExitMessage] = useState<string>();
+  const [attempt, setAttempt] = useState(0);
   useEffect(() => {
-    const ended = new AbortController();
+    const controller = new AbortController();
     setError(undefined);
-    setEnd(undefined);
-    void run({ app, container, node }, box.current as HTMLDivElement, ended.signal).then(
+    setExitMessage(undefined);
+    void runShell({ app, container, node }, box.current as HTMLDivElement, controller.signal).then(
       (exitCode) =>
-        setEnd(exitCode === 0 ? t('The shell exited.') : t('The shell exited with status {}.', exitCode)),
+        setExitMessage(
+          exitCode === 0 ? t('The shell exited.') : t('The shell exited with status {}.', exitCode),
+        ),
       (thrown: unknown) => {
-        if (!ended.signal.aborted) setError(thrown as Refusal);
+        if (!controller.signal.aborted) setError(thrown as Refusal);
       },
     );
-    return () => ended.abort();
-  }, [app, container, node, turn]);
+    return () => controller.abort();
+  }, [app, container, node, attempt]);
   return (
     <section class="sheet shell" aria-label={t('Terminal in {}', container)}>
       <header class="title">
         <h2>{container}</h2>
         <span class="soft">{t('Press Shift+Tab to leave the terminal')}</span>
-        {(error || end) && (
-          <button type="button" onClick={() => setTurn(turn + 1)}>
+        {(error || exitMessage) && (
+          <button type="button" onClick={() => setAttempt(attempt + 1)}>
             {t('Open again')}
           </button>
         )}
@@ -51,27 +55,27 @@ export function Terminal({ place, onClose }: { place: Place; onClose: () => void
       </header>
       <div class="screen" ref={box} />
       <Trouble error={error} />
-      <p role="status">{end}</p>
+      <p role="status">{exitMessage}</p>
     </section>
   );
 }
 
-/** Gives the exit status of the shell. */
-async function run(place: Place, box: HTMLElement, signal: AbortSignal): Promise<number> {
+/** Runs the shell and returns its exit status. */
+async function runShell(target: Place, box: HTMLElement, signal: AbortSignal): Promise<number> {
   const { createScreen } = await import('./screen.ts');
   signal.throwIfAborted();
   const failed = Promise.withResolvers<never>();
   let id: string | undefined;
   let typed = '';
   let isSending = false;
-  /** One request after the other, so that nothing overtakes. */
+  /** Sends the input one request at a time, so that it arrives in order. */
   const send = async () => {
     if (isSending || id === undefined) return;
     isSending = true;
     while (typed !== '' && !signal.aborted) {
-      const [piece = typed] = PIECE.exec(typed) ?? [];
-      typed = typed.slice(piece.length);
-      await ask('type', { id, typed: piece }, signal);
+      const [chunk = typed] = INPUT_CHUNK.exec(typed) ?? [];
+      typed = typed.slice(chunk.length);
+      await ask('type', { id, typed: chunk }, signal);
     }
     isSending = false;
   };
@@ -81,18 +85,19 @@ async function run(place: Place, box: HTMLElement, signal: AbortSignal): Promise
       send().catch(failed.reject);
     },
     onSize: (size) => {
-      if (id !== undefined) void ask('type', { id, size }, signal).catch(() => undefined); // only the look depends on it
+      // A failed resize only affects the layout.
+      if (id !== undefined) void ask('type', { id, size }, signal).catch(() => undefined);
     },
   });
   signal.addEventListener('abort', () => screen.close());
   box.scrollIntoView({ block: 'nearest' });
   screen.focus();
   const listen = async () => {
-    for await (const told of stream<Told>('terminal', { ...place, size: screen.size() }, signal)) {
-      if ('exitCode' in told) return told.exitCode;
-      if ('bytes' in told) screen.write(bytesOf(told.bytes));
+    for await (const event of stream<TerminalEvent>('terminal', { ...target, size: screen.size() }, signal)) {
+      if ('exitCode' in event) return event.exitCode;
+      if ('bytes' in event) screen.write(bytesOf(event.bytes));
       else {
-        id = told.id;
+        id = event.id;
         void send().catch(failed.reject);
       }
     }

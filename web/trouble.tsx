@@ -2,17 +2,17 @@ import { GONE, type Refusal } from './api.ts';
 import { InlineCode } from './inline-code.tsx';
 
 /**
- * What went wrong, and what to do.
- * @param isBelow it is a part of a page: what all of that lacks is said once, at the top
+ * Shows an error and its hint.
+ * @param isNested hides a lost connection, which is shown only once, at the top of the page
  */
 export function Trouble({
   error,
-  isBelow = false,
+  isNested = false,
 }: {
   error: Pick<Refusal, 'code' | 'message' | 'hint'> | undefined;
-  isBelow?: boolean;
+  isNested?: boolean;
 }) {
-  if (!error || (isBelow && error.code === GONE)) return null;
+  if (!error || (isNested && error.code === GONE)) return null;
   return (
     <div class="trouble" role="alert">
       <p>

@@ -9,9 +9,12 @@ import { InlineCode } from './inline-code.tsx';
 import { rich, t, word } from './say.ts';
 import { lookAgain, useFollowed } from './state.ts';
 import { Trouble } from './trouble.tsx';
-import { many, moment } from './words.ts';
+import { formatCount, moment } from './words.ts';
 
-/** What somebody may do, for who chooses it; a tenant needs limits, which the command takes. */
+/**
+ * The roles that can be selected, with their descriptions. A tenant needs quotas and is added with
+ * the CLI.
+ */
 const ROLES = {
   viewer: t('can view everything, but change nothing'),
   operator: t('can deploy, move, restore and destroy apps'),
@@ -19,55 +22,55 @@ const ROLES = {
   monitor: t('can view only the status'),
 } as const;
 
-/** Who may do what, for admins. */
+/** The page on which admins manage users and tokens. */
 export function UsersPage() {
-  const { now, error } = useFollowed(async (signal) => {
+  const { data, error } = useFollowed(async (signal) => {
     const [{ users }, { tokens }] = await Promise.all([
       ask<UsersReply>('Users', {}, signal),
       ask<TokensReply>('Tokens', {}, signal),
     ]);
     return { users, tokens };
   });
-  const [refusal, setRefusal] = useState<Refusal>();
-  /** Once it is done the page shows it. */
+  const [callError, setCallError] = useState<Refusal>();
+  /** Makes a call and refreshes the page's data when it succeeds. */
   const change = async (path: string, request: object) => {
-    setRefusal(undefined);
-    await ask(path, request).then(lookAgain, setRefusal);
+    setCallError(undefined);
+    await ask(path, request).then(lookAgain, setCallError);
   };
-  /** Of people who are no users of the cluster. */
-  const others = now?.tokens.filter(({ user }) => !now.users.some(({ name }) => name === user)) ?? [];
+  /** The tokens of people who signed in through a single sign-on group and have no user entry. */
+  const groupTokens = data?.tokens.filter(({ user }) => !data.users.some(({ name }) => name === user)) ?? [];
   return (
     <>
       <h1>{t('Users')}</h1>
-      <Trouble error={error} isBelow />
-      <Trouble error={refusal} />
-      {now?.users.length === 0 && (
+      <Trouble error={error} isNested />
+      <Trouble error={callError} />
+      {data?.users.length === 0 && (
         <p class="soft">{t('No users exist yet. Anyone with an operator certificate has full access.')}</p>
       )}
-      {now?.users.map((user) => (
-        <One
+      {data?.users.map((user) => (
+        <UserSection
           key={user.name}
           user={user}
-          tokens={now.tokens.filter((token) => token.user === user.name)}
+          tokens={data.tokens.filter((token) => token.user === user.name)}
           change={change}
         />
       ))}
-      {others.length > 0 && (
+      {groupTokens.length > 0 && (
         <section class="sheet" aria-label={t('Access through single sign-on groups')}>
           <h2>{t('Access through single sign-on groups')}</h2>
-          <Tokens tokens={others} change={change} titleOf={({ user, note }) => `${user}, ${note}`} />
+          <Tokens tokens={groupTokens} change={change} titleOf={({ user, note }) => `${user}, ${note}`} />
         </section>
       )}
-      <Add change={change} />
+      <AddUser change={change} />
     </>
   );
 }
 
 type Change = (path: string, request: object) => Promise<void>;
 
-function One({ user, tokens, change }: { user: User; tokens: readonly Token[]; change: Change }) {
+function UserSection({ user, tokens, change }: { user: User; tokens: readonly Token[]; change: Change }) {
   const { name, role, blocked, apps, error } = user;
-  const [isLeaving, setIsLeaving] = useState(false);
+  const [isConfirmingRemoval, setIsConfirmingRemoval] = useState(false);
   return (
     <section class="sheet" aria-label={name}>
       <header class="title">
@@ -77,12 +80,12 @@ function One({ user, tokens, change }: { user: User; tokens: readonly Token[]; c
         <button type="button" onClick={() => change('SetUser', { user: { ...user, blocked: !blocked } })}>
           {blocked ? t('Unblock') : t('Block')}
         </button>
-        {isLeaving ? (
+        {isConfirmingRemoval ? (
           <button type="button" class="main grave" onClick={() => change('RemoveUser', { name })}>
-            {t('Remove {} and {}', name, many(tokens.length, 'token'))}
+            {t('Remove {} and {}', name, formatCount(tokens.length, 'token'))}
           </button>
         ) : (
-          <button type="button" class="grave" onClick={() => setIsLeaving(true)}>
+          <button type="button" class="grave" onClick={() => setIsConfirmingRemoval(true)}>
             {t('Remove')}
           </button>
         )}
@@ -128,33 +131,35 @@ function Tokens({
   );
 }
 
-/** For how long, in days; the shortest first. */
+/** The validity periods of a token, in days, shortest first. */
 const PERIODS = [
   [t('30 days'), 30],
   [t('90 days'), 90],
   [t('1 year'), 365],
   [t('until revoked'), 0],
 ] as const;
-const DAY = 24 * 60 * 60;
+const DAY_SECONDS = 24 * 60 * 60;
 
-/** The token is seen this once: nobody keeps it. */
+/**
+ * A form that creates a token. The token is shown only once, because the cluster does not store it.
+ */
 function NewToken({ user }: { user: string }) {
   const [text, setText] = useState<string>();
-  const [refusal, setRefusal] = useState<Refusal>();
+  const [callError, setCallError] = useState<Refusal>();
   const onSubmit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const given = new FormData(form);
-    const days = Number(given.get('days'));
+    const values = new FormData(form);
+    const days = Number(values.get('days'));
     try {
-      const request = { user, note: String(given.get('note')), seconds: days * DAY };
-      const made = await ask<MakeTokenReply>('MakeToken', request);
-      setRefusal(undefined);
-      setText(made.text);
+      const request = { user, note: String(values.get('note')), seconds: days * DAY_SECONDS };
+      const reply = await ask<MakeTokenReply>('MakeToken', request);
+      setCallError(undefined);
+      setText(reply.text);
       form.reset();
       lookAgain();
     } catch (thrown) {
-      setRefusal(thrown as Refusal);
+      setCallError(thrown as Refusal);
     }
   };
   return (
@@ -176,7 +181,7 @@ function NewToken({ user }: { user: string }) {
         </label>
         <button type="submit">{t('Create a token')}</button>
       </form>
-      <Trouble error={refusal} />
+      <Trouble error={callError} />
       <div role="status">
         {text && (
           <p class="token">
@@ -188,12 +193,12 @@ function NewToken({ user }: { user: string }) {
   );
 }
 
-function Add({ change }: { change: Change }) {
+function AddUser({ change }: { change: Change }) {
   const onSubmit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
-    const given = new FormData(form);
-    await change('SetUser', { user: { name: String(given.get('name')).trim(), role: given.get('role') } });
+    const values = new FormData(form);
+    await change('SetUser', { user: { name: String(values.get('name')).trim(), role: values.get('role') } });
     form.reset();
   };
   return (
@@ -207,9 +212,9 @@ function Add({ change }: { change: Change }) {
         <label>
           {t('Role')}
           <select name="role">
-            {Object.entries(ROLES).map(([role, about]) => (
+            {Object.entries(ROLES).map(([role, description]) => (
               <option key={role} value={role}>
-                {t('{}: {}', word(role), about)}
+                {t('{}: {}', word(role), description)}
               </option>
             ))}
           </select>

@@ -2,20 +2,20 @@ import type { App__Output as App } from '../src/generated/covey/v1/App.ts';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../src/generated/covey/v1/HeldSnapshot.ts';
 import type { PastRelease__Output as PastRelease } from '../src/generated/covey/v1/PastRelease.ts';
 
-/** What somebody is about to do. */
+/** An action that the user has selected and not yet confirmed. */
 export type Act =
   | { kind: 'deploy' }
   | { kind: 'drain'; node: string }
   | { kind: 'again' | 'restart' | 'snapshot' | 'back-up' | 'maintenance' | 'destroy'; app: App }
   | { kind: 'drill' | 'migrate' | 'follow'; app: App }
-  /** `isLost`: its node is away, so the other one takes over. */
+  /** With `isLost`, the master is down and the move is a failover. */
   | { kind: 'move'; app: App; to?: string; isLost?: boolean }
   | { kind: 'rollback'; app: App; release: PastRelease }
   | { kind: 'restore'; app: App; snapshots: readonly HeldSnapshot[] }
-  /** `at`: of the backup, in unix milliseconds. */
+  /** `at` is the time of the backup, in unix milliseconds. */
   | { kind: 'backup'; app: App; at: number };
 
-/** What the peer is asked for, and the command that does the same. */
+/** The API call for an action, and the equivalent CLI command. */
 export interface Wanted {
   method:
     | 'Deploy'
@@ -38,14 +38,14 @@ export interface Fields {
   branch: string;
   master: string;
   slave: string;
-  /** The app whose data another one gets. */
+  /** The app whose data is copied by a migration. */
   source: string;
   data: 'all' | 'code' | 'data';
-  /** Of a node that is drained: it is to keep none either. */
+  /** Whether a drain also moves the replicas off the node. */
   replicas: boolean;
 }
 
-export function firstFields(act: Act): Fields {
+export function firstFields(action: Act): Fields {
   const fields: Fields = {
     repo: '',
     branch: 'main',
@@ -55,19 +55,19 @@ export function firstFields(act: Act): Fields {
     data: 'all',
     replicas: false,
   };
-  if (act.kind !== 'move') return fields;
-  const { app, isLost } = act;
-  const master = act.to ?? (isLost ? app.slave : '');
+  if (action.kind !== 'move') return fields;
+  const { app, isLost } = action;
+  const master = action.to ?? (isLost ? app.slave : '');
   if (isLost) return { ...fields, master };
-  // Who moves to the slave leaves the replica where the app was.
+  // A move to the slave swaps the roles, so the old master stores the replica.
   return { ...fields, master, slave: master === app.slave ? app.master : app.slave };
 }
 
-/** Undefined: something is still to be said. */
-export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
+/** Returns the call for an action, or undefined if a field is missing or invalid. */
+export function wantedBy(action: Act, fields: Fields): Wanted | undefined {
   const { repo, branch, master, slave, source, data, replicas } = fields;
   const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
-  if (act.kind === 'deploy') {
+  if (action.kind === 'deploy') {
     if (!repo || !branch || !master || master === slave) return undefined;
     return {
       method: 'Deploy',
@@ -75,33 +75,33 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       command: ['deploy', repo, branch, ...nodes],
     };
   }
-  if (act.kind === 'drain') {
-    const { node } = act;
+  if (action.kind === 'drain') {
+    const { node } = action;
     const command = ['drain', node, '--same-commit', ...(replicas ? ['--replicas'] : [])];
     return { method: 'Drain', request: { node, replicas }, command };
   }
-  const { app } = act;
-  const of = { repo: app.repo, branch: app.branch };
-  switch (act.kind) {
+  const { app } = action;
+  const origin = { repo: app.repo, branch: app.branch };
+  switch (action.kind) {
     case 'again':
-      return { method: 'Deploy', request: of, command: ['deploy', app.repo, app.branch] };
+      return { method: 'Deploy', request: origin, command: ['deploy', app.repo, app.branch] };
     case 'restart':
       return {
         method: 'Deploy',
-        request: { ...of, sameCommit: true },
+        request: { ...origin, sameCommit: true },
         command: ['deploy', app.repo, app.branch, '--same-commit'],
       };
     case 'move':
       if (!master || master === app.master || master === slave) return undefined;
-      if (act.isLost)
+      if (action.isLost)
         return {
           method: 'Deploy',
-          request: { ...of, master, slave, fromReplica: true },
+          request: { ...origin, master, slave, fromReplica: true },
           command: ['deploy', app.repo, app.branch, ...nodes, '--from-replica'],
         };
       return {
         method: 'Deploy',
-        request: { ...of, master, slave, sameCommit: true },
+        request: { ...origin, master, slave, sameCommit: true },
         command: [
           ...['move', app.name, '--to', master, '--same-commit'],
           ...(slave ? ['--slave', slave] : ['--no-slave']),
@@ -135,9 +135,9 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       };
     }
     case 'destroy':
-      return { method: 'Destroy', request: of, command: ['destroy', app.repo, app.branch] };
+      return { method: 'Destroy', request: origin, command: ['destroy', app.repo, app.branch] };
     case 'rollback': {
-      const to = act.release.deployId;
+      const to = action.release.deployId;
       const only = { all: {}, code: { codeOnly: true }, data: { dataOnly: true } }[data];
       const options = { all: [], code: ['--code-only'], data: ['--data-only'] }[data];
       return {
@@ -147,7 +147,7 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       };
     }
     case 'backup': {
-      const at = new Date(act.at).toISOString();
+      const at = new Date(action.at).toISOString();
       return {
         method: 'Restore',
         request: { app: app.name, fromBackup: true, at },
@@ -155,7 +155,7 @@ export function wantedBy(act: Act, fields: Fields): Wanted | undefined {
       };
     }
     case 'restore': {
-      const names = act.snapshots.map(({ name }) => name);
+      const names = action.snapshots.map(({ name }) => name);
       return {
         method: 'Restore',
         request: { app: app.name, snapshots: names },

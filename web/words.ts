@@ -1,13 +1,13 @@
 import { locale, t, word } from './say.ts';
 
-const number = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
-export const numeral = (value: number): string => number.format(value);
+const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
+export const numeral = (value: number): string => numberFormat.format(value);
 
 const plural = new Intl.PluralRules(locale);
 
-/** "1 app", "2 apps". */
-export const many = (count: number, one: string, more = `${one}s`): string =>
-  `${numeral(count)} ${word(plural.select(count) === 'one' ? one : more)}`;
+/** Formats a count with its translated noun: "1 app", "2 apps". */
+export const formatCount = (count: number, one: string, other = `${one}s`): string =>
+  `${numeral(count)} ${word(plural.select(count) === 'one' ? one : other)}`;
 
 const UNITS = [t('B'), t('KB'), t('MB'), t('GB'), t('TB')];
 
@@ -17,7 +17,7 @@ export function size(bytes: number): string {
   return `${numeral(value < 10 && power > 0 ? value : Math.round(value))} ${UNITS[power]}`;
 }
 
-const STEPS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [
+const TIME_UNITS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [
   [60, 'second'],
   [60, 'minute'],
   [24, 'hour'],
@@ -26,50 +26,56 @@ const STEPS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [
   [12, 'month'],
   [Number.POSITIVE_INFINITY, 'year'],
 ];
-const relative = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' });
+const relativeFormat = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' });
 
-/** How long ago a moment is, given in unix milliseconds: "3 minutes ago". */
+/** Formats a time in unix milliseconds relative to now: "3 minutes ago". */
 export function ago(at: number, now = Date.now()): string {
   let value = (at - now) / 1000;
-  for (const [most, unit] of STEPS) {
-    if (Math.abs(value) < most) return relative.format(Math.round(value), unit);
-    value /= most;
+  for (const [limit, unit] of TIME_UNITS) {
+    if (Math.abs(value) < limit) return relativeFormat.format(Math.round(value), unit);
+    value /= limit;
   }
   return '';
 }
 
-/** The same as a length: "3 min". */
+/** Formats a duration: "3 min". */
 export function length(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 90) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);
   if (minutes < 90) return `${minutes} min`;
   const hours = Math.round(minutes / 60);
-  return hours < 48 ? `${hours} h` : many(Math.round(hours / 24), 'day');
+  return hours < 48 ? `${hours} h` : formatCount(Math.round(hours / 24), 'day');
 }
 
-const full = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
+const dateTimeFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'short' });
 
-const date = new Intl.DateTimeFormat(locale, { dateStyle: 'full' });
-const day = (at: number): string => date.format(at);
+const dateFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'full' });
+const day = (at: number): string => dateFormat.format(at);
 
-const ofDay = new Intl.DateTimeFormat(locale, { timeStyle: 'short' });
-export const clock = (at: number): string => ofDay.format(at);
+const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'short' });
+export const clock = (at: number): string => timeFormat.format(at);
 
-/** The time of today, and with its date that of another day. */
+/** Formats only the time if it is today, and the date and time otherwise. */
 export const when = (at: number, now = Date.now()): string =>
-  day(at) === day(now) ? clock(at) : full.format(at);
+  day(at) === day(now) ? clock(at) : dateTimeFormat.format(at);
 
-/** In the reader's time zone. */
-export const moment = (at: number): string => (at > 0 ? full.format(at) : t('unknown'));
+/** Formats a date and time in the user's time zone. */
+export const moment = (at: number): string => (at > 0 ? dateTimeFormat.format(at) : t('unknown'));
 
-/** The time in the name of a release's folder: %Y-%m-%dT%H%M%S.%f, UTC. */
+/**
+ * Parses the name of a release directory (%Y-%m-%dT%H%M%S.%f, UTC) into unix milliseconds. Returns
+ * 0 for any other text.
+ */
 export function deployedAt(date: string): number {
   const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)/.exec(date) ?? [];
   return day === undefined ? 0 : Date.parse(`${day}T${hour}:${minute}:${second}Z`);
 }
 
-/** What people call an app: where its site is, else its name without what tells it from others. */
+/**
+ * Returns the display name of an app: the address of its first site, or else its name without the
+ * hash.
+ */
 export function titleOf({ name, urls }: { name: string; urls: readonly string[] }): string {
   const [first] = urls;
   return first === undefined ? name.replace(/\.[0-9a-f]{5}$/, '') : hostOf(first);
@@ -77,25 +83,28 @@ export function titleOf({ name, urls }: { name: string; urls: readonly string[] 
 
 export const hostOf = (url: string): string => url.replace(/^https?:\/\//, '').replace(/\/$/, '');
 
-/** Where a link may lead that an app's record names: to a site, and never to a script. */
+/**
+ * Returns a URL from an app's record only if it uses HTTP or HTTPS, so that a link can never run a
+ * script.
+ */
 export const siteOf = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
 
-/** Where the page of an app is. */
+/** Returns the link to an app's page. */
 export const pageOf = (app: string): string => `#/app/${encodeURIComponent(app)}`;
 
-/** Where an operation on an app is, with its steps. */
+/** Returns the link to the page of an operation. */
 export const stepsOf = (app: string, id: string): string =>
   `#/operation/${encodeURIComponent(app)}/${encodeURIComponent(id)}`;
 
-/** The parts of what stands behind the # of an address. */
+/** Splits a URL fragment into its decoded segments. */
 export function placeOf(hash: string): readonly string[] {
   try {
     return hash.replace(/^#\/?/, '').split('/').map(decodeURIComponent);
   } catch {
-    return []; // somebody has cut it off: the first page
+    return []; // A truncated URL leads to the start page.
   }
 }
 
-/** A word of a command line, as a shell reads it. */
-export const quoted = (word: string): string =>
-  /^[\w./:=@,+*-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+/** Quotes a command-line argument for a shell, if necessary. */
+export const quoted = (argument: string): string =>
+  /^[\w./:=@,+*-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;

@@ -3,93 +3,103 @@ import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/c
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
 
-/** Snapshots of several volumes that were made at one moment. */
+/** Snapshots of several volumes that were taken together. */
 export interface Moment {
   kind: 'snapshot';
   at: number;
   held: HeldSnapshot[];
-  /** By what it was made, where somebody asked for it. */
+  /** The operation that took the snapshots, if a user requested them. */
   operation?: PastOperation;
 }
 
-/** Something that was, in unix milliseconds; to most of it the app can go back. */
+/**
+ * An entry of an app's timeline. `at` is in unix milliseconds. The app can be restored to most
+ * kinds of entry.
+ */
 export type Point =
   | Moment
   | { kind: 'release'; at: number; release: PastRelease; operation?: PastOperation }
   | { kind: 'backup'; at: number; backup: Backup }
   | { kind: 'operation'; at: number; operation: PastOperation }
-  /** Several with nothing between them, the newest first. */
+  /** A run of consecutive snapshot sets, newest first. */
   | { kind: 'snapshots'; at: number; moments: readonly Moment[] };
 
-/** Snapshots of several volumes that were made so close together are of one moment, in milliseconds. */
-const ONE_MOMENT = 60_000;
-/** So many snapshots in a row are each for itself. */
-const APART = 3;
+/** Snapshots of different volumes that are taken within this time form one set. */
+const SET_WINDOW_MS = 60_000;
+/** Up to this many consecutive snapshot sets are listed individually. */
+const MAX_UNCOLLAPSED_SETS = 3;
 
 /**
- * All that became of an app, the newest first. What was done and what came of it is one point.
- * @param told.master the node whose snapshots it can be put back to
+ * Returns the timeline of an app, newest first. An operation is merged with the release or the
+ * snapshots that it created.
+ * @param input.master the node whose snapshots the app can be restored to
  */
-export function pointsOf(told: {
+export function pointsOf(input: {
   master: string;
   releases: readonly PastRelease[];
   snapshots: readonly HeldSnapshot[];
   backups: readonly Backup[];
   operations: readonly PastOperation[];
 }): Point[] {
-  const releases = told.releases.map((release): Point & { operation?: PastOperation } => ({
+  const releases = input.releases.map((release): Point & { operation?: PastOperation } => ({
     kind: 'release',
     at: release.deployedAt,
     release,
   }));
-  const moments = momentsOf(told.snapshots, told.master);
-  const operations = told.operations.filter((operation) => {
-    const { begun, ended, outcome } = operation;
-    const made = operation.operation === 'snapshot' ? moments : releases;
-    const its = made.find(({ at, operation: by }) => !by && at >= begun - 1_000 && at <= ended + 1_000);
-    if (outcome !== 'done' || !its) return true;
-    its.operation = operation;
+  const sets = groupSnapshots(input.snapshots, input.master);
+  const operations = input.operations.filter((operation) => {
+    const { begun: startedAt, ended: endedAt, outcome } = operation;
+    const candidates = operation.operation === 'snapshot' ? sets : releases;
+    const result = candidates.find(
+      ({ at, operation: by }) => !by && at >= startedAt - 1_000 && at <= endedAt + 1_000,
+    );
+    if (outcome !== 'done' || !result) return true;
+    result.operation = operation;
     return false;
   });
   const points: Point[] = [
     ...releases,
-    ...moments,
-    ...told.backups.map((backup): Point => ({ kind: 'backup', at: backup.at, backup })),
+    ...sets,
+    ...input.backups.map((backup): Point => ({ kind: 'backup', at: backup.at, backup })),
     ...operations.map((operation): Point => ({ kind: 'operation', at: operation.ended, operation })),
   ];
-  return inRows(points.sort((a, b) => b.at - a.at));
+  return collapseRuns(points.sort((a, b) => b.at - a.at));
 }
 
-function momentsOf(snapshots: readonly HeldSnapshot[], master: string): Moment[] {
-  const moments: Moment[] = [];
+function groupSnapshots(snapshots: readonly HeldSnapshot[], master: string): Moment[] {
+  const sets: Moment[] = [];
   for (const each of snapshots) {
     if (each.node !== master || each.kind !== 'plain') continue;
-    const last = moments.at(-1);
+    const last = sets.at(-1);
     const isSame =
-      last && each.at - last.at < ONE_MOMENT && !last.held.some(({ volume }) => volume === each.volume);
+      last && each.at - last.at < SET_WINDOW_MS && !last.held.some(({ volume }) => volume === each.volume);
     if (isSame) last.held.push(each);
-    else moments.push({ kind: 'snapshot', at: each.at, held: [each] });
+    else sets.push({ kind: 'snapshot', at: each.at, held: [each] });
   }
-  return moments;
+  return sets;
 }
 
-/** The clock makes many snapshots: between other things those of a long time are one point. */
-function inRows(points: readonly Point[]): Point[] {
-  const found: Point[] = [];
-  let row: Moment[] = [];
-  const end = () => {
-    const [first] = row;
-    if (first && row.length > APART) found.push({ kind: 'snapshots', at: first.at, moments: row });
-    else found.push(...row);
-    row = [];
+/**
+ * Collapses each long run of scheduled snapshots into one point, because they would crowd out the
+ * other entries.
+ */
+function collapseRuns(points: readonly Point[]): Point[] {
+  const collapsed: Point[] = [];
+  let run: Moment[] = [];
+  const flushRun = () => {
+    const [first] = run;
+    if (first && run.length > MAX_UNCOLLAPSED_SETS)
+      collapsed.push({ kind: 'snapshots', at: first.at, moments: run });
+    else collapsed.push(...run);
+    run = [];
   };
   for (const point of points) {
-    if (point.kind === 'snapshot' && !point.operation) row.push(point);
+    if (point.kind === 'snapshot' && !point.operation) run.push(point);
     else {
-      end();
-      found.push(point);
+      flushRun();
+      collapsed.push(point);
     }
   }
-  end();
-  return found;
+  flushRun();
+  return collapsed;
 }

@@ -14,40 +14,42 @@ import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
 import { useFollowed } from '../state.ts';
 import { Trouble } from '../trouble.tsx';
-import { many, moment, size } from '../words.ts';
+import { formatCount, moment, size } from '../words.ts';
 import { type Moment, type Point, pointsOf } from './points.ts';
 
-/** What the app can be put back to. */
-type Back =
+/** An action that returns the app to an earlier state. */
+type RestoreAction =
   | { kind: 'rollback'; release: PastRelease }
   | { kind: 'restore'; snapshots: HeldSnapshot[] }
   | { kind: 'backup'; at: number };
 
-/** So many points are shown at once. */
-const FIRST = 20;
+/** The number of points that are shown before the "more" section. */
+const VISIBLE_POINTS = 20;
 
 interface Props {
   app: string;
   releases: readonly PastRelease[];
   snapshots: readonly HeldSnapshot[];
   master: string;
-  /** Not there for who may only look. */
-  onAct: ((act: Back) => void) | undefined;
+  /** Undefined for a read-only user. */
+  onAction: ((action: RestoreAction) => void) | undefined;
 }
 
-/** All that became of an app, with a way back to each state that is kept. */
-export function Timeline({ app, releases, snapshots, master, onAct }: Props) {
-  const { now, error } = useFollowed(
+/** Shows the history of an app, with a button to return to each state that is still stored. */
+export function Timeline({ app, releases, snapshots, master, onAction }: Props) {
+  const { data, error } = useFollowed(
     (signal) => ask<HistoryReply>('History', { app, limit: 100 }, signal),
     app,
   );
-  const [isOutside, setIsOutside] = useState(false);
-  const { backups, proof, isAsking, refusal } = useBackups(app, isOutside);
+  const [showsBackups, setShowsBackups] = useState(false);
+  const { backups, verification, isLoading, backupsError } = useBackups(app, showsBackups);
   const points = useMemo(
-    () => pointsOf({ master, releases, snapshots, backups, operations: now?.operations ?? [] }),
-    [master, releases, snapshots, backups, now],
+    () => pointsOf({ master, releases, snapshots, backups, operations: data?.operations ?? [] }),
+    [master, releases, snapshots, backups, data],
   );
-  const row = (point: Point) => <Row key={`${point.kind} ${keyOf(point)}`} point={point} onAct={onAct} />;
+  const row = (point: Point) => (
+    <Row key={`${point.kind} ${keyOf(point)}`} point={point} onAction={onAction} />
+  );
   return (
     <section class="sheet" aria-label={t('Timeline')}>
       <header class="title">
@@ -55,55 +57,62 @@ export function Timeline({ app, releases, snapshots, master, onAct }: Props) {
         <label class="choice">
           <input
             type="checkbox"
-            checked={isOutside}
-            onChange={({ currentTarget }) => setIsOutside(currentTarget.checked)}
+            checked={showsBackups}
+            onChange={({ currentTarget }) => setShowsBackups(currentTarget.checked)}
           />
           {t('Show backups')}
         </label>
       </header>
-      <Trouble error={error} isBelow />
-      <Trouble error={refusal} />
+      <Trouble error={error} isNested />
+      <Trouble error={backupsError} />
       <p role="status" class="soft">
-        {isAsking && t('Querying the backup store…')}
-        {isOutside && !isAsking && !refusal && backups.length === 0 && t('No backups yet.')}
+        {isLoading && t('Querying the backup store…')}
+        {showsBackups && !isLoading && !backupsError && backups.length === 0 && t('No backups yet.')}
       </p>
-      {proof && proof.error !== '' && (
+      {verification && verification.error !== '' && (
         <p class="warning">
-          <InlineCode text={t('The test restore of the newest backup failed: {}', proof.error)} />
+          <InlineCode text={t('The test restore of the newest backup failed: {}', verification.error)} />
         </p>
       )}
-      {proof && proof.at > 0 && (
-        <p class="soft">{t('The backup of {} passed a test restore.', moment(proof.at))}</p>
+      {verification && verification.at > 0 && (
+        <p class="soft">{t('The backup of {} passed a test restore.', moment(verification.at))}</p>
       )}
-      <ol class="states">{points.slice(0, FIRST).map(row)}</ol>
-      {points.length > FIRST && (
-        <More title={t('{} more', points.length - FIRST)}>
-          {() => <ol class="states">{points.slice(FIRST).map(row)}</ol>}
+      <ol class="states">{points.slice(0, VISIBLE_POINTS).map(row)}</ol>
+      {points.length > VISIBLE_POINTS && (
+        <More title={t('{} more', points.length - VISIBLE_POINTS)}>
+          {() => <ol class="states">{points.slice(VISIBLE_POINTS).map(row)}</ol>}
         </More>
       )}
     </section>
   );
 }
 
-const NONE: readonly Backup[] = [];
+const NO_BACKUPS: readonly Backup[] = [];
 
-/** The store is far away, and asked only where somebody wants to know. */
-function useBackups(app: string, isWanted: boolean) {
-  const [found, setFound] = useState<BackupsReply>();
-  const [refusal, setRefusal] = useState<Refusal>();
+/**
+ * Fetches the app's backups, but only if `isEnabled`, because the backup store is remote and slow.
+ */
+function useBackups(app: string, isEnabled: boolean) {
+  const [reply, setReply] = useState<BackupsReply>();
+  const [backupsError, setBackupsError] = useState<Refusal>();
   useEffect(() => {
-    setFound(undefined);
-    setRefusal(undefined);
-    if (!isWanted) return;
-    const ended = new AbortController();
-    ask<BackupsReply>('Backups', { app }, ended.signal).then(
-      setFound,
-      (thrown: Refusal) => !ended.signal.aborted && setRefusal(thrown),
+    setReply(undefined);
+    setBackupsError(undefined);
+    if (!isEnabled) return;
+    const controller = new AbortController();
+    ask<BackupsReply>('Backups', { app }, controller.signal).then(
+      setReply,
+      (thrown: Refusal) => !controller.signal.aborted && setBackupsError(thrown),
     );
-    return () => ended.abort();
-  }, [app, isWanted]);
-  const isAsking = isWanted && !found && !refusal;
-  return { backups: found?.backups ?? NONE, proof: found?.proofs[0], isAsking, refusal };
+    return () => controller.abort();
+  }, [app, isEnabled]);
+  const isLoading = isEnabled && !reply && !backupsError;
+  return {
+    backups: reply?.backups ?? NO_BACKUPS,
+    verification: reply?.proofs[0],
+    isLoading,
+    backupsError,
+  };
 }
 
 function keyOf(point: Point): string {
@@ -113,7 +122,7 @@ function keyOf(point: Point): string {
   return String(point.at);
 }
 
-function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
+function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] }) {
   switch (point.kind) {
     case 'release': {
       const { release, operation } = point;
@@ -125,11 +134,11 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
             {release.movedTo ? `, ${t('moved to {}', release.movedTo)}` : ''}
           </b>
           {isPast ? (
-            onAct && (
+            onAction && (
               <button
                 type="button"
                 aria-label={t('Roll back to the release of {}', moment(point.at))}
-                onClick={() => onAct({ kind: 'rollback', release })}
+                onClick={() => onAction({ kind: 'rollback', release })}
               >
                 {t('Roll back')}
               </button>
@@ -141,16 +150,16 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
       );
     }
     case 'snapshot':
-      return <Snapshot moment={point} onAct={onAct} />;
+      return <Snapshot moment={point} onAction={onAction} />;
     case 'snapshots': {
-      const last = point.moments.at(-1)?.at ?? point.at;
+      const oldestAt = point.moments.at(-1)?.at ?? point.at;
       return (
         <li class="row">
-          <More title={t('{} since {}', many(point.moments.length, 'snapshot'), moment(last))}>
+          <More title={t('{} since {}', formatCount(point.moments.length, 'snapshot'), moment(oldestAt))}>
             {() => (
               <ol class="states">
                 {point.moments.map((each) => (
-                  <Snapshot key={each.at} moment={each} onAct={onAct} />
+                  <Snapshot key={each.at} moment={each} onAction={onAction} />
                 ))}
               </ol>
             )}
@@ -164,11 +173,11 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
           <span>
             {t('Backup')} <span class="soft">{point.backup.bytes > 0 ? size(point.backup.bytes) : ''}</span>
           </span>
-          {onAct && (
+          {onAction && (
             <button
               type="button"
               aria-label={t('Restore the backup of {}', moment(point.at))}
-              onClick={() => onAct({ kind: 'backup', at: point.at })}
+              onClick={() => onAction({ kind: 'backup', at: point.at })}
             >
               {t('Restore')}
             </button>
@@ -194,16 +203,22 @@ function Row({ point, onAct }: { point: Point; onAct: Props['onAct'] }) {
   }
 }
 
-const Snapshot = ({ moment: { at, held, operation }, onAct }: { moment: Moment; onAct: Props['onAct'] }) => (
+const Snapshot = ({
+  moment: { at, held, operation },
+  onAction,
+}: {
+  moment: Moment;
+  onAction: Props['onAction'];
+}) => (
   <Line at={at} by={operation}>
     <span>
       {t('Snapshot')} <span class="soft">{held.map(({ volume }) => shortName(volume)).join(', ')}</span>
     </span>
-    {onAct && (
+    {onAction && (
       <button
         type="button"
         aria-label={t('Restore the snapshot of {}', moment(at))}
-        onClick={() => onAct({ kind: 'restore', snapshots: held })}
+        onClick={() => onAction({ kind: 'restore', snapshots: held })}
       >
         {t('Restore')}
       </button>
@@ -211,12 +226,14 @@ const Snapshot = ({ moment: { at, held, operation }, onAct }: { moment: Moment; 
   </Line>
 );
 
-/** @param by what it came of: who asked for it, with its steps */
+/**
+ * @param by the operation that created this entry, shown with its caller and a link to its steps
+ */
 const Line = ({
   at,
   by,
   isBad = false,
-  children: [what, act],
+  children: [content, action],
 }: {
   at: number;
   by?: PastOperation | undefined;
@@ -226,13 +243,13 @@ const Line = ({
   <li class={isBad ? 'sick' : ''}>
     <time dateTime={new Date(at).toISOString()}>{moment(at)}</time>
     <span>
-      {what}
+      {content}
       {by && (
         <span class="why soft">
           <Sentence operation={by} />, {by.by}
         </span>
       )}
     </span>
-    {act}
+    {action}
   </li>
 );

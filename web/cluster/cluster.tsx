@@ -4,7 +4,7 @@ import { factsOf } from '../facts.ts';
 import { t } from '../say.ts';
 import { type Cluster, useOperations } from '../state.ts';
 import type { Act } from '../wanted.ts';
-import { hostOf, many } from '../words.ts';
+import { formatCount, hostOf } from '../words.ts';
 import { type About, GroupColumn, NodeColumn } from './columns.tsx';
 import { Found } from './found.tsx';
 import { useGradually } from './gradually.ts';
@@ -13,47 +13,55 @@ import { Needs, Notices } from './needs.tsx';
 
 interface Props {
   cluster: Cluster;
-  wanted: string;
-  /** Not there for who may only look. */
-  onAct: ((act: Act) => void) | undefined;
+  query: string;
+  /** Undefined for a read-only user. */
+  onAction: ((action: Act) => void) | undefined;
 }
 
-/** So many apps are shown at once, of all groups together: a browser is quick with that. */
-const MOST = 400;
+/**
+ * The number of app cards that all columns together show at first. A browser renders this many
+ * quickly.
+ */
+const MAX_CARDS = 400;
 
-/** What is wrong comes first; then all apps, with their nodes or by what else they have in common. */
-export function ClusterPage({ cluster, wanted, onAct }: Props) {
+/** The start page. It shows the problems first, then all apps grouped by node, owner or state. */
+export function ClusterPage({ cluster, query, onAction }: Props) {
   const { apps } = cluster;
   const [grouping, setGrouping] = useState(chosen);
-  const words = wanted.toLowerCase().split(/\s+/).filter(Boolean);
-  const texts = useMemo(() => apps.map(textOf), [apps]);
+  const words = query.toLowerCase().split(/\s+/).filter(Boolean);
+  const texts = useMemo(() => apps.map(searchTextOf), [apps]);
   const shown = useMemo(
     () => apps.filter((_, at) => words.every((word) => texts[at]?.includes(word))),
     [texts, words.join(' ')],
   );
-  const columns = useColumns({ cluster, words, shown, grouping, onAct });
-  const group = (next: Grouping) => {
+  const columns = useColumns({ cluster, words, shown, grouping, onAction });
+  const selectGrouping = (next: Grouping) => {
     choose(next);
     setGrouping(next);
   };
-  const isOwned = apps.some(({ owner }) => owner !== '');
+  const hasOwners = apps.some(({ owner }) => owner !== '');
   return (
     <>
       <h1 class="unseen">{t('Cluster')}</h1>
-      <Needs cluster={cluster} onAct={onAct} />
-      {apps.length === 0 && <Welcome onAct={onAct} />}
+      <Needs cluster={cluster} onAction={onAction} />
+      {apps.length === 0 && <Welcome onAction={onAction} />}
       <div class="title">
         <p role="status" class="soft">
           {words.length > 0
-            ? t('{} of {}', shown.length, many(apps.length, 'app'))
-            : many(apps.length, 'app')}
+            ? t('{} of {}', shown.length, formatCount(apps.length, 'app'))
+            : formatCount(apps.length, 'app')}
         </p>
         <fieldset class="choices">
           <legend class="unseen">{t('Apps')}</legend>
           {(['node', 'owner', 'state'] as const).map((each) =>
-            each === 'owner' && !isOwned ? null : (
+            each === 'owner' && !hasOwners ? null : (
               <label key={each}>
-                <input type="radio" name="groups" checked={each === grouping} onChange={() => group(each)} />
+                <input
+                  type="radio"
+                  name="groups"
+                  checked={each === grouping}
+                  onChange={() => selectGrouping(each)}
+                />
                 {GROUPINGS[each]}
               </label>
             ),
@@ -72,29 +80,32 @@ export function ClusterPage({ cluster, wanted, onAct }: Props) {
         ))}
       </section>
       {words.length > 0 && <Found words={words} apps={apps} />}
-      <Notices cluster={cluster} onAct={onAct} />
+      <Notices cluster={cluster} onAction={onAction} />
     </>
   );
 }
 
-/** The columns of the grouping, with the apps that are shown. */
+/** Returns the columns of the selected grouping, filled with the apps in `shown`. */
 function useColumns({
   cluster,
   words,
   shown,
   grouping,
-  onAct,
-}: Omit<Props, 'wanted'> & { words: readonly string[]; shown: readonly App[]; grouping: Grouping }) {
+  onAction,
+}: Omit<Props, 'query'> & { words: readonly string[]; shown: readonly App[]; grouping: Grouping }) {
   const { nodes, apps, status } = cluster;
-  // What an operation says while it goes on changes no card.
+  // Use only the app and the kind of each running operation, so that progress updates re-render no
+  // cards.
   const changing = useOperations()
-    .flatMap(({ plan, ended }) => (plan && ended === undefined ? [[plan.app, plan.operation]] : []))
+    .flatMap(({ plan, ended: endedAt }) =>
+      plan && endedAt === undefined ? [[plan.app, plan.operation]] : [],
+    )
     .toSorted();
   const facts = useMemo(() => factsOf(status), [status]);
   const items = useMemo(() => {
     const byMaster = Map.groupBy(shown, ({ master }) => master);
     const bySlave = Map.groupBy(shown, ({ slave }) => slave);
-    const isNamed = (name: string) => words.every((word) => name.toLowerCase().includes(word));
+    const matchesQuery = (name: string) => words.every((word) => name.toLowerCase().includes(word));
     const groups =
       grouping === 'node'
         ? nodes.map((node) => ({
@@ -102,35 +113,35 @@ function useColumns({
             node,
             own: byMaster.get(node.name) ?? [],
             replicas: bySlave.get(node.name) ?? [],
-            isShown: byMaster.has(node.name) || isNamed(node.name),
+            isShown: byMaster.has(node.name) || matchesQuery(node.name),
           }))
         : (grouping === 'owner' ? byOwner(shown) : byState(shown, facts)).map((group) => ({
             key: group.key,
             group,
             isShown: true,
           }));
-    const most = Math.max(5, Math.floor(MOST / groups.filter(({ isShown }) => isShown).length));
-    const about: About = {
+    const maxCards = Math.max(5, Math.floor(MAX_CARDS / groups.filter(({ isShown }) => isShown).length));
+    const context: About = {
       apps,
       nodes,
       facts,
-      most,
-      onAct,
+      maxCards,
+      onAction,
       changing: new Map(changing as [string, string][]),
     };
-    return groups.map((each) => ({ ...each, about }));
-  }, [cluster, shown, grouping, changing.join(), onAct]);
-  const made = useGradually(items, (item) =>
+    return groups.map((each) => ({ ...each, context }));
+  }, [cluster, shown, grouping, changing.join(), onAction]);
+  const rendered = useGradually(items, (item) =>
     'node' in item ? <NodeColumn {...item} /> : <GroupColumn {...item} />,
   );
-  return items.map(({ key, isShown }) => ({ key, isShown, column: made.get(key) }));
+  return items.map(({ key, isShown }) => ({ key, isShown, column: rendered.get(key) }));
 }
 
-/** What an app is found by. */
-const textOf = ({ name, urls, master, slave, owner, repo }: App) =>
+/** Returns the text that a search matches an app against. */
+const searchTextOf = ({ name, urls, master, slave, owner, repo }: App) =>
   [name, ...urls.map(hostOf), master, slave, owner, repo].join(' ').toLowerCase();
 
-const Welcome = ({ onAct }: Pick<Props, 'onAct'>) => (
+const Welcome = ({ onAction }: Pick<Props, 'onAction'>) => (
   <section class="sheet welcome">
     <h2>{t('No apps yet')}</h2>
     <p>
@@ -138,8 +149,8 @@ const Welcome = ({ onAct }: Pick<Props, 'onAct'>) => (
         'An app is a git repository with a compose file. Enter its URL and choose a node to run it. covey fetches, builds and starts the app, and every node serves its site.',
       )}
     </p>
-    {onAct && (
-      <button type="button" class="main" onClick={() => onAct({ kind: 'deploy' })}>
+    {onAction && (
+      <button type="button" class="main" onClick={() => onAction({ kind: 'deploy' })}>
         {t('Deploy your first app')}
       </button>
     )}

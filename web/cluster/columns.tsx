@@ -1,49 +1,52 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import { type Facts, isLost, replicaOf, stateOf } from '../facts.ts';
-import { word as known, t } from '../say.ts';
+import { t, word as translateTerm } from '../say.ts';
 import type { Act } from '../wanted.ts';
-import { ago, deployedAt, many, pageOf, size, titleOf } from '../words.ts';
+import { ago, deployedAt, formatCount, pageOf, size, titleOf } from '../words.ts';
 import { Day } from './day.tsx';
 import type { Group } from './groups.ts';
 import { More } from './more.tsx';
 
-/** What all columns need of the cluster. */
+/** The data that all columns share. */
 export interface About {
   apps: readonly App[];
   nodes: readonly Node[];
   facts: Facts;
-  /** What is under way, by app. */
+  /** The kind of the running operation, by app name. */
   changing: ReadonlyMap<string, string>;
-  /** So many apps of a column are shown at once. */
-  most: number;
-  /** Not there for who may only look. */
-  onAct: ((act: Act) => void) | undefined;
+  /** The number of cards that a column shows before its "more" section. */
+  maxCards: number;
+  /** Undefined for a read-only user. */
+  onAction: ((action: Act) => void) | undefined;
 }
 
-/** A node with the apps that it runs, and those it could run. Apps are dropped on it to move there. */
+/**
+ * Shows a node with the apps that it runs and the apps whose replicas it stores. Dropping an app on
+ * the column offers to move it there.
+ */
 export function NodeColumn({
   node,
   own,
   replicas,
-  about,
+  context,
 }: {
   node: Node;
   own: readonly App[];
   replicas: readonly App[];
-  about: About;
+  context: About;
 }) {
   const { name, state, silent, load } = node;
-  const { onAct, nodes } = about;
-  const isAway = state !== 'alive' || silent;
+  const { onAction, nodes } = context;
+  const isUnreachable = state !== 'alive' || silent;
   const onMove = (dropped: string) => {
-    const app = about.apps.find((each) => each.name === dropped);
-    if (app && app.master !== name) onAct?.({ kind: 'move', app, to: name, isLost: isLost(app, nodes) });
+    const app = context.apps.find((each) => each.name === dropped);
+    if (app && app.master !== name) onAction?.({ kind: 'move', app, to: name, isLost: isLost(app, nodes) });
   };
   return (
     <article
-      class={isAway ? 'node lost' : 'node'}
-      onDragOver={(event) => onAct && event.preventDefault()}
+      class={isUnreachable ? 'node lost' : 'node'}
+      onDragOver={(event) => onAction && event.preventDefault()}
       onDrop={(event) => {
         event.preventDefault();
         onMove(event.dataTransfer?.getData('text/plain') ?? '');
@@ -51,45 +54,45 @@ export function NodeColumn({
     >
       <header class="title">
         <h2>{name}</h2>
-        {onAct && !isAway && node.masters + node.slaves > 0 && (
+        {onAction && !isUnreachable && node.masters + node.slaves > 0 && (
           <button
             type="button"
             class="quiet"
             aria-label={t('Drain {}', name)}
-            onClick={() => onAct({ kind: 'drain', node: name })}
+            onClick={() => onAction({ kind: 'drain', node: name })}
           >
             {t('Drain')}
           </button>
         )}
       </header>
       <p class="soft">
-        {isAway
+        {isUnreachable
           ? state === 'alive'
             ? t('peer unreachable; apps may still be running')
             : t('unreachable')
-          : many(node.masters, 'app')}
+          : formatCount(node.masters, 'app')}
       </p>
-      {load && !isAway && (
+      {load && !isUnreachable && (
         <dl class="load">
-          <Meter title={t('CPU')} part={load.load / Math.max(1, load.cpus)} />
-          <Meter title={t('Memory')} part={1 - load.memoryAvailableBytes / load.memoryBytes} />
+          <Meter title={t('CPU')} fraction={load.load / Math.max(1, load.cpus)} />
+          <Meter title={t('Memory')} fraction={1 - load.memoryAvailableBytes / load.memoryBytes} />
           <Meter
             title={t('Disk')}
-            part={1 - load.storeFreeBytes / load.storeBytes}
-            about={t('{} free for volumes', size(load.storeFreeBytes))}
+            fraction={1 - load.storeFreeBytes / load.storeBytes}
+            tooltip={t('{} free for volumes', size(load.storeFreeBytes))}
           />
         </dl>
       )}
       {load && <More title={t('Last 24 hours')}>{() => <Day node={name} />}</More>}
-      <Cards apps={own} about={about} isAway={isAway} />
+      <Cards apps={own} context={context} isUnreachable={isUnreachable} />
       {replicas.length > 0 && (
-        <More title={t('Failover target for {}', many(replicas.length, 'app'))}>
+        <More title={t('Failover target for {}', formatCount(replicas.length, 'app'))}>
           {() => (
             <ul class="apps">
               {replicas.map((app) => (
                 <li key={app.name} class="replica">
                   <AppLink app={app} />
-                  <span>{replicaOf(app, about.facts)}</span>
+                  <span>{replicaOf(app, context.facts)}</span>
                 </li>
               ))}
             </ul>
@@ -100,36 +103,38 @@ export function NodeColumn({
   );
 }
 
-/** Apps that have something else in common than their node. */
-export const GroupColumn = ({ group: { title, apps }, about }: { group: Group; about: About }) => (
+/** Shows a group of apps with the same owner or state. */
+export const GroupColumn = ({ group: { title, apps }, context }: { group: Group; context: About }) => (
   <article class="node">
     <header class="title">
       <h2>{title}</h2>
-      <span class="soft">{many(apps.length, 'app')}</span>
+      <span class="soft">{formatCount(apps.length, 'app')}</span>
     </header>
-    <Cards apps={apps} about={about} isSpread />
+    <Cards apps={apps} context={context} showsNode />
   </article>
 );
 
 function Cards({
   apps,
-  about,
-  isAway = false,
-  isSpread = false,
+  context,
+  isUnreachable = false,
+  showsNode = false,
 }: {
   apps: readonly App[];
-  about: About;
-  isAway?: boolean;
-  /** They are on several nodes, so each says its own. */
-  isSpread?: boolean;
+  context: About;
+  isUnreachable?: boolean;
+  /** True if the apps run on different nodes, so that each card names its node. */
+  showsNode?: boolean;
 }) {
-  const card = (app: App) => <Card key={app.name} {...{ app, about, isAway, isSpread }} />;
+  const card = (app: App) => (
+    <Card key={app.name} app={app} context={context} isUnreachable={isUnreachable} showsNode={showsNode} />
+  );
   return (
     <>
-      <ul class="apps">{apps.slice(0, about.most).map(card)}</ul>
-      {apps.length > about.most && (
-        <More title={t('{} more', apps.length - about.most)}>
-          {() => <ul class="apps">{apps.slice(about.most).map(card)}</ul>}
+      <ul class="apps">{apps.slice(0, context.maxCards).map(card)}</ul>
+      {apps.length > context.maxCards && (
+        <More title={t('{} more', apps.length - context.maxCards)}>
+          {() => <ul class="apps">{apps.slice(context.maxCards).map(card)}</ul>}
         </More>
       )}
     </>
@@ -138,38 +143,38 @@ function Cards({
 
 function Card({
   app,
-  about: { facts, changing, nodes, onAct },
-  isAway,
-  isSpread,
+  context: { facts, changing, nodes, onAction },
+  isUnreachable,
+  showsNode,
 }: {
   app: App;
-  about: About;
-  isAway: boolean;
-  isSpread: boolean;
+  context: About;
+  isUnreachable: boolean;
+  showsNode: boolean;
 }) {
-  const { word, isWrong } = isAway ? { word: t('unknown'), isWrong: true } : stateOf(app, facts);
+  const { word, isWrong } = isUnreachable ? { word: t('unknown'), isWrong: true } : stateOf(app, facts);
   const operation = changing.get(app.name);
   const deployed = deployedAt(app.deployDate);
   return (
     <li
       class={operation ? 'changing' : isWrong ? 'sick' : ''}
-      draggable={onAct !== undefined}
+      draggable={onAction !== undefined}
       onDragStart={(event) => event.dataTransfer?.setData('text/plain', app.name)}
     >
       <AppLink app={app} />
-      <span>{operation ? t('{} in progress', known(operation)) : word}</span>
+      <span>{operation ? t('{} in progress', translateTerm(operation)) : word}</span>
       <small>
         {[
-          ...(isSpread ? [t('on {}', app.master)] : []),
+          ...(showsNode ? [t('on {}', app.master)] : []),
           ...(app.slave ? [replicaOf(app, facts)] : []),
           ...(deployed > 0 ? [t('deployed {}', ago(deployed))] : []),
         ].join(', ')}
       </small>
-      {isAway && onAct && app.slave && isLost(app, nodes) && (
+      {isUnreachable && onAction && app.slave && isLost(app, nodes) && (
         <button
           type="button"
           aria-label={t('Fail over {}', titleOf(app))}
-          onClick={() => onAct({ kind: 'move', app, isLost: true })}
+          onClick={() => onAction({ kind: 'move', app, isLost: true })}
         >
           {t('Fail over')}
         </button>
@@ -184,10 +189,10 @@ const AppLink = ({ app }: { app: App }) => (
   </a>
 );
 
-function Meter({ title, part, about }: { title: string; part: number; about?: string }) {
-  const percent = Math.round(Math.min(1, Math.max(0, Number.isFinite(part) ? part : 0)) * 100);
+function Meter({ title, fraction, tooltip }: { title: string; fraction: number; tooltip?: string }) {
+  const percent = Math.round(Math.min(1, Math.max(0, Number.isFinite(fraction) ? fraction : 0)) * 100);
   return (
-    <div class={percent >= 90 ? 'full' : ''} title={about}>
+    <div class={percent >= 90 ? 'full' : ''} title={tooltip}>
       <dt>{title}</dt>
       <dd>
         {percent} % <meter min="0" max="100" high={90} value={percent} aria-hidden="true" />

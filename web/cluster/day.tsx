@@ -8,57 +8,57 @@ import { t } from '../say.ts';
 import { Trouble } from '../trouble.tsx';
 import { size } from '../words.ts';
 
-/** In milliseconds: a number more comes each ten minutes. */
-const AGAIN = 60_000;
+/** The refresh interval. The data gains one value every ten minutes. */
+const REFRESH_MS = 60_000;
 
-/** All nodes come in one answer, which is good for each that somebody opens. */
-let last: { at: number; reply: Promise<LoadsReply> } | undefined;
-function loads(): Promise<LoadsReply> {
-  if (last && Date.now() - last.at < AGAIN) return last.reply;
-  last = { at: Date.now(), reply: ask<LoadsReply>('Loads') };
-  last.reply.catch(() => {
-    last = undefined;
+/** The last reply. It covers all nodes, so every open chart shares it. */
+let cached: { at: number; reply: Promise<LoadsReply> } | undefined;
+function fetchLoads(): Promise<LoadsReply> {
+  if (cached && Date.now() - cached.at < REFRESH_MS) return cached.reply;
+  cached = { at: Date.now(), reply: ask<LoadsReply>('Loads') };
+  cached.reply.catch(() => {
+    cached = undefined;
   });
-  return last.reply;
+  return cached.reply;
 }
 
-/** How busy a node was in the last 24 hours. */
+/** Charts the load of a node over the last 24 hours. */
 export function Day({ node }: { node: string }) {
-  const [its, setIts] = useState<{ since: number; load: PastLoad | undefined }>();
+  const [history, setHistory] = useState<{ since: number; load: PastLoad | undefined }>();
   const [error, setError] = useState<Refusal>();
   useEffect(() => {
-    const look = () =>
-      loads().then(({ nodes, since }) => {
-        setIts({ since, load: nodes.find(({ name }) => name === node) });
+    const refresh = () =>
+      fetchLoads().then(({ nodes, since }) => {
+        setHistory({ since, load: nodes.find(({ name }) => name === node) });
         setError(undefined);
       }, setError);
-    void look();
-    const timer = setInterval(() => document.hidden || look(), AGAIN);
+    void refresh();
+    const timer = setInterval(() => document.hidden || refresh(), REFRESH_MS);
     return () => clearInterval(timer);
   }, [node]);
-  if (its && !its.load) return <p class="soft">{t('No data for this node yet.')}</p>;
+  if (history && !history.load) return <p class="soft">{t('No data for this node yet.')}</p>;
   const curve = (title: string, numbers: readonly number[]) => ({
     title,
     numbers,
     top: 100,
-    say: (value: number) => `${value} %`,
+    format: (value: number) => `${value} %`,
   });
   return (
     <>
       <Trouble error={error} />
-      {its?.load && (
+      {history?.load && (
         <Charts
           curves={[
-            curve(t('CPU'), its.load.cpu),
-            curve(t('Memory'), its.load.memory),
-            curve(t('Disk'), its.load.store),
+            curve(t('CPU'), history.load.cpu),
+            curve(t('Memory'), history.load.memory),
+            curve(t('Disk'), history.load.store),
             {
               title: t('Network'),
-              numbers: its.load.networkKb,
-              say: (value) => t('{} per second', size(value * 1_000)),
+              numbers: history.load.networkKb,
+              format: (value) => t('{} per second', size(value * 1_000)),
             },
           ]}
-          timeOf={timesOf(its.since, its.load.cpu.length)}
+          timeOf={timesOf(history.since, history.load.cpu.length)}
         />
       )}
     </>

@@ -4,12 +4,15 @@ import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v
 import { type Refusal, stream } from '../api.ts';
 import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
-import { many, moment, numeral, pageOf, titleOf } from '../words.ts';
+import { formatCount, moment, numeral, pageOf, titleOf } from '../words.ts';
 
-/** The last lines of each container, and so many apps at a time: a browser has six connections. */
-const [LINES, APPS] = [1_000, 3];
-/** Once so many are found it ends: who wants others says more words. */
-const MOST = 200;
+/**
+ * The number of lines to search per container, and of apps to search at once. A browser allows only
+ * six connections per host.
+ */
+const [TAIL_LINES, CONCURRENT_APPS] = [1_000, 3];
+/** The search stops at this many matches. The user can add words to narrow it. */
+const MAX_MATCHES = 200;
 
 interface Line {
   app: App;
@@ -18,55 +21,56 @@ interface Line {
   text: string;
 }
 
-/** Looks through the logs of all apps, once somebody wants that. */
+/** Searches the logs of all apps when the user clicks the button. */
 export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
-  const [isWanted, setIsWanted] = useState(false);
+  const [isStarted, setIsStarted] = useState(false);
   const [lines, setLines] = useState<readonly Line[]>([]);
-  const [looked, setLooked] = useState(0);
-  const [silent, setSilent] = useState<readonly string[]>([]);
+  const [searchedApps, setSearchedApps] = useState(0);
+  const [failures, setFailures] = useState<readonly string[]>([]);
   useEffect(() => {
-    if (!isWanted) return;
-    const ended = new AbortController();
-    const { signal } = ended;
-    const rest = [...apps];
+    if (!isStarted) return;
+    const controller = new AbortController();
+    const { signal } = controller;
+    const queue = [...apps];
     let count = 0;
-    const look = async () => {
-      for (let app = rest.shift(); app && count < MOST && !signal.aborted; app = rest.shift()) {
+    const searchQueuedApps = async () => {
+      for (let app = queue.shift(); app && count < MAX_MATCHES && !signal.aborted; app = queue.shift()) {
         try {
-          const found = await linesOf(app, words, signal);
+          const found = await searchLogs(app, words, signal);
           count += found.length;
-          if (found.length > 0) setLines((before) => [...before, ...found].slice(0, MOST));
+          if (found.length > 0) setLines((before) => [...before, ...found].slice(0, MAX_MATCHES));
         } catch (thrown) {
           const { name } = app;
-          if (!signal.aborted) setSilent((before) => [...before, `${name}: ${(thrown as Refusal).message}`]);
+          if (!signal.aborted)
+            setFailures((before) => [...before, `${name}: ${(thrown as Refusal).message}`]);
         }
-        if (!signal.aborted) setLooked((before) => before + 1);
+        if (!signal.aborted) setSearchedApps((before) => before + 1);
       }
     };
-    for (let at = 0; at < APPS; at += 1) void look();
-    return () => ended.abort();
-  }, [isWanted]);
-  const isOver = looked === apps.length || lines.length === MOST;
+    for (let at = 0; at < CONCURRENT_APPS; at += 1) void searchQueuedApps();
+    return () => controller.abort();
+  }, [isStarted]);
+  const isFinished = searchedApps === apps.length || lines.length === MAX_MATCHES;
   return (
     <section class="sheet" aria-label={t('Logs')}>
       <header class="title">
         <h2>{t('Logs')}</h2>
-        {!isWanted && (
-          <button type="button" onClick={() => setIsWanted(true)}>
+        {!isStarted && (
+          <button type="button" onClick={() => setIsStarted(true)}>
             {t('Search the logs')}
           </button>
         )}
       </header>
-      {isWanted && (
+      {isStarted && (
         <>
           <p role="status" class="soft">
             {t(
               '{} found in the logs of {} of {}',
-              many(lines.length, 'line'),
-              numeral(looked),
-              many(apps.length, 'app'),
+              formatCount(lines.length, 'line'),
+              numeral(searchedApps),
+              formatCount(apps.length, 'app'),
             )}
-            {!isOver && '…'}
+            {!isFinished && '…'}
           </p>
           <ul class="history">
             {lines.map(({ app, at, service, text }, index) => (
@@ -78,7 +82,7 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
               </li>
             ))}
           </ul>
-          {silent.map((text) => (
+          {failures.map((text) => (
             <p key={text} class="soft multiline">
               <InlineCode text={text} />
             </p>
@@ -89,16 +93,19 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
   );
 }
 
-/** Each line has one of the words at least; the others may be of its app or service. */
-async function linesOf(app: App, words: readonly string[], signal: AbortSignal): Promise<Line[]> {
+/**
+ * Returns the matching log lines of an app. A line must contain at least one of the words. The
+ * other words may match the app or the service instead.
+ */
+async function searchLogs(app: App, words: readonly string[], signal: AbortSignal): Promise<Line[]> {
   const found: Line[] = [];
-  const about = `${app.name} ${titleOf(app)}`.toLowerCase();
-  const request = { app: app.name, tail: LINES };
+  const appText = `${app.name} ${titleOf(app)}`.toLowerCase();
+  const request = { app: app.name, tail: TAIL_LINES };
   for await (const { line, service, time } of stream<LogsEvent>('Logs', request, signal)) {
-    const text = String(line); // the server makes text of its bytes
+    const text = String(line); // The server has already decoded the bytes.
     const lower = text.toLowerCase();
-    const isIts = words.some((word) => lower.includes(word));
-    if (isIts && words.every((word) => `${about} ${service} ${lower}`.includes(word)))
+    const hasWord = words.some((word) => lower.includes(word));
+    if (hasWord && words.every((word) => `${appText} ${service} ${lower}`.includes(word)))
       found.push({ app, at: Date.parse(time), service, text });
   }
   return found;

@@ -11,73 +11,78 @@ import { Trouble } from '../trouble.tsx';
 import { moment, pageOf } from '../words.ts';
 import { FoundInLogs } from './found-in-logs.tsx';
 
-/** So many are shown of each: who sees more goes on typing. */
-const MOST = 20;
+/** The maximum number of results of each kind. The user can keep typing to narrow them. */
+const MAX_RESULTS = 20;
 
-/** So many texts are made at once: those of all releases together would hold up who types. */
-const AT_ONCE = 300;
+/**
+ * The number of search texts to build before yielding to the browser. Building all of them at once
+ * would delay typing.
+ */
+const BATCH_SIZE = 300;
 
-/** What is searched, with all that is known of it as one text. */
-async function withTexts<T>(all: readonly T[], textsOf: (each: T) => readonly string[]) {
-  const found: { each: T; text: string }[] = [];
+/** Pairs each item with its search text, which joins all of its fields in lower case. */
+async function indexForSearch<T>(all: readonly T[], textsOf: (each: T) => readonly string[]) {
+  const indexed: { each: T; text: string }[] = [];
   for (const [at, each] of all.entries()) {
-    if (at % AT_ONCE === AT_ONCE - 1) await new Promise((resolve) => setTimeout(resolve));
-    found.push({ each, text: textsOf(each).join(' ').toLowerCase() });
+    if (at % BATCH_SIZE === BATCH_SIZE - 1) await new Promise((resolve) => setTimeout(resolve));
+    indexed.push({ each, text: textsOf(each).join(' ').toLowerCase() });
   }
-  return found;
+  return indexed;
 }
 
-const ofRelease = ({ app, commit, master, deployedAt }: PastRelease) => [
+const releaseTexts = ({ app, commit, master, deployedAt }: PastRelease) => [
   ...[app, commit, master],
   moment(deployedAt),
 ];
 
-const ofOperation = (each: PastOperation) => [
+const operationTexts = (each: PastOperation) => [
   ...[each.app, each.operation, word(each.operation), each.by, each.outcome, word(each.outcome)],
   ...[each.commit, each.id, each.errorMessage, each.fromMaster, each.toMaster, moment(each.ended)],
 ];
 
 /**
- * Releases and what was done, as far as they have all words; asked for while somebody searches.
- * Logs are looked through once he says so: each app has its own.
+ * Shows the releases and operations that match all words. They are fetched only during a search.
+ * Logs are searched only on request, because that needs one call per app.
  */
 export function Found({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
-  const { now, error } = useFollowed(async (signal) => {
+  const { data, error } = useFollowed(async (signal) => {
     const [{ releases }, { operations }] = await Promise.all([
       ask<ReleasesReply>('Releases', {}, signal),
       ask<HistoryReply>('History', { limit: 1_000 }, signal),
     ]);
     return {
-      releases: await withTexts(
+      releases: await indexForSearch(
         releases.toSorted((a, b) => b.deployedAt - a.deployedAt),
-        ofRelease,
+        releaseTexts,
       ),
-      operations: await withTexts(operations, ofOperation),
+      operations: await indexForSearch(operations, operationTexts),
     };
   });
-  if (!now) return <Trouble error={error} isBelow />;
+  if (!data) return <Trouble error={error} isNested />;
   const matching = <T,>(all: readonly { each: T; text: string }[]) =>
     all.flatMap(({ each, text }) => (words.every((word) => text.includes(word)) ? [each] : []));
-  const releases = matching(now.releases);
-  const operations = matching(now.operations);
+  const releases = matching(data.releases);
+  const operations = matching(data.operations);
   return (
     <>
       {releases.length > 0 && (
         <section class="sheet">
           <h2>{t('Releases')}</h2>
           <ol class="states">
-            {releases.slice(0, MOST).map((each) => (
+            {releases.slice(0, MAX_RESULTS).map((each) => (
               <Release key={`${each.app} ${each.deployId}`} release={each} />
             ))}
           </ol>
-          {releases.length > MOST && <p class="soft">{t('{} more', releases.length - MOST)}</p>}
+          {releases.length > MAX_RESULTS && <p class="soft">{t('{} more', releases.length - MAX_RESULTS)}</p>}
         </section>
       )}
       {operations.length > 0 && (
         <section class="sheet">
           <h2>{t('Operations')}</h2>
-          <Operations operations={operations.slice(-MOST)} />
-          {operations.length > MOST && <p class="soft">{t('{} more', operations.length - MOST)}</p>}
+          <Operations operations={operations.slice(-MAX_RESULTS)} />
+          {operations.length > MAX_RESULTS && (
+            <p class="soft">{t('{} more', operations.length - MAX_RESULTS)}</p>
+          )}
         </section>
       )}
       <FoundInLogs key={words.join(' ')} words={words} apps={apps} />

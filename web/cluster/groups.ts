@@ -2,18 +2,18 @@ import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import { type Facts, stateOf } from '../facts.ts';
 import { t } from '../say.ts';
 
-/** What apps can be put together by. */
+/** The ways to group apps, with their labels. */
 export const GROUPINGS = { node: t('by node'), owner: t('by owner'), state: t('by state') } as const;
 export type Grouping = keyof typeof GROUPINGS;
 
-const KEPT = 'covey-groups';
+const GROUPING_STORAGE_KEY = 'covey-groups';
 
-/** As somebody has chosen last in this browser. */
+/** Returns the grouping that was last selected in this browser. */
 export function chosen(): Grouping {
-  const kept = localStorage.getItem(KEPT) ?? '';
-  return Object.hasOwn(GROUPINGS, kept) ? (kept as Grouping) : 'node';
+  const stored = localStorage.getItem(GROUPING_STORAGE_KEY) ?? '';
+  return Object.hasOwn(GROUPINGS, stored) ? (stored as Grouping) : 'node';
 }
-export const choose = (grouping: Grouping): void => localStorage.setItem(KEPT, grouping);
+export const choose = (grouping: Grouping): void => localStorage.setItem(GROUPING_STORAGE_KEY, grouping);
 
 export interface Group {
   key: string;
@@ -21,7 +21,7 @@ export interface Group {
   apps: readonly App[];
 }
 
-/** What needs somebody comes first. */
+/** The titles of the state groups. Apps that need attention come first. */
 const STATES = { wrong: t('Unhealthy'), maintenance: t('In maintenance'), well: t('Healthy') } as const;
 
 export function byState(apps: readonly App[], facts: Facts): Group[] {
@@ -29,13 +29,13 @@ export function byState(apps: readonly App[], facts: Facts): Group[] {
     stateOf(app, facts).isWrong ? 'wrong' : app.maintenance ? 'maintenance' : 'well',
   );
   return (['wrong', 'maintenance', 'well'] as const).flatMap((key) => {
-    const its = groups.get(key);
-    return its ? [{ key, title: STATES[key], apps: its }] : [];
+    const members = groups.get(key);
+    return members ? [{ key, title: STATES[key], apps: members }] : [];
   });
 }
 
-/** By name; those that are of nobody in particular come last. */
+/** Groups apps by owner, sorted by name. Apps without an owner come last. */
 export const byOwner = (apps: readonly App[]): Group[] =>
   [...Map.groupBy(apps, ({ owner }) => owner)]
     .sort(([a], [b]) => Number(a === '') - Number(b === '') || (a < b ? -1 : 1))
-    .map(([owner, its]) => ({ key: `of ${owner}`, title: owner || t('No tenant'), apps: its }));
+    .map(([owner, members]) => ({ key: `of ${owner}`, title: owner || t('No tenant'), apps: members }));

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
-/** What is only made once somebody opens it. */
+/** A collapsible section that renders its content only while it is open. */
 export function More({ title, children }: { title: string; children: () => ComponentChildren }) {
   const [isOpen, setIsOpen] = useState(false);
   return (

@@ -7,10 +7,10 @@ import { launchChromium } from '../../support/chromium.ts';
 import { deskOf, madeUpCluster } from '../../support/made-up-desk.ts';
 
 const KEY = 'k'.repeat(32);
-const PAGES = new URL('../../../dist/web/', import.meta.url);
+const WEB_DIRECTORY = new URL('../../../dist/web/', import.meta.url);
 let browser: Browser;
 
-/** For a file of tests: a Chromium for all. */
+/** Launches one Chromium for all tests in the calling file. */
 export function useBrowser(): void {
   beforeAll(async () => {
     browser = await launchChromium();
@@ -21,7 +21,7 @@ export function useBrowser(): void {
 type Run = (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>;
 type Follow = Parameters<typeof deskOf>[2];
 
-/** The pages of a made-up cluster, with nothing of a visit before. */
+/** Opens the web UI of a fake cluster in a fresh browser context. */
 export async function opened({
   run = async function* () {},
   follow,
@@ -31,11 +31,11 @@ export async function opened({
   run?: Run;
   follow?: Follow;
   language?: string;
-  /** Nodes and apps beside the usual ones. */
+  /** The number of nodes and apps to add to the default ones. */
   more?: Parameters<typeof madeUpCluster>[0];
 } = {}) {
   const cluster = madeUpCluster(more);
-  const ui = await serveUi({ desk: deskOf(cluster, run, follow), key: KEY, folder: PAGES }, 0);
+  const ui = await serveUi({ desk: deskOf(cluster, run, follow), key: KEY, folder: WEB_DIRECTORY }, 0);
   const context = await browser.createBrowserContext();
   const page = await context.newPage();
   onTestFinished(async () => {
@@ -44,7 +44,7 @@ export async function opened({
   });
   const errors: string[] = [];
   page.on('pageerror', (error) => errors.push(String(error)));
-  // What the policy refuses is told there.
+  // Violations of the Content Security Policy are logged to the console.
   page.on('console', (message) => {
     if (message.type() === 'error') errors.push(message.text());
   });
@@ -59,13 +59,13 @@ export async function opened({
     page,
     errors,
     base,
-    go: (place: string) => page.evaluate(`location.hash = ${JSON.stringify(place)}`),
-    says: (text: string) => page.locator(`::-p-text(${text})`).wait(),
-    named: (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`),
+    navigate: (hash: string) => page.evaluate(`location.hash = ${JSON.stringify(hash)}`),
+    waitForText: (text: string) => page.locator(`::-p-text(${text})`).wait(),
+    byRole: (role: string, name: string) => page.locator(`::-p-aria([name="${name}"][role="${role}"])`),
   };
 }
 
-/** What a screen reader, or somebody who sees little, would stumble over, in both themes. */
+/** Returns the accessibility violations that axe finds in the dark and the light theme. */
 export async function barriers(page: Page): Promise<string[]> {
   const found: string[] = [];
   for (const value of ['dark', 'light']) {

@@ -5,8 +5,8 @@ useBrowser();
 
 const APP = '#/app/shop_main.41111';
 
-test('an app shows what its sites were asked, and by keys what that was at any time', async () => {
-  const { page, go, says, errors, told } = await opened();
+test('the app page charts traffic and usage, and the arrow keys select an earlier time', async () => {
+  const { page, navigate, waitForText, errors, told } = await opened();
   const hour = Date.UTC(2026, 2, 1, 12);
   const site = (host: string, requests: number[], errors: number[], slowMs: number[]) => ({
     host,
@@ -25,34 +25,34 @@ test('an app shows what its sites were asked, and by keys what that was at any t
     past: [{ node: 'node1', cpu: [-1, 30, 150], memoryMb: [-1, 200, 300], lagS: [-1, 50, 80] }],
     certificates: [{ host: '*.example.com', issuer: 'An Authority', until: Date.now() + 1_000 }],
   });
-  await go(APP);
-  await says('certificate from An Authority, valid until');
-  await says('Requests: 1 per second');
-  await says('95th percentile response time: 90 ms');
-  await says('node3: it does not answer');
-  await says('3 MB');
-  await says('CPU: 150 %');
-  await says('Memory: 286 MB');
-  await says('Replica age: 80 s');
+  await navigate(APP);
+  await waitForText('certificate from An Authority, valid until');
+  await waitForText('Requests: 1 per second');
+  await waitForText('95th percentile response time: 90 ms');
+  await waitForText('node3: it does not answer');
+  await waitForText('3 MB');
+  await waitForText('CPU: 150 %');
+  await waitForText('Memory: 286 MB');
+  await waitForText('Replica age: 80 s');
   const slider = await page.waitForSelector('.charts input');
   await slider?.focus();
   await page.keyboard.press('ArrowLeft');
-  await says('Requests: 2 per second');
-  await says('Errors: 6 of 1,200 requests');
+  await waitForText('Requests: 2 per second');
+  await waitForText('Errors: 6 of 1,200 requests');
   expect(await slider?.evaluate((each) => each.getAttribute('aria-valuetext'))).toContain(
     'Requests: 2 per second. Errors: 6 of 1,200 requests. 95th percentile response time: 250 ms',
   );
   await page.keyboard.press('ArrowLeft');
-  await says('Requests: unknown');
+  await waitForText('Requests: unknown');
   await page.select('.which select', 'www.shop.example.com');
-  await says('Requests: 3 per minute');
+  await waitForText('Requests: 3 per minute');
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
 
-test('a node shows its day', async () => {
-  const { page, says } = await opened();
+test("a node's column charts its last 24 hours", async () => {
+  const { page, waitForText } = await opened();
   await page.locator('.node summary ::-p-text(Last 24 hours)').click();
-  await says('peak');
+  await waitForText('peak');
   expect(await barriers(page)).toEqual([]);
 });

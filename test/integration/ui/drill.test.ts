@@ -16,50 +16,50 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-/** A drill of an app that three nodes serve; `during` is done while the app goes to node2. */
-async function drilled(during: (nodes: Awaited<ReturnType<typeof startCluster>>['nodes']) => Promise<void>) {
+/** Runs a drill on an app that three nodes serve. `during` runs while the app moves to node2. */
+async function runDrill(during: (nodes: Awaited<ReturnType<typeof startCluster>>['nodes']) => Promise<void>) {
   cluster = await startCluster();
   const { nodes } = cluster;
   const app = { ...shop(), maintenance: false };
-  const asked: string[] = [];
+  const called: string[] = [];
   const calls: Calls = {
     ask: async <Reply>(method: string) => {
-      asked.push(method);
+      called.push(method);
       const members = nodes.map(({ name, address }) => ({ name, address, state: 'alive', version: '1' }));
       return { app, apps: [app], nodes: members } as Reply;
     },
     deploy: async function* (request) {
       const { master } = request as { master: string };
-      asked.push(master);
+      called.push(master);
       yield { step: { title: 'start', node: master } } as Progress;
       if (master === 'node2') await during(nodes);
       app.master = master;
     },
   };
-  const told = await Array.fromAsync(drill(calls, { app: 'shop' }, new AbortController().signal));
-  const last = new Map(told.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
-  const load = told.findLast((each) => each.load)?.load as Load;
+  const events = await Array.fromAsync(drill(calls, { app: 'shop' }, new AbortController().signal));
+  const last = new Map(events.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
+  const load = events.findLast((each) => each.load)?.load as Load;
   const sum = (numbers: number[]) => numbers.reduce((all, each) => all + each, 0);
   return {
-    asked,
+    called,
     states: [...last].flat().join(' '),
     requests: sum(load.requests),
     failed: sum(load.failed),
-    warnings: told.flatMap(({ warning }) => warning || []),
+    warnings: events.flatMap(({ warning }) => warning || []),
   };
 }
 
-test('a drill deploys, moves and moves back under load, and tells how requests fare', async () => {
-  const { asked, states, requests, failed, warnings } = await drilled(async () => undefined);
-  // Whether he may is asked before any request is sent.
-  expect(asked).toEqual(['App', 'Nodes', 'Plan', 'node1', 'node2', 'node1']);
+test('a drill redeploys, moves and moves back under load, and reports the request counts', async () => {
+  const { called, states, requests, failed, warnings } = await runDrill(async () => undefined);
+  // `Plan` checks the caller's permission before any request is sent.
+  expect(called).toEqual(['App', 'Nodes', 'Plan', 'node1', 'node2', 'node1']);
   expect(states).toBe('redeploy DONE there DONE back DONE');
   expect(requests).toBeGreaterThan(100);
   expect([failed, warnings]).toEqual([0, []]);
 });
 
-test('of requests that fail it says when and through which node', async () => {
-  const { failed, warnings } = await drilled(async ([, node2]) => {
+test('a drill reports when and through which node a request failed', async () => {
+  const { failed, warnings } = await runDrill(async ([, node2]) => {
     if (!node2) return;
     node2.status = 503;
     const { seen } = node2;
@@ -72,21 +72,21 @@ test('of requests that fail it says when and through which node', async () => {
   );
 });
 
-test('its page shows a chart while it goes', async () => {
+test('the web UI charts the requests of a drill', async () => {
   const load = { span: 1_000, requests: [50, 50, 50], failed: [0, 2, 0], longest: [12, 900, 30] };
-  const { page, go, named, says, errors } = await opened({
+  const { page, navigate, byRole, waitForText, errors } = await opened({
     run: async function* (method, request) {
       yield* madeUpOperation(method, request, async () => undefined);
       yield { load } as object;
     },
   });
-  await go('#/app/shop_main.41111');
-  await named('button', 'Drill').click();
-  await says('covey drill shop_main.41111');
+  await navigate('#/app/shop_main.41111');
+  await byRole('button', 'Drill').click();
+  await waitForText('covey drill shop_main.41111');
   await page.locator('dialog .steps li').wait();
   await page.locator('dialog button[type=submit]').click();
-  await says('150 requests, 2 failed');
-  await says('Requests: 50 per second');
+  await waitForText('150 requests, 2 failed');
+  await waitForText('Requests: 50 per second');
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

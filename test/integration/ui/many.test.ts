@@ -3,16 +3,19 @@ import { barriers, opened, useBrowser } from './browser.ts';
 
 useBrowser();
 
-/** A busy machine takes its time. */
-const PATIENT = { timeout: 30_000 };
+/** A long timeout, because the machine may be busy. */
+const POLL_OPTIONS = { timeout: 30_000 };
 
-/** Elements that the page may have, and one frame may add: more would take longer than that. */
-const [ON_PAGE, IN_FRAME] = [5_000, 400];
+/**
+ * The limits for the elements on the page and for those added in one frame. More would not render
+ * within a frame.
+ */
+const [MAX_PAGE_ELEMENTS, MAX_ELEMENTS_PER_FRAME] = [5_000, 400];
 
-test('2,000 apps on 50 nodes: no frame has much to do while somebody types', async () => {
-  const { page, says, errors } = await opened({ more: { nodes: 47, apps: 1_995 } });
-  await says('2,000 apps');
-  await says('node50');
+test('with 2,000 apps on 50 nodes, typing a search adds only a few elements per frame', async () => {
+  const { page, waitForText, errors } = await opened({ more: { nodes: 47, apps: 1_995 } });
+  await waitForText('2,000 apps');
+  await waitForText('node50');
   await page.evaluate(`
     window.added = [0];
     const count = (node) => 1 + (node.querySelectorAll?.('*').length ?? 0);
@@ -26,31 +29,31 @@ test('2,000 apps on 50 nodes: no frame has much to do while somebody types', asy
   const before = await cards();
   await page.keyboard.press('/');
   await page.keyboard.type('site77');
-  await says('11 of 2,000 apps');
-  await expect.poll(cards, PATIENT).toBe(11);
+  await waitForText('11 of 2,000 apps');
+  await expect.poll(cards, POLL_OPTIONS).toBe(11);
   for (const _ of 'site77') await page.keyboard.press('Backspace');
-  await expect.poll(cards, PATIENT).toBe(before);
+  await expect.poll(cards, POLL_OPTIONS).toBe(before);
   expect(before).toBeGreaterThan(300);
   const added = (await page.evaluate('added')) as number[];
   expect(Math.max(...added)).toBeGreaterThan(0);
-  expect(Math.max(...added)).toBeLessThan(IN_FRAME);
-  expect(await page.$$eval('*', ({ length }) => length)).toBeLessThan(ON_PAGE);
+  expect(Math.max(...added)).toBeLessThan(MAX_ELEMENTS_PER_FRAME);
+  expect(await page.$$eval('*', ({ length }) => length)).toBeLessThan(MAX_PAGE_ELEMENTS);
   expect(errors).toEqual([]);
 });
 
-test('apps are grouped by what else they have in common, as somebody has chosen last', async () => {
-  const { page, named, errors } = await opened();
+test('groups apps by owner or state, and remembers the grouping after a reload', async () => {
+  const { page, byRole, errors } = await opened();
   const titles = () =>
     page.$$eval('.node h2', (all) =>
       all.map((each) => (each as unknown as { textContent: string }).textContent),
     );
-  await expect.poll(titles, PATIENT).toEqual(['node1', 'node2', 'node3']);
-  await named('radio', 'by owner').click();
-  await expect.poll(titles, PATIENT).toEqual(['agency', 'No tenant']);
-  await named('radio', 'by state').click();
-  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Healthy']);
+  await expect.poll(titles, POLL_OPTIONS).toEqual(['node1', 'node2', 'node3']);
+  await byRole('radio', 'by owner').click();
+  await expect.poll(titles, POLL_OPTIONS).toEqual(['agency', 'No tenant']);
+  await byRole('radio', 'by state').click();
+  await expect.poll(titles, POLL_OPTIONS).toEqual(['In maintenance', 'Healthy']);
   await page.reload();
-  await expect.poll(titles, PATIENT).toEqual(['In maintenance', 'Healthy']);
+  await expect.poll(titles, POLL_OPTIONS).toEqual(['In maintenance', 'Healthy']);
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -17,8 +17,8 @@ const problem = (reason: string, app: string, message: string, fix = '') => ({
   fix,
 });
 
-test('the first page says since when something is wrong, and until when it was', async () => {
-  const { page, told, says, errors } = await opened();
+test('the start page shows when a problem started and when it was resolved', async () => {
+  const { page, told, waitForText, errors } = await opened();
   const status = told.Status?.({});
   const day = 24 * 60 * 60_000;
   const today = new Date().setHours(0, 1, 0, 0);
@@ -41,7 +41,7 @@ test('the first page says since when something is wrong, and until when it was',
     ].map((time) => ({ ...time, text: problemText(time.problem) })),
   });
   await page.reload();
-  await says('since 00:01 or earlier');
+  await waitForText('since 00:01 or earlier');
   const texts = (selector: string) =>
     page.$$eval(`${selector} li`, (all) => all.map((each) => (each as unknown as Node).textContent));
   expect(await texts('.needs')).toEqual([
@@ -55,8 +55,8 @@ test('the first page says since when something is wrong, and until when it was',
   expect(errors).toEqual([]);
 });
 
-test('what can be done about a problem is a button beside it', async () => {
-  const { page, told, named, says, errors } = await opened();
+test('shows a button next to each problem that has a remedy', async () => {
+  const { page, told, byRole, waitForText, errors } = await opened();
   const status = told.Status?.({});
   const details = [
     problem('backup-late', 'mail_stable.41111', 'The backup is late.'),
@@ -65,19 +65,19 @@ test('what can be done about a problem is a button beside it', async () => {
   ];
   told.Status = () => ({ ...status, problems: details.map(problemText), details });
   await page.reload();
-  await named('button', 'Restart: shop.example.com').click();
-  await says('covey deploy https://git.example.com/shop.git main --same-commit');
-  await named('button', 'Cancel').click();
-  await named('button', 'Back up now: mail.example.com').click();
-  await says('covey backup mail_stable.41111');
-  await named('button', 'Back up now').wait(); // nothing is to be planned first
+  await byRole('button', 'Restart: shop.example.com').click();
+  await waitForText('covey deploy https://git.example.com/shop.git main --same-commit');
+  await byRole('button', 'Cancel').click();
+  await byRole('button', 'Back up now: mail.example.com').click();
+  await waitForText('covey backup mail_stable.41111');
+  await byRole('button', 'Back up now').wait(); // A backup needs no plan.
   expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(2);
   expect(await barriers(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
 
 test('the problems of an older peer are shown as text, without buttons', async () => {
-  const { page, told, says, errors } = await opened();
+  const { page, told, waitForText, errors } = await opened();
   const status = told.Status?.({});
   const text = 'backup of mail_stable.41111 is late';
   told.Status = () => ({
@@ -87,8 +87,8 @@ test('the problems of an older peer are shown as text, without buttons', async (
     times: [{ text: 'Consul was away', since: 1, until: 100_000, orEarlier: false }],
   });
   await page.reload();
-  await says(text);
-  await says('Consul was away');
+  await waitForText(text);
+  await waitForText('Consul was away');
   expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(0);
   expect(errors).toEqual([]);
 });

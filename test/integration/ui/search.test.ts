@@ -3,8 +3,8 @@ import { barriers, opened, useBrowser } from './browser.ts';
 
 useBrowser();
 
-test('a search finds apps, releases and what was done, by whatever is known of them', async () => {
-  const { page, go, says, errors, told } = await opened();
+test('a search finds apps, releases and operations by their fields', async () => {
+  const { page, navigate, waitForText, errors, told } = await opened();
   const all = told.Releases?.({}) as { releases: object[] };
   const old = {
     app: 'gone_main.00000',
@@ -14,16 +14,16 @@ test('a search finds apps, releases and what was done, by whatever is known of t
     master: 'node9',
   };
   told.Releases = () => ({ ...all, releases: [...all.releases, { ...old, endedAt: 2e12 }] });
-  await go('#/history');
+  await navigate('#/history');
   await page.locator('.history li').wait();
   await page.keyboard.press('/');
   await page.keyboard.type('ABCDEF12');
-  await says('gone_main.00000');
+  await waitForText('gone_main.00000');
   const count = (selector: string) => page.$$eval(selector, (found) => found.length);
   expect(await count('.states li')).toBe(1);
   expect(await count('.history li')).toBe(0);
   await page.locator('.search input').fill('mail healthcheck');
-  await says('The healthcheck of web fails since 60 s');
+  await waitForText('The healthcheck of web fails since 60 s');
   expect(await count('.history li')).toBe(1);
   expect(await barriers(page)).toEqual([]);
   await page.locator('.search input').fill('shop');
@@ -31,11 +31,11 @@ test('a search finds apps, releases and what was done, by whatever is known of t
   expect(errors).toEqual([]);
 });
 
-test('a search goes through the logs of all apps once somebody wants that', async () => {
-  const { page, named, says, errors } = await opened();
+test('searches the logs of all apps on request', async () => {
+  const { page, byRole, waitForText, errors } = await opened();
   await page.locator('.search input').fill('blog pay');
-  await named('button', 'Search the logs').click();
-  await says('1 line found in the logs of 5 of 5 apps');
+  await byRole('button', 'Search the logs').click();
+  await waitForText('1 line found in the logs of 5 of 5 apps');
   const found = await page.$$eval('section[aria-label=Logs] li', (all) =>
     all.map((each) => (each as unknown as { textContent: string }).textContent),
   );

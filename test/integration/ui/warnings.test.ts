@@ -12,7 +12,7 @@ const local = (volume: string) =>
 
 test('the plan dialog shows each warning and fix once, and an error keeps its output block', async () => {
   const message = 'web exited with 3.\n    no such table\nEverything is as it was.';
-  const { page, go, says, errors, told } = await opened({
+  const { page, navigate, waitForText, errors, told } = await opened({
     run: async function* () {
       yield* [];
       throw new CoveyError('failed', message);
@@ -22,15 +22,15 @@ test('the plan dialog shows each warning and fix once, and an error keeps its ou
     ...warningFields([local('a')]),
     plan: { app: APP, operation: 'rollback', steps: [], ...warningFields([local('a'), local('b')]) },
   });
-  await go(`#/app/${APP}`);
+  await navigate(`#/app/${APP}`);
   await page.locator('.states ::-p-text(Roll back)').click();
-  await says('Replicate it.');
+  await waitForText('Replicate it.');
   const shown = await page.evaluate(
     `[...document.querySelectorAll('dialog [role=status] p')].map((each) => each.textContent)`,
   );
   expect(shown).toEqual(['a stays.', 'b stays.', 'Replicate it.']);
   await page.locator('dialog button[type=submit]').click();
-  await says('no such table');
+  await waitForText('no such table');
   expect(await page.evaluate(`document.querySelector('.trouble p').innerText`)).toBe(message);
   expect(errors).toEqual([]);
 });

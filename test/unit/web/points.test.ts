@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest';
 import { type Point, pointsOf } from '../../../web/app/points.ts';
 
-type Told = Parameters<typeof pointsOf>[0];
+type TimelineInput = Parameters<typeof pointsOf>[0];
 const MINUTE = 60_000;
 
-const points = (told: object) =>
+const points = (input: object) =>
   pointsOf({
     master: 'n1',
     releases: [],
     snapshots: [],
     backups: [],
     operations: [],
-    ...(told as Partial<Told>),
-  }).map(said);
+    ...(input as Partial<TimelineInput>),
+  }).map(describePoint);
 
-function said(point: Point): string {
+function describePoint(point: Point): string {
   const at = point.at / MINUTE;
   if (point.kind === 'snapshots') return `${point.moments.length} snapshots until ${at}`;
   if (point.kind === 'snapshot')
@@ -23,24 +23,24 @@ function said(point: Point): string {
 }
 const by = (point: object) => ('operation' in point ? ` by ${(point.operation as { id: string }).id}` : '');
 
-const snapshot = (minute: number, more: object = {}) => ({
+const snapshot = (minute: number, overrides: object = {}) => ({
   node: 'n1',
   volume: 'data',
   kind: 'plain',
   at: minute * MINUTE,
   name: `data@${minute}`,
-  ...more,
+  ...overrides,
 });
-const done = (operation: string, minute: number, more: object = {}) => ({
+const done = (operation: string, minute: number, overrides: object = {}) => ({
   operation,
   id: `${operation}${minute}`,
   begun: minute * MINUTE,
   ended: (minute + 1) * MINUTE,
   outcome: 'done',
-  ...more,
+  ...overrides,
 });
 
-test('what was done and what came of it is one point, and a failure is one of its own', () => {
+test('merges an operation with its release or snapshots, and lists a failed operation separately', () => {
   const releases = [{ deployId: 'r', deployedAt: 10.5 * MINUTE }];
   const operations = [done('deploy', 10), done('snapshot', 20), done('deploy', 30, { outcome: 'failed' })];
   const snapshots = [snapshot(20.5), snapshot(20.6, { volume: 'db' })];
@@ -53,7 +53,7 @@ test('what was done and what came of it is one point, and a failure is one of it
   ]);
 });
 
-test('many snapshots in a row are one point, of those that the master can be put back to', () => {
+test('collapses a long run of snapshots, and lists only the plain snapshots on the master', () => {
   const every = [1, 2, 3, 4, 5, 8, 9].map((hour) => snapshot(hour * 60));
   const others = [snapshot(61, { node: 'n2' }), snapshot(62, { kind: 'aside' })];
   const operations = [done('move', 400)];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ago, deployedAt, length, pageOf, placeOf, quoted, siteOf, size } from '../../../web/words.ts';
 
-test('a link leads to sites alone, whatever the record of an app says', () => {
+test("links only to HTTP and HTTPS URLs from an app's record", () => {
   expect(siteOf('https://shop.example.com/a?b#c')).toBe('https://shop.example.com/a?b#c');
   expect(siteOf('HTTP://shop.example.com')).toBe('HTTP://shop.example.com');
   for (const url of [
@@ -14,7 +14,7 @@ test('a link leads to sites alone, whatever the record of an app says', () => {
     expect(siteOf(url)).toBeUndefined();
 });
 
-test('the page of an app is found by its address, and a torn address leads to the first page', () => {
+test("parses the link to an app's page, and maps a truncated URL to the start page", () => {
   for (const name of ['shop_main.11111', 'a/b%2F#ü'])
     expect(placeOf(new URL(pageOf(name), 'http://localhost').hash)).toEqual(['app', name]);
   expect(placeOf('#/history')).toEqual(['history']);
@@ -27,9 +27,11 @@ test.each([
   [100_000, '2 minutes ago'],
   [86_400_000, 'yesterday'],
   [400 * 86_400_000, 'last year'],
-])('%i ms are %s', (passed, text) => expect(ago(1e12 - passed, 1e12)).toBe(text));
+])('formats a time %i ms in the past as "%s"', (elapsedMs, text) =>
+  expect(ago(1e12 - elapsedMs, 1e12)).toBe(text),
+);
 
-test('lengths, sizes and dates as people say them', () => {
+test('formats durations and sizes, and parses deploy dates', () => {
   expect([length(-5), length(89_000), length(3_600_000), length(50 * 3_600_000)]).toEqual([
     ...['0 s', '89 s', '60 min', '2 days'],
   ]);
@@ -40,7 +42,7 @@ test('lengths, sizes and dates as people say them', () => {
   expect(deployedAt('once')).toBe(0);
 });
 
-test('a command that somebody pastes is what was shown', () => {
+test('quotes arguments so that a displayed command is safe to paste into a shell', () => {
   expect(['a/b.git', 'x y', "it's; rm", ''].map(quoted)).toEqual([
     'a/b.git',
     "'x y'",
