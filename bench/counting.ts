@@ -1,5 +1,7 @@
-// What it costs a node to count the requests of its sites: `npm run bench:counting`, as root, with
-// Docker. Prints a table; docs/design/benchmarks.md says what stands in it.
+// Measures the CPU time and memory that a node uses to count the requests to its sites. Requires
+// root and Docker.
+// Usage: `npm run bench:counting`
+// docs/design/benchmarks.md explains the table that it prints.
 import { readFile } from 'node:fs/promises';
 import { run } from '../lab/run.ts';
 import { makeEngine } from '../src/docker/engine.ts';
@@ -9,12 +11,12 @@ import { markdown } from './markdown.ts';
 
 const APP = 'shop_main.11111';
 const ROUNDS = 30;
-/** As many as are remembered at most. */
+/** The maximum number of sites that a peer tracks. */
 const SITES = 2_000;
 const { signal } = new AbortController();
 const engine = makeEngine();
 
-/** A line as Caddy writes it for a browser: 1.2 KB. */
+/** Returns an access log line of 1.2 KB, as Caddy writes it for a browser's request. */
 const line = (host: string) =>
   JSON.stringify({
     level: 'info',
@@ -30,33 +32,39 @@ const line = (host: string) =>
     resp_headers: { 'Content-Type': ['text/html'] },
   });
 
-/** Milliseconds of a processor that this process and Docker have had. */
-async function used(): Promise<{ peer: number; docker: number }> {
+/** Returns the CPU time that this process and the Docker daemon have used, in milliseconds. */
+async function cpuTimesMs(): Promise<{ peer: number; docker: number }> {
   const { user, system } = process.cpuUsage();
   const pid = (await readFile('/var/run/docker.pid', 'utf8')).trim();
   const fields = (await readFile(`/proc/${pid}/stat`, 'utf8')).split(') ')[1]?.split(' ') ?? [];
   return { peer: (user + system) / 1_000, docker: (Number(fields[11]) + Number(fields[12])) * 10 };
 }
 
-/** Bytes that this process holds, once what nobody needs is gone, and what that had held. */
-function held(): number {
+/**
+ * Returns the bytes that this process uses. Several garbage collections run first, because one can
+ * make more objects unreachable.
+ */
+function retainedBytes(): number {
   for (let times = 0; times < 3; times += 1) globalThis.gc?.();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }
 
-/** Of a look, on average. @param before what is asked of the sites until then */
-async function measure(what: string, before: () => Promise<unknown>): Promise<string[]> {
+/**
+ * Returns a table row with the average CPU time of one poll of the log.
+ * @param generateTraffic writes the log lines before each poll
+ */
+async function measure(label: string, generateTraffic: () => Promise<unknown>): Promise<string[]> {
   const sums = { peer: 0, docker: 0 };
   for (let round = 0; round < ROUNDS; round += 1) {
-    await before();
-    const from = await used();
+    await generateTraffic();
+    const from = await cpuTimesMs();
     await traffic.look(signal);
-    const to = await used();
+    const to = await cpuTimesMs();
     sums.peer += to.peer - from.peer;
     sums.docker += to.docker - from.docker;
   }
-  return [what, ...[sums.peer, sums.docker].map((each) => `${(each / ROUNDS).toFixed(0)} ms`)];
+  return [label, ...[sums.peer, sums.docker].map((each) => `${(each / ROUNDS).toFixed(0)} ms`)];
 }
 
 const name = `covey-bench-counting-${process.pid}`;
@@ -69,15 +77,15 @@ const write = (lines: readonly string[]) =>
 const container = await engine.container(name);
 const traffic = createTraffic({ caddy: () => container, engine, logger: createLogger({ level: 'warn' }) });
 try {
-  const many = Array.from({ length: 2_000 }, () => line('shop.example.com'));
-  const busy = await measure('100 requests a second', () => write(many));
+  const lines = Array.from({ length: 2_000 }, () => line('shop.example.com'));
+  const busy = await measure('100 requests a second', () => write(lines));
   const quiet = await measure('none', async () => undefined);
-  const before = held();
+  const before = retainedBytes();
   for (let at = 0; at < SITES; at += 500) {
     await write(Array.from({ length: 500 }, (_, index) => line(`s${at + index}.example.com`)));
     await traffic.look(signal);
   }
-  const perSite = (held() - before) / SITES / 1024;
+  const perSite = (retainedBytes() - before) / SITES / 1024;
   process.stdout.write(`${markdown(['asked of the sites', 'peer', 'Docker'], [busy, quiet])}\n\n`);
   process.stdout.write(`${traffic.of(APP).sites.length} sites, ${perSite.toFixed(1)} KB each\n`);
 } finally {

@@ -1,7 +1,8 @@
-// What visitors notice of a redeploy, a move and a backup, beside a bare `docker compose stop` and
-// `up` of the same app, on the lab's machines: `npm run bench:cutover -- [--rate N] [--requests N]
-// [--size MIB] [--times N] [--parts bare,redeploy,move,beside,quiet,backup]`. Needs what the lab
-// needs. Prints tables; docs/design/benchmarks.md says what stands in them.
+// Measures how a redeploy, a move and a backup affect clients, compared with a bare `docker compose
+// stop` and `up` of the same app. Runs in the lab and has the same requirements.
+// Usage: `npm run bench:cutover -- [--rate N] [--requests N] [--size MIB] [--times N]
+//   [--parts bare,redeploy,move,beside,quiet,backup]`
+// docs/design/benchmarks.md explains the tables that it prints.
 import { parseArgs } from 'node:util';
 import { type Measured, underLoad } from './cutover/measure.ts';
 import { type Stage, setStage } from './cutover/stage.ts';
@@ -24,29 +25,30 @@ const requests = Number(values.requests);
 const cleanup = createCleanup();
 const signal = stopSignal();
 try {
-  const stage = await setStage(Number(values.size), cleanup, say, signal);
-  say(`${values.size} MiB are written, and written to`);
-  const found: Record<string, Measured> = {};
-  const measure = async (what: keyof Stage, options: { times?: number } = {}) => {
-    if (!parts.includes(what)) return;
-    const measured = await underLoad(stage[what], { rate, requests, ...options }, signal);
-    found[what] = measured;
-    say(`${what}: ${measured.durations.map((time) => (time / 1000).toFixed(1)).join(' ')} s`);
-    if (what !== 'bare') for (const line of failures(measured, 20)) say(`  ${line}`);
+  const stage = await setStage(Number(values.size), cleanup, print, signal);
+  print(`${values.size} MiB are written, and written to`);
+  const results: Record<string, Measured> = {};
+  const measure = async (scenario: keyof Stage, options: { times?: number } = {}) => {
+    if (!parts.includes(scenario)) return;
+    const measured = await underLoad(stage[scenario], { rate, requests, ...options }, signal);
+    results[scenario] = measured;
+    print(`${scenario}: ${measured.durations.map((time) => (time / 1000).toFixed(1)).join(' ')} s`);
+    if (scenario !== 'bare') for (const line of failures(measured, 20)) print(`  ${line}`);
   };
-  // The first bare start makes containers anew, since it was covey that made those that run.
-  if (parts.includes('bare')) await stage.bare.deed();
+  // Do not measure the first bare start. It recreates the containers, because covey created the
+  // running ones.
+  if (parts.includes('bare')) await stage.bare.run();
   await measure('bare', { times: Number(values.times) });
   await measure('redeploy');
   await measure('move');
   await measure('beside');
   await measure('quiet', { times: Number(values.times) });
   await measure('backup', { times: Number(values.times) });
-  say(`\n${rate} requests a second\n\n${requestsTable(found)}\n\n${operationsTable(found)}\n`);
+  print(`\n${rate} requests a second\n\n${requestsTable(results)}\n\n${operationsTable(results)}\n`);
 } finally {
   await cleanup.run();
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }

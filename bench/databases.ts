@@ -1,6 +1,7 @@
-// Writes a second to examples/postgres-cluster, beside one PostgreSQL on one of its nodes:
-// `npm run bench:databases -- [--seconds N] [--rounds N]`. Needs what the lab needs. Prints a
-// table; docs/design/benchmarks.md says what stands in it.
+// Measures the writes per second of examples/postgres-cluster, compared with a single PostgreSQL
+// server on one of its nodes. Runs in the lab and has the same requirements.
+// Usage: `npm run bench:databases -- [--seconds N] [--rounds N]`
+// docs/design/benchmarks.md explains the table that it prints.
 import { parseArgs } from 'node:util';
 import * as lab from '../lab/lab.ts';
 import { identify } from '../src/app/identity.ts';
@@ -13,11 +14,16 @@ const { values } = parseArgs({
 
 const SINGLE = 'bench-postgres';
 const VOLUME = 'bench_postgres';
-/** Where each is reached, as by apps: the node's own address in Docker. */
-const AT = '172.17.0.1';
+/**
+ * The node's address on Docker's bridge. Both databases are reached through it, as an app would do.
+ */
+const BRIDGE_ADDRESS = '172.17.0.1';
 const PASSWORD = 'only-for-the-bench';
 
-/** One PostgreSQL with the settings that its package has, on a volume of the same store. */
+/**
+ * Starts a single PostgreSQL server with the package's default settings, on a volume in the same
+ * store.
+ */
 const RUN_SINGLE = `chown postgres /data; cd /data
 as() { setpriv --reuid=postgres --regid=postgres --init-groups "$@"; }
 programs=$(echo /usr/lib/postgresql/*/bin)
@@ -29,47 +35,75 @@ exec setpriv --reuid=postgres --regid=postgres --init-groups "$programs/postgres
 const TABLE = 'CREATE TABLE numbers (id bigserial PRIMARY KEY, text text)';
 const WRITE = "INSERT INTO numbers (text) VALUES ('one of many rows')";
 
-const say = (text: string) => void process.stdout.write(`${text}\n`);
+const print = (text: string) => void process.stdout.write(`${text}\n`);
 
-async function must(node: string, argv: readonly string[], input?: string): Promise<string> {
+async function execOrThrow(node: string, argv: readonly string[], input?: string): Promise<string> {
   const { stdout, stderr, exitCode } = await lab.exec(node, argv, input === undefined ? {} : { input });
   if (exitCode !== 0) throw new Error(`${argv.join(' ')} on ${node} ended with ${exitCode}: ${stderr}`);
   return stdout;
 }
 
-await lab.up(3, { log: say });
+await lab.up(3, { log: print });
 const { http: url } = await lab.publish('examples/postgres-cluster', 'bench-databases');
 const { name, project } = identify(url, 'master');
 const member = `${project}-db-1`;
 
-/** Runs something on node1 that the members' image has. */
-const inMember = (...argv: string[]) => must('node1', ['docker', 'exec', '--interactive', member, ...argv]);
+/** Runs a command in the member's container on node1. */
+const inMember = (...argv: string[]) =>
+  execOrThrow('node1', ['docker', 'exec', '--interactive', member, ...argv]);
 
-/** Writes a second, by as many clients at once. */
-async function writes(address: string, clients: number): Promise<number> {
+/** Returns the writes per second that `clients` concurrent clients achieve. */
+async function measureWrites(address: string, clients: number): Promise<number> {
   const script = ['sh', '-ec', 'echo "$1" > /tmp/write.sql', 'sh', `${WRITE};`];
   await inMember(...script);
   const load = ['--no-vacuum', '--file=/tmp/write.sql', `--time=${values.seconds}`, `--client=${clients}`];
-  const said = await inMember('pgbench', ...load, '--protocol=prepared', address);
-  return Number(/^tps = ([\d.]+)/m.exec(said)?.[1]);
+  const output = await inMember('pgbench', ...load, '--protocol=prepared', address);
+  return Number(/^tps = ([\d.]+)/m.exec(output)?.[1]);
 }
 
 async function setUp(): Promise<{ single: string; cluster: string }> {
   const set = ['covey', 'secret', 'set', url, '--branch', 'master'];
-  await must('node1', [...set, 'consul-token', '--consul', 'postgres']);
-  await must('node1', [...set, 'password'], PASSWORD);
-  await must('node1', ['covey', 'deploy', url, 'master', '--master', 'node1']);
-  const image = (await must('node1', ['docker', 'inspect', '--format', '{{.Image}}', member])).trim();
-  await must('node1', ['docker', 'volume', 'create', '--driver', 'anybox/buttervolume:latest', VOLUME]);
-  // The image says that it is the app's, and covey would end what else there is of that.
+  await execOrThrow('node1', [...set, 'consul-token', '--consul', 'postgres']);
+  await execOrThrow('node1', [...set, 'password'], PASSWORD);
+  await execOrThrow('node1', ['covey', 'deploy', url, 'master', '--master', 'node1']);
+  const image = (await execOrThrow('node1', ['docker', 'inspect', '--format', '{{.Image}}', member])).trim();
+  await execOrThrow('node1', [
+    'docker',
+    'volume',
+    'create',
+    '--driver',
+    'anybox/buttervolume:latest',
+    VOLUME,
+  ]);
+  // Clear the app's labels, which the image carries. Otherwise covey would stop this container as a
+  // stray one of the app.
   const labels = ['--label', 'com.docker.compose.project=', '--label', 'com.docker.compose.service='];
   const run = ['--network', 'host', '--volume', `${VOLUME}:/data`, '--entrypoint', 'sh', ...labels];
-  await must('node1', ['docker', 'run', '--detach', '--name', SINGLE, ...run, image, '-ec', RUN_SINGLE]);
-  const single = `postgresql://postgres@${AT}:5444/postgres`;
+  await execOrThrow('node1', [
+    'docker',
+    'run',
+    '--detach',
+    '--name',
+    SINGLE,
+    ...run,
+    image,
+    '-ec',
+    RUN_SINGLE,
+  ]);
+  const single = `postgresql://postgres@${BRIDGE_ADDRESS}:5444/postgres`;
   const ready = 'until pg_isready --quiet --dbname="$1"; do sleep 0.2; done';
   await inMember('timeout', '60', 'sh', '-ec', ready, 'sh', single);
-  const made = await must('node1', ['covey', 'exec', name, '--service', 'db', '--', 'database', 'bench']);
-  const cluster = made.trim().replace('@db:', `@${AT}:`);
+  const connectionUrl = await execOrThrow('node1', [
+    'covey',
+    'exec',
+    name,
+    '--service',
+    'db',
+    '--',
+    'database',
+    'bench',
+  ]);
+  const cluster = connectionUrl.trim().replace('@db:', `@${BRIDGE_ADDRESS}:`);
   for (const address of [single, cluster]) await inMember('psql', '--quiet', address, '--command', TABLE);
   return { single, cluster };
 }
@@ -78,18 +112,20 @@ try {
   const addresses = await setUp();
   const rows: string[][] = [];
   for (const clients of [1, 8, 32]) {
-    const found = { single: [] as number[], cluster: [] as number[] };
+    const results = { single: [] as number[], cluster: [] as number[] };
     for (let round = 0; round < Number(values.rounds); round++)
       for (const kind of ['single', 'cluster'] as const)
-        found[kind].push(await writes(addresses[kind], clients));
-    const ratio = median(found.cluster.map((each, round) => each / (found.single[round] ?? Number.NaN)));
-    const [single, cluster] = [median(found.single), median(found.cluster)].map((each) => each.toFixed(0));
+        results[kind].push(await measureWrites(addresses[kind], clients));
+    const ratio = median(results.cluster.map((each, round) => each / (results.single[round] ?? Number.NaN)));
+    const [single, cluster] = [median(results.single), median(results.cluster)].map((each) =>
+      each.toFixed(0),
+    );
     rows.push([`${clients}`, single ?? '', cluster ?? '', ratio.toFixed(2)]);
   }
-  say(`\n${markdown(['clients', 'one PostgreSQL', 'three members', 'ratio'], rows)}`);
+  print(`\n${markdown(['clients', 'one PostgreSQL', 'three members', 'ratio'], rows)}`);
 } finally {
-  await must('node1', ['docker', 'rm', '--force', '--volumes', SINGLE]);
-  await must('node1', ['sh', '-c', 'docker volume rm "$1" || true', 'sh', VOLUME]);
-  await must('node1', ['covey', 'destroy', url, 'master', '--yes', '--wait']);
-  await must('node1', ['consul', 'kv', 'delete', '-recurse', 'service/postgres/']);
+  await execOrThrow('node1', ['docker', 'rm', '--force', '--volumes', SINGLE]);
+  await execOrThrow('node1', ['sh', '-c', 'docker volume rm "$1" || true', 'sh', VOLUME]);
+  await execOrThrow('node1', ['covey', 'destroy', url, 'master', '--yes', '--wait']);
+  await execOrThrow('node1', ['consul', 'kv', 'delete', '-recurse', 'service/postgres/']);
 }

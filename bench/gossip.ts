@@ -1,6 +1,7 @@
-// How soon one change is on all nodes, and how many bytes it takes, in simulations of src/gossip:
-// `npm run bench:gossip -- [--nodes 3,50,1000] [--seeds 20]`. Prints three tables;
-// docs/design/benchmarks.md says what stands in them.
+// Simulates src/gossip to measure how quickly a change reaches all nodes and how many bytes that
+// needs.
+// Usage: `npm run bench:gossip -- [--nodes 3,50,1000] [--seeds 20]`
+// docs/design/benchmarks.md explains the three tables that it prints.
 import { parseArgs } from 'node:util';
 import { costs, join, type Spread, spread } from './gossip/runs.ts';
 import { costsTable, joinTable, spreadTable } from './gossip/table.ts';
@@ -18,16 +19,16 @@ const spreads: Spread[] = [];
 for (const nodes of sizes)
   for (const loss of [0, 0.2])
     for (const news of [true, false]) spreads.push(await spread({ nodes, loss, news }, seeds));
-say(`One change, ${seeds.length} seeds each:\n\n${spreadTable(spreads)}`);
+print(`One change, ${seeds.length} seeds each:\n\n${spreadTable(spreads)}`);
 
-const found = [];
-for (const nodes of sizes) found.push(await costs(nodes));
-say(`Bytes that a node sends in a round, ten entries a node:\n\n${costsTable(found)}`);
+const costResults = [];
+for (const nodes of sizes) costResults.push(await costs(nodes));
+print(`Bytes that a node sends in a round, ten entries a node:\n\n${costsTable(costResults)}`);
 
 const joins = [];
 for (const nodes of sizes) joins.push(await join(nodes, seeds.slice(0, 3)));
-say(`A node that starts and knows nobody's entries, and a cluster of such nodes:\n\n${joinTable(joins)}`);
+print(`A node that starts and knows nobody's entries, and a cluster of such nodes:\n\n${joinTable(joins)}`);
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n\n`);
 }

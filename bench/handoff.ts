@@ -1,8 +1,9 @@
-// How fast a volume is handed over, beside `btrfs send | btrfs receive` and the same through ssh,
-// on the same stores, and an image, beside `docker save | ssh | docker load`: `npm run
-// bench:handoff -- [--size MIB] [--rounds N] [--on disk,tmpfs,images] [--disk FOLDER] [--content
-// random|rows] [--line MB]`. Needs root and btrfs-progs, and sshd for ssh. Prints one table;
-// docs/design/benchmarks.md says what stands in it.
+// Measures the speed of a volume transfer, compared with `btrfs send | btrfs receive`, both locally
+// and through ssh, on the same stores. Also measures an image transfer, compared with `docker save
+// | ssh | docker load`. Requires root and btrfs-progs, and sshd for the ssh rows.
+// Usage: `npm run bench:handoff -- [--size MIB] [--rounds N] [--on disk,tmpfs,images]
+//   [--disk DIRECTORY] [--content random|rows] [--line MB]`
+// docs/design/benchmarks.md explains the table that it prints.
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,48 +20,49 @@ const { values, positionals } = parseArgs({
     on: { type: 'string', default: 'disk,tmpfs,images' },
     disk: { type: 'string', default: '/var/tmp' },
     content: { type: 'string', default: 'random' },
-    /** What handoff's line takes, in MB a second; 125 is 1 Gbit/s. */
+    /** The bandwidth limit for covey's transfer, in MB per second. 125 is 1 Gbit/s. */
     line: { type: 'string', default: '0' },
   },
 });
 
-const [role, folder = '', ...rest] = positionals;
+const [role, directory = '', ...rest] = positionals;
 const [first = '', second = '', third = ''] = rest;
-if (role === 'receive') await (await import('./handoff/sides.ts')).receiveSide(folder);
+if (role === 'receive') await (await import('./handoff/sides.ts')).receiveSide(directory);
 else if (role === 'send')
-  await (await import('./handoff/sides.ts')).sendSide(folder, Number(first), second, Number(third));
-else if (role === 'give') await (await import('./handoff/image-sides.ts')).giveSide(folder, first);
+  await (await import('./handoff/sides.ts')).sendSide(directory, Number(first), second, Number(third));
+else if (role === 'give') await (await import('./handoff/image-sides.ts')).imageSourceSide(directory, first);
 else if (role === 'take')
-  await (await import('./handoff/image-sides.ts')).takeSide(folder, first, Number(second), third);
+  await (await import('./handoff/image-sides.ts')).imageFetchSide(directory, first, Number(second), third);
 else await compare(Number(values.size), Number(values.rounds), values.on.split(','));
 
 async function compare(size: number, rounds: number, on: string[]): Promise<void> {
-  // Not for the two sides, whose memory is measured.
+  // Import these lazily. The sender and the receiver also run this file, and their memory is
+  // measured.
   const { handoff, pipe, ssh } = await import('./handoff/ways.ts');
   const { table } = await import('./handoff/table.ts');
   const { MIB } = await import('./handoff/data.ts');
   const keys = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   const overSsh = await ssh(keys);
-  if (!overSsh) say('ssh is not measured: there is no sshd (package openssh-server)');
+  if (!overSsh) print('ssh is not measured: there is no sshd (package openssh-server)');
   const program = fileURLToPath(import.meta.url);
-  const ways = [pipe(), ...(overSsh ? [overSsh] : []), handoff(program, Number(values.line) * 1e6)];
+  const methods = [pipe(), ...(overSsh ? [overSsh] : []), handoff(program, Number(values.line) * 1e6)];
   try {
-    const places = [];
-    let about = `Volumes: ${size} MiB and an increment of 1 %.`;
+    const results = [];
+    let summary = `Volumes: ${size} MiB and an increment of 1 %.`;
     for (const name of on) {
       if (name === 'images') {
         const { measureImages } = await import('./handoff/images.ts');
-        const { place, saved } = await measureImages(await mkdtemp(join(keys, 'images-')), {
+        const { result, saved } = await measureImages(await mkdtemp(join(keys, 'images-')), {
           program,
           rounds,
-          say,
+          print,
         });
         const archives = saved.map((bytes) => (bytes / MIB).toFixed(1)).join(' + ');
-        about += ` Images: what is missing has ${archives} MiB in the archives of docker save.`;
-        places.push(place);
-      } else places.push({ name, size, samples: await measure(name, size, rounds, ways) });
+        summary += ` Images: what is missing has ${archives} MiB in the archives of docker save.`;
+        results.push(result);
+      } else results.push({ name, size, samples: await measure(name, size, rounds, methods) });
     }
-    say(`${about} Median of ${rounds} rounds.\n\n${table(places)}`);
+    print(`${summary} Median of ${rounds} rounds.\n\n${table(results)}`);
   } finally {
     await overSsh?.dispose?.();
     await rm(keys, { recursive: true });
@@ -68,27 +70,32 @@ async function compare(size: number, rounds: number, on: string[]): Promise<void
 }
 
 /**
- * All ways in turn, each round in another order, so that whatever else the machine does hits all
- * alike.
+ * Measures every method in each round. The order rotates, so that other load on the machine affects
+ * all methods equally.
  */
-async function measure(place: string, size: number, rounds: number, ways: Way[]): Promise<Place['samples']> {
+async function measure(
+  medium: string,
+  size: number,
+  rounds: number,
+  methods: Way[],
+): Promise<Place['samples']> {
   const { setStage } = await import('./handoff/data.ts');
   const stage = await setStage(
-    place === 'tmpfs' ? null : values.disk,
+    medium === 'tmpfs' ? null : values.disk,
     size,
     tmpdir(),
     values.content === 'rows' ? 'rows' : 'random',
   );
-  const samples = new Map(ways.map(({ name }) => [name, [] as Sample[]]));
+  const samples = new Map(methods.map(({ name }) => [name, [] as Sample[]]));
   try {
     for (let round = 0; round < rounds; round++) {
-      const order = [...ways.slice(round % ways.length), ...ways.slice(0, round % ways.length)];
-      for (const way of order) {
+      const order = [...methods.slice(round % methods.length), ...methods.slice(0, round % methods.length)];
+      for (const method of order) {
         await stage.reset();
-        const sample = await way.measure(stage);
+        const sample = await method.measure(stage);
         const seconds = [sample.full, sample.increment].map((each) => each.toFixed(2)).join(' + ');
-        say(`${place}, round ${round + 1}, ${way.name}: ${seconds} s`);
-        samples.get(way.name)?.push(sample);
+        print(`${medium}, round ${round + 1}, ${method.name}: ${seconds} s`);
+        samples.get(method.name)?.push(sample);
       }
     }
   } finally {
@@ -97,6 +104,6 @@ async function measure(place: string, size: number, rounds: number, ways: Way[])
   return Object.fromEntries(samples);
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }

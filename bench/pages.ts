@@ -1,5 +1,6 @@
-// Whether the pages of a large cluster stay smooth: `npm run bench:pages`, after `npm run build`.
-// Needs Chromium. Prints a table; docs/design/benchmarks.md says what stands in it.
+// Measures whether the web UI stays responsive with a large cluster. Requires Chromium.
+// Usage: `npm run build`, then `npm run bench:pages`
+// docs/design/benchmarks.md explains the table that it prints.
 import puppeteer from 'puppeteer-core';
 import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';
@@ -8,15 +9,18 @@ import { markdown } from './markdown.ts';
 import { quantile } from './statistics.ts';
 
 const KEY = 'k'.repeat(32);
-const PAGES = new URL('../dist/web/', import.meta.url);
+const WEB_DIRECTORY = new URL('../dist/web/', import.meta.url);
 const ROUNDS = 2;
-/** A frame of a screen takes 16.7 ms: who took so many has left one out. */
-const DROPPED = 25;
-/** What somebody types, one letter each tenth of a second. */
+/** A frame lasts 16.7 ms, so a gap longer than this means that a frame was dropped. */
+const DROPPED_FRAME_MS = 25;
+/** The search text, typed at ten letters per second. */
 const TYPED = 'site1234';
 
 const cluster = madeUpCluster({ nodes: 47, apps: 1_995 });
-const ui = await serveUi({ desk: deskOf(cluster, async function* () {}), key: KEY, folder: PAGES }, 0);
+const ui = await serveUi(
+  { desk: deskOf(cluster, async function* () {}), key: KEY, folder: WEB_DIRECTORY },
+  0,
+);
 const browser = await puppeteer.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });
 const page = await browser.newPage();
 await page.setViewport({ width: 1200, height: 900 });
@@ -31,23 +35,26 @@ await page.evaluate(`
 `);
 
 const client = await page.createCDPSession();
-// Of its thread: what others have of the processor meanwhile does not count.
+// Measure thread time, so that other processes do not affect the result.
 await client.send('Performance.enable', { timeDomain: 'threadTicks' });
-/** Milliseconds that the page has worked. */
-async function worked(): Promise<number> {
+/** Returns the time that the page has spent on tasks, in milliseconds. */
+async function taskDurationMs(): Promise<number> {
   const { metrics } = await client.send('Performance.getMetrics');
   return (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Number.NaN) * 1_000;
 }
 
-const found = new Map<string, { frames: number[]; work: number }>();
-async function measure(what: string, act: () => Promise<void>): Promise<void> {
-  const before = await worked();
+const results = new Map<string, { frames: number[]; work: number }>();
+async function measure(label: string, interact: () => Promise<void>): Promise<void> {
+  const before = await taskDurationMs();
   await page.evaluate('frames.length = 0');
-  await act();
+  await interact();
   await sleep(300, signal);
   const frames = (await page.evaluate('frames')) as number[];
-  const last = found.get(what) ?? { frames: [], work: 0 };
-  found.set(what, { frames: [...last.frames, ...frames], work: last.work + (await worked()) - before });
+  const last = results.get(label) ?? { frames: [], work: 0 };
+  results.set(label, {
+    frames: [...last.frames, ...frames],
+    work: last.work + (await taskDurationMs()) - before,
+  });
 }
 
 for (let round = 0; round < ROUNDS; round += 1) {
@@ -67,9 +74,12 @@ for (let round = 0; round < ROUNDS; round += 1) {
   await page.evaluate('document.activeElement.blur()');
 }
 
-const rows = [...found].map(([what, { frames, work }]) => [
-  ...[what, String(frames.length), `${(work / frames.length).toFixed(1)} ms`],
-  ...[String(frames.filter((each) => each > DROPPED).length), `${quantile(frames, 0.95).toFixed(1)} ms`],
+const rows = [...results].map(([label, { frames, work }]) => [
+  ...[label, String(frames.length), `${(work / frames.length).toFixed(1)} ms`],
+  ...[
+    String(frames.filter((each) => each > DROPPED_FRAME_MS).length),
+    `${quantile(frames, 0.95).toFixed(1)} ms`,
+  ],
 ]);
 const head = ['what one does', 'frames', 'work for one', 'late', '95 of 100 within'];
 process.stdout.write(`${markdown(head, rows)}\n`);

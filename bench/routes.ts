@@ -1,7 +1,9 @@
-// How soon a written record is served, what routing costs, and what the peer takes, on a node of
-// its own beside the machine's: `npm run bench:routes -- [--apps 10,200,2000] [--samples N]
-// [--parts changes,loads,usage,hops,throughput]`. Needs root, btrfs-progs and Docker. Prints
-// tables; docs/design/benchmarks.md says what stands in them.
+// Measures how quickly a new record is served, the overhead of routing, and the peer's resource
+// usage. Starts a private node, separate from any node on this machine. Requires root, btrfs-progs
+// and Docker.
+// Usage: `npm run bench:routes -- [--apps 10,200,2000] [--samples N]
+//   [--parts changes,loads,usage,hops,throughput]`
+// docs/design/benchmarks.md explains the tables that it prints.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Cleanup, createCleanup, stopSignal } from './routes/cleanup.ts';
@@ -37,30 +39,32 @@ const samples = Number(values.samples);
 const cleanup = createCleanup();
 const signal = stopSignal();
 try {
-  const folder = await makeFolder(cleanup);
-  if (parts.includes('loads')) await loads(folder, cleanup);
+  const directory = await makeFolder(cleanup);
+  if (parts.includes('loads')) await loads(directory, cleanup);
   if (parts.some((part) => !['throughput', 'loads'].includes(part)))
-    await withPeer(await setStage(folder, cleanup, signal));
-  if (parts.includes('throughput')) await throughput(folder, cleanup);
+    await withPeer(await setStage(directory, cleanup, signal));
+  if (parts.includes('throughput')) await throughput(directory, cleanup);
 } finally {
   await cleanup.run();
 }
 
 async function withPeer(stage: Stage): Promise<void> {
   const changes: Changes[] = [];
-  const isTemplateThere = parts.includes('changes') && (await hasConsulTemplate());
-  if (parts.includes('changes') && !isTemplateThere)
-    say('consul-template is not measured: it is not on PATH');
+  const hasTemplate = parts.includes('changes') && (await hasConsulTemplate());
+  if (parts.includes('changes') && !hasTemplate) print('consul-template is not measured: it is not on PATH');
   const measure = async (by: string, router: Router, count: number) => {
     for (const kind of ['map', 'caddy'] as const) {
-      const found = await measureChanges(stage, router, kind, count, signal);
-      changes.push({ by, apps: stage.apps.length, kind, ...found });
-      say(
-        `${by}, ${stage.apps.length} apps, ${kind}: ${found.times.map((time) => time.toFixed(0)).join(' ')}`,
+      const results = await measureChanges(stage, router, kind, count, signal);
+      changes.push({ by, apps: stage.apps.length, kind, ...results });
+      print(
+        `${by}, ${stage.apps.length} apps, ${kind}: ${results.times.map((time) => time.toFixed(0)).join(' ')}`,
       );
     }
   };
-  /** The peer rests meanwhile: both would do the same work at the same time. */
+  /**
+   * Measures consul-template. The peer is suspended, because both would do the same work at the
+   * same time.
+   */
   const withTemplate = async () => {
     const own = createCleanup();
     process.kill(stage.peer.pid, 'SIGSTOP');
@@ -74,40 +78,40 @@ async function withPeer(stage: Stage): Promise<void> {
   };
   for (const apps of counts) {
     await stage.grow(apps);
-    say(`${apps} apps are served`);
+    print(`${apps} apps are served`);
     if (!parts.includes('changes')) continue;
     await measure('covey', { address: stage.proxies.address, pid: stage.peer.pid }, samples);
-    if (isTemplateThere) await withTemplate();
+    if (hasTemplate) await withTemplate();
   }
-  if (changes.length > 0) say(`\n${changesTable(changes)}\n`);
+  if (changes.length > 0) print(`\n${changesTable(changes)}\n`);
   if (parts.includes('usage')) {
     const rest = await atRest(stage, 30, signal);
     const load = await underChanges(stage, { rate: 100, seconds: 20 }, signal);
-    say(`\n${usageTable(stage.apps.length, rest, load)}\n`);
+    print(`\n${usageTable(stage.apps.length, rest, load)}\n`);
   }
   if (parts.includes('hops')) {
-    const found = await measureHops(stage, { rounds: 8, requests: 250 }, cleanup, signal);
-    say(`\n${hopsTable(found)}\n`);
+    const results = await measureHops(stage, { rounds: 8, requests: 250 }, cleanup, signal);
+    print(`\n${hopsTable(results)}\n`);
   }
 }
 
-async function loads(folder: string, until: Cleanup): Promise<void> {
+async function loads(directory: string, parentCleanup: Cleanup): Promise<void> {
   const own = createCleanup();
-  until.add(own.run);
-  const proxies = await startNodeProxies('loads', folder, own);
+  parentCleanup.add(own.run);
+  const proxies = await startNodeProxies('loads', directory, own);
   for (const apps of counts) {
-    const found = await measureLoads(proxies, { apps, rounds: 5 }, signal);
-    say(`\n${loadsTable(apps, found)}\n`);
+    const results = await measureLoads(proxies, { apps, rounds: 5 }, signal);
+    print(`\n${loadsTable(apps, results)}\n`);
   }
   await own.run();
 }
 
-async function throughput(folder: string, until: Cleanup): Promise<void> {
+async function throughput(directory: string, parentCleanup: Cleanup): Promise<void> {
   const plan = { domains: 2000, rounds: 8, seconds: 3 };
-  const found = await measureThroughput(join(folder, 'throughput'), plan, until, signal);
-  say(`\n2000 domains, median of ${plan.rounds} rounds\n\n${throughputTable(found)}\n`);
+  const results = await measureThroughput(join(directory, 'throughput'), plan, parentCleanup, signal);
+  print(`\n2000 domains, median of ${plan.rounds} rounds\n\n${throughputTable(results)}\n`);
 }
 
-function say(text: string): void {
+function print(text: string): void {
   process.stdout.write(`${text}\n`);
 }

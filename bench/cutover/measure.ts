@@ -5,23 +5,26 @@ import type { Sample } from '../../src/drill/report.ts';
 import type { Part } from './stage.ts';
 
 /**
- * How long the load goes on after each time, in milliseconds: what goes wrong just after it belongs
- * to it.
+ * How long the load continues after each run, so that failures just after the operation are
+ * attributed to it.
  */
-const AFTER = 1_000;
+const COOL_DOWN_MS = 1_000;
 
-/** What came of one thing that was done over and over under load. */
+/** The results of one scenario that was run repeatedly under load. */
 export interface Measured {
   samples: Sample[];
-  /** How long it took each time, in milliseconds. */
+  /** The duration of each run, in milliseconds. */
   durations: number[];
-  /** From node to node, each time. */
+  /** The bytes that each run sent between nodes. */
   sentBytes: number[];
 }
 
-/** Does it until there are enough samples: `requests` by each way, or so many `times`. */
+/**
+ * Repeats a scenario under load. Stops after `times` runs if that is set, and otherwise once each
+ * connection type has made `requests` requests.
+ */
 export async function underLoad(
-  { targets, deed }: Part,
+  { targets, run }: Part,
   { rate, requests, times }: { rate: number; requests: number; times?: number },
   signal: AbortSignal,
 ): Promise<Measured> {
@@ -37,10 +40,10 @@ export async function underLoad(
   try {
     await load.underWay(signal);
     while (!isEnough()) {
-      const begun = performance.now();
-      sentBytes.push((await deed()).sentBytes);
-      durations.push(performance.now() - begun);
-      await pause(AFTER, undefined, { signal }); // time itself is meant: see AFTER
+      const startedAt = performance.now();
+      sentBytes.push((await run()).sentBytes);
+      durations.push(performance.now() - startedAt);
+      await pause(COOL_DOWN_MS, undefined, { signal }); // A deliberate delay; see COOL_DOWN_MS.
     }
   } finally {
     await load.stop({ drop: signal.aborted });
@@ -49,9 +52,8 @@ export async function underLoad(
 }
 
 /**
- * How long somebody would have waited who tries again until there is an answer, at most, in
- * milliseconds: from the beginning of the first request that failed to the end of the next one that
- * did not.
+ * Returns the longest wait, in milliseconds, of a client that retries until it gets a response:
+ * from the start of the first failed request to the end of the next successful one.
  */
 export function longestOutage(samples: readonly Sample[]): number {
   let longest = 0;

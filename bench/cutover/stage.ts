@@ -11,54 +11,63 @@ import type { Cleanup } from '../routes/cleanup.ts';
 const NODES = ['node1', 'node2', 'node3'] as const;
 const MIB = 1024 * 1024;
 
-/** Something that is done while there is load on an app's site. */
+/** An operation to run while an app's site is under load. */
 export interface Part {
-  /** The site on every machine, by HTTP and HTTPS. */
+  /** The site on every node, over HTTP and HTTPS. */
   targets: readonly Target[];
-  deed(): Promise<Done>;
+  run(): Promise<RunResult>;
 }
 
-/** Two apps on the first machine of the lab, each with a slave on the second one. */
+/**
+ * The scenarios. They use two apps that start on the first lab node, each with its slave on the
+ * second.
+ */
 export interface Stage {
   /**
-   * Of an app whose volume is full and written to: what nobody needs covey for, `docker compose
-   * stop`, then `up`, in its folder.
+   * The baseline without covey: `docker compose stop`, then `up`, in the release directory of an
+   * app whose volume is filled and being written to.
    */
   bare: Part;
-  /** Deploys it again where it is. */
+  /** Redeploys that app on the same node. */
   redeploy: Part;
-  /** Moves it to its slave, which changes places with its master. */
+  /** Moves that app to its slave, so that master and slave swap roles. */
   move: Part;
-  /** Deploys an app without data again where it is: it starts beside itself. */
+  /** Redeploys an app without data on the same node, which uses start-first. */
   beside: Part;
-  /** Nothing, for some seconds; and a backup, which the slave sends to a folder of its own. */
+  /**
+   * `quiet` only waits a few seconds, for comparison with `backup`, in which the slave writes a
+   * backup to a local directory.
+   */
   quiet: Part;
   backup: Part;
 }
 
-/** Of volumes, from node to node. */
-interface Done {
+/** The result of one run. `sentBytes` is the volume data sent between nodes. */
+interface RunResult {
   sentBytes: number;
 }
 
-/** @param size of the volume in MiB */
+/**
+ * Starts the lab, deploys both apps and returns the scenarios.
+ * @param size the size of the volume in MiB
+ */
 export async function setStage(
   size: number,
   cleanup: Cleanup,
-  say: (text: string) => void,
+  print: (text: string) => void,
   signal: AbortSignal,
 ): Promise<Stage> {
-  await lab.up(NODES.length, { log: say, signal });
-  const data = await app('bench-cutover', 'docker-compose.yml', size);
-  const plain = await app('bench-beside', 'without-data.yml', 0);
+  await lab.up(NODES.length, { log: print, signal });
+  const data = await publishApp('bench-cutover', 'docker-compose.yml', size);
+  const plain = await publishApp('bench-beside', 'without-data.yml', 0);
   for (const each of [data, plain]) {
-    // What an earlier run left would make the first copy cheaper.
+    // Snapshots left by an earlier run would make the first transfer faster.
     await each.remove();
     cleanup.add(each.remove);
   }
   cleanup.add(async () => {
-    for (const node of NODES) await must(node, 'rm', '-rf', BACKUPS);
-    await must('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/backup');
+    for (const node of NODES) await execOrThrow(node, 'rm', '-rf', BACKUPS);
+    await execOrThrow('node1', 'consul', 'kv', 'delete', '-recurse', 'covey/backup');
   });
   let [master, slave]: string[] = NODES.slice(0, 2);
   const deploy = async ({ url }: BenchApp) =>
@@ -74,49 +83,49 @@ export async function setStage(
   });
   const [targets, plainTargets] = [await targetsOf(data.host, signal), await targetsOf(plain.host, signal)];
   const move = async () => {
-    const done = await covey(['move', data.name, '--to', slave ?? '', '--same-commit'], signal);
+    const result = await covey(['move', data.name, '--to', slave ?? '', '--same-commit'], signal);
     [master, slave] = [slave, master];
-    return done;
+    return result;
   };
   return {
-    bare: { targets, deed: async () => bare(data.name, master ?? '') },
-    redeploy: { targets, deed: async () => deploy(data) },
-    move: { targets, deed: move },
-    // The other app may have moved.
+    bare: { targets, run: async () => restartWithCompose(data.name, master ?? '') },
+    redeploy: { targets, run: async () => deploy(data) },
+    move: { targets, run: move },
+    // Name the nodes, because `master` and `slave` follow the other app, which may have moved.
     beside: {
       targets: plainTargets,
-      deed: async () =>
+      run: async () =>
         covey(['deploy', plain.url, 'master', '--master', 'node1', '--slave', 'node2'], signal),
     },
-    quiet: { targets, deed: () => pause(QUIET, { sentBytes: 0 }, { signal }) },
+    quiet: { targets, run: () => pause(QUIET_MS, { sentBytes: 0 }, { signal }) },
     backup: {
       targets,
-      deed: async () => {
+      run: async () => {
         const node = slave ?? '';
-        await must(node, 'sh', '-ec', SET_STORE, 'sh', BACKUPS);
+        await execOrThrow(node, 'sh', '-ec', SET_STORE, 'sh', BACKUPS);
         return covey(['backup', data.name], signal, node);
       },
     },
   };
 }
 
-/** In milliseconds: about as long as a backup. */
-const QUIET = 10_000;
+/** About as long as a backup. */
+const QUIET_MS = 10_000;
 
 const BACKUPS = '/var/lib/buttervolume/bench-backups';
 const SET_STORE =
   '[ -d "$1" ] || { mkdir "$1" && echo RESTIC_PASSWORD=only-for-the-bench | covey backup-store "$1"; }';
 
-async function bare(name: string, master: string): Promise<Done> {
-  const record = JSON.parse(await must(master, 'consul', 'kv', 'get', `app/${name}`));
+async function restartWithCompose(name: string, master: string): Promise<RunResult> {
+  const record = JSON.parse(await execOrThrow(master, 'consul', 'kv', 'get', `app/${name}`));
   const script = 'cd "$1"; docker compose stop; docker compose up --detach';
-  const folder = `/deploy/${name}-${record.deploy_id}`;
-  // What compose would else take out of the CADDYFILE is covey's to fill in.
-  await must(master, 'env', 'CONTAINER=$CONTAINER', 'sh', '-ec', script, 'sh', folder);
+  const directory = `/deploy/${name}-${record.deploy_id}`;
+  // Keep compose from substituting `$CONTAINER` in the CADDYFILE, because covey fills it in.
+  await execOrThrow(master, 'env', 'CONTAINER=$CONTAINER', 'sh', '-ec', script, 'sh', directory);
   return { sentBytes: 0 };
 }
 
-/** An app of the bench in the lab's git server. */
+/** A benchmark app on the lab's git server. */
 interface BenchApp {
   url: string;
   name: string;
@@ -125,7 +134,7 @@ interface BenchApp {
   remove(): Promise<void>;
 }
 
-async function app(repo: string, composeFile: string, size: number): Promise<BenchApp> {
+async function publishApp(repo: string, composeFile: string, size: number): Promise<BenchApp> {
   const host = `${repo}.lab`;
   const url = await publish(repo, composeFile, `SITE=${host}\nMIB=${size}\n`);
   const { name, project } = identify(url, 'master');
@@ -140,7 +149,10 @@ async function app(repo: string, composeFile: string, size: number): Promise<Ben
   return { url, name, project, host, remove };
 }
 
-/** Where the site is asked for, once the machine that serves it has its certificate. */
+/**
+ * Waits until the site is served over HTTPS, which needs its certificate, and returns the load
+ * targets.
+ */
 async function targetsOf(host: string, signal: AbortSignal): Promise<Target[]> {
   const visit = ['curl', '-sfk', '--max-time', '3', '--resolve', `${host}:443:127.0.0.1`, `https://${host}/`];
   await until(async () => (await lab.exec('node1', visit)).exitCode === 0 || undefined, {
@@ -149,38 +161,41 @@ async function targetsOf(host: string, signal: AbortSignal): Promise<Target[]> {
     describe: () => `https://${host} does not answer`,
   });
   const targets = NODES.map(async (node): Promise<Target[]> => {
-    const about = { node, address: await lab.address(node) };
+    const endpoint = { node, address: await lab.address(node) };
     return [
-      { ...about, port: 80, site: { scheme: 'http', host, path: '/' } },
-      { ...about, port: 443, site: { scheme: 'https', host, path: '/' } },
+      { ...endpoint, port: 80, site: { scheme: 'http', host, path: '/' } },
+      { ...endpoint, port: 443, site: { scheme: 'https', host, path: '/' } },
     ];
   });
   return (await Promise.all(targets)).flat();
 }
 
-/** The app of the bench with one of its compose files, as a repository of the lab's; its URL. */
+/**
+ * Publishes the benchmark app with one of its compose files on the lab's git server, and returns
+ * the URL.
+ */
 async function publish(repo: string, composeFile: string, env: string): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-bench-'));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   try {
-    await cp(new URL('app/', import.meta.url), folder, { recursive: true });
-    await cp(new URL(`app/${composeFile}`, import.meta.url), join(folder, 'docker-compose.yml'));
-    await writeFile(join(folder, '.env'), env);
-    return (await lab.publish(folder, repo)).http;
+    await cp(new URL('app/', import.meta.url), directory, { recursive: true });
+    await cp(new URL(`app/${composeFile}`, import.meta.url), join(directory, 'docker-compose.yml'));
+    await writeFile(join(directory, '.env'), env);
+    return (await lab.publish(directory, repo)).http;
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
 }
 
-/** An operation, by the command of a machine; if none is named of one that has no part in it. */
-async function covey(args: string[], signal?: AbortSignal, node = 'node3'): Promise<Done> {
+/** Runs an operation with the CLI on a node. The default node is neither master nor slave. */
+async function covey(args: string[], signal?: AbortSignal, node = 'node3'): Promise<RunResult> {
   const options = signal === undefined ? {} : { signal };
   const { stdout, stderr, exitCode } = await lab.exec(node, ['covey', ...args, '--json'], options);
   if (exitCode !== 0) throw new Error(`covey ${args.join(' ')} ended with ${exitCode}: ${stderr}`);
-  const { outcome } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as { outcome: Done };
+  const { outcome } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as { outcome: RunResult };
   return { sentBytes: outcome.sentBytes };
 }
 
-async function must(node: string, ...argv: string[]): Promise<string> {
+async function execOrThrow(node: string, ...argv: string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await lab.exec(node, argv);
   if (exitCode !== 0) throw new Error(`${argv.join(' ')} on ${node} ended with ${exitCode}: ${stderr}`);
   return stdout;
@@ -191,9 +206,9 @@ async function sizeOf(file: string): Promise<number> {
   return exitCode === 0 ? Number(stdout) : 0;
 }
 
-/** What stays of an app's volumes when it is destroyed. */
+/** Deletes the snapshots that remain after an app is destroyed. */
 async function dropSnapshots(node: string, project: string): Promise<void> {
   const script =
     'for each in /var/lib/buttervolume/snapshots/$1_*; do [ ! -d "$each" ] || btrfs subvolume delete "$each"; done';
-  await must(node, 'sh', '-c', script, 'sh', project);
+  await execOrThrow(node, 'sh', '-c', script, 'sh', project);
 }

@@ -2,47 +2,50 @@ import { markdown } from '../markdown.ts';
 import { median, quantile } from '../statistics.ts';
 import { longestOutage, type Measured } from './measure.ts';
 
-/** How much longer than a bare stop and start somebody may wait, in milliseconds. */
-const MORE = 500;
+/** The target: a client waits at most this much longer than for a bare stop and start. */
+const ALLOWED_EXTRA_MS = 500;
 
 const MIB = 1024 * 1024;
 const ms = (value: number) => `${value.toFixed(value < 10 ? 2 : 0)} ms`;
 
-/** A row for each way of each thing that was done, and one for all ways of it. */
-export function requestsTable(found: Readonly<Record<string, Measured>>): string {
-  const rows = Object.entries(found).flatMap(([what, { samples }]) => {
+/** Returns a table with one row per scenario and connection type, and a total for each scenario. */
+export function requestsTable(results: Readonly<Record<string, Measured>>): string {
+  const rows = Object.entries(results).flatMap(([scenario, { samples }]) => {
     const byWay = Map.groupBy(samples, ({ way }) => way);
     const all: [string, typeof samples][] = [...[...byWay].toSorted(), ['all', samples]];
-    return all.map(([way, its]) => [
-      what,
+    return all.map(([way, group]) => [
+      scenario,
       way,
-      `${its.length}`,
-      `${its.filter(({ problem }) => problem !== undefined).length}`,
-      `${its.filter(({ retried }) => retried).length}`,
+      `${group.length}`,
+      `${group.filter(({ problem }) => problem !== undefined).length}`,
+      `${group.filter(({ retried }) => retried).length}`,
       ms(
         quantile(
-          its.map(({ wait }) => wait),
+          group.map(({ wait }) => wait),
           0.99,
         ),
       ),
-      ms(longestOutage(its)),
+      ms(longestOutage(group)),
     ]);
   });
   return markdown(['what', 'by', 'requests', 'failed', 'retried', 'p99', 'longest wait'], rows);
 }
 
-/** How often and how long each was done, and how its longest wait is to that of the bare one. */
-export function operationsTable(found: Readonly<Record<string, Measured>>): string {
-  const { bare } = found;
-  const limit = bare && longestOutage(bare.samples) + MORE;
-  const rows = Object.entries(found).map(([what, { samples, durations, sentBytes }]) => {
+/**
+ * Returns a table with the runs and the duration of each scenario, and compares its longest wait
+ * with the baseline.
+ */
+export function operationsTable(results: Readonly<Record<string, Measured>>): string {
+  const { bare } = results;
+  const limit = bare && longestOutage(bare.samples) + ALLOWED_EXTRA_MS;
+  const rows = Object.entries(results).map(([scenario, { samples, durations, sentBytes }]) => {
     const longest = longestOutage(samples);
     const verdict =
-      limit === undefined || !['redeploy', 'move', 'beside'].includes(what)
+      limit === undefined || !['redeploy', 'move', 'beside'].includes(scenario)
         ? '-'
         : `${ms(limit)}: ${longest <= limit ? 'reached' : '**missed**'}`;
     return [
-      what,
+      scenario,
       `${durations.length}`,
       ms(median(durations)),
       `${(median(sentBytes) / MIB).toFixed(1)} MiB`,
@@ -53,12 +56,12 @@ export function operationsTable(found: Readonly<Record<string, Measured>>): stri
   return markdown(['what', 'times', 'median', 'sent', 'longest wait', 'aim'], rows);
 }
 
-/** The first failures, one a line. */
-export function failures({ samples }: Measured, most: number): string[] {
+/** Returns the first `limit` failed requests, one per line. */
+export function failures({ samples }: Measured, limit: number): string[] {
   return samples
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ at, node, way, problem }) =>
       problem === undefined ? [] : [`${(at / 1000).toFixed(1)} s, ${node}, ${way}: ${problem}`],
     )
-    .slice(0, most);
+    .slice(0, limit);
 }

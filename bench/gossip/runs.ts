@@ -1,8 +1,8 @@
 import { type Simulation, type SimulationOptions, simulate } from '../../test/support/gossip-simulation.ts';
 
 /**
- * In how many rounds one change was on all live nodes, for each seed, and the aim: log2(n) + 4,
- * twice that with loss.
+ * The rounds until one change reached all live nodes, for each seed. `aim` is the target: log2(n) +
+ * 4, or twice that with packet loss.
  */
 export interface Spread {
   nodes: number;
@@ -12,11 +12,11 @@ export interface Spread {
   aim: number;
 }
 
-/** More than any run takes. */
-const MOST = 200;
+/** A limit that no run reaches. */
+const MAX_ROUNDS = 200;
 const ENTRIES = 10;
 
-/** As long as what a node says of a container. */
+/** Returns a value about as long as a node's report on a container. */
 const value = (health: string) => JSON.stringify({ state: 'running', health, restarts: 0, image: 'web:1' });
 
 function fill(simulation: Simulation): Simulation {
@@ -26,7 +26,7 @@ function fill(simulation: Simulation): Simulation {
   return simulation;
 }
 
-function cluster(options: SimulationOptions): Simulation {
+function createCluster(options: SimulationOptions): Simulation {
   const simulation = fill(simulate(options));
   simulation.acquaint();
   return simulation;
@@ -37,17 +37,18 @@ export async function spread(
   seeds: readonly number[],
 ): Promise<Spread> {
   const rounds: number[] = [];
-  for (const seed of seeds) rounds.push(await change(cluster({ nodes, seed, loss, news }), 'node1'));
+  for (const seed of seeds) rounds.push(await change(createCluster({ nodes, seed, loss, news }), 'node1'));
   return { nodes, loss, news, rounds, aim: (Math.log2(nodes) + 4) * (loss > 0 ? 2 : 1) };
 }
 
-/** Changes one entry of a node, and gives the rounds until all know it. */
+/** Changes one entry of a node and returns the rounds until all nodes have the change. */
 function change(simulation: Simulation, name: string): Promise<number> {
   const replica = simulation.replica(name);
   replica.write('container/shop_master.ddb14/web-0', value('unhealthy'));
   const { version } = stampOf(simulation, name);
-  const known = () => simulation.live().every(({ states }) => states().get(name)?.stamp.version === version);
-  return simulation.until(known, MOST);
+  const hasSpread = () =>
+    simulation.live().every(({ states }) => states().get(name)?.stamp.version === version);
+  return simulation.until(hasSpread, MAX_ROUNDS);
 }
 
 function stampOf(simulation: Simulation, name: string) {
@@ -57,8 +58,8 @@ function stampOf(simulation: Simulation, name: string) {
 }
 
 /**
- * Bytes of each node in each round: at rest, with one change a round in the whole cluster, and with
- * one on each node.
+ * The bytes that each node sends per round: with no changes (`rest`), with one change per round in
+ * the cluster (`one`), and with one on every node (`each`).
  */
 export interface Costs {
   nodes: number;
@@ -71,7 +72,7 @@ const ROUNDS = 10;
 
 export async function costs(nodes: number): Promise<Costs> {
   const run = async (changing: number) => {
-    const simulation = cluster({ nodes, seed: 1 });
+    const simulation = createCluster({ nodes, seed: 1 });
     for (let round = 0; round < ROUNDS; round++) {
       for (const name of simulation.names.slice(0, changing))
         simulation.replica(name).write('load', String(round));
@@ -83,32 +84,34 @@ export async function costs(nodes: number): Promise<Costs> {
 }
 
 /**
- * Rounds until one node that has just started holds all and is known to all, and until all that
- * have do.
+ * The rounds until all nodes agree, after one node restarts (`one`) and after all nodes start at
+ * once (`all`).
  */
 export interface Join {
   nodes: number;
   one: number[];
   all: number[];
-  /** Bytes of the longest message, and of each node in each round, of the latter. */
+  /**
+   * For the start of all nodes: the bytes of the longest message, and the bytes per node and round.
+   */
   longest: number;
   bytes: number[];
 }
 
 export async function join(nodes: number, seeds: readonly number[]): Promise<Join> {
-  const found: Join = { nodes, one: [], all: [], longest: 0, bytes: [] };
+  const result: Join = { nodes, one: [], all: [], longest: 0, bytes: [] };
   for (const seed of seeds) {
-    const one = cluster({ nodes, seed });
+    const one = createCluster({ nodes, seed });
     one.kill('node2');
     await one.round();
     one.start('node2');
     one.replica('node2').write('version', '"1"');
-    found.one.push(await one.until(one.agree, MOST));
+    result.one.push(await one.until(one.agree, MAX_ROUNDS));
     const all = fill(simulate({ nodes, seed }));
-    found.all.push(await all.until(all.agree, MOST));
+    result.all.push(await all.until(all.agree, MAX_ROUNDS));
     const { longest, perNodeAndRound } = all.traffic();
-    found.longest = Math.max(found.longest, longest);
-    found.bytes.push(...perNodeAndRound);
+    result.longest = Math.max(result.longest, longest);
+    result.bytes.push(...perNodeAndRound);
   }
-  return found;
+  return result;
 }

@@ -8,65 +8,66 @@ import { openStore } from '../../src/volumes/store.ts';
 export const MIB = 1024 * 1024;
 
 /**
- * Two stores with filesystems of their own, `a` with a volume and two snapshots of it, `b` empty,
- * and certificates.
+ * The test environment: certificates, and two stores on separate file systems. Store `a` has a
+ * volume with two snapshots, and store `b` is empty.
  */
 export interface Stage {
-  folder: string;
-  /** A full copy, and what is one per cent later. */
+  directory: string;
+  /** The first snapshot, and a second one after 1% of the data has changed. */
   snapshots: [first: string, second: string];
   /**
-   * Makes `b` empty and has `a` read from where it lies again, as on a node that has not just
-   * looked at its volume.
+   * Empties `b` and drops the page cache of `a`, as on a node that has not read its volume
+   * recently.
    */
   reset(): Promise<void>;
   dispose(): Promise<void>;
 }
 
-/**
- * What the volume holds: bytes that nothing makes smaller, or rows as in the file of a database.
- */
+/** The content of the volume: incompressible bytes, or rows like those in a database file. */
 export type Content = 'random' | 'rows';
 
-/** Sets the stage in a new folder below `on`; null: in memory. `size` of the volume is in MiB. */
+/**
+ * Creates the environment in a new directory under `on`, or in memory if `on` is null. `size` is
+ * the size of the volume in MiB.
+ */
 export async function setStage(
   on: string | null,
   size: number,
   tmp: string,
   content: Content = 'random',
 ): Promise<Stage> {
-  const folder = await mkdtemp(join(on ?? tmp, 'covey-bench-'));
-  const undo: (() => Promise<unknown>)[] = [() => rm(folder, { recursive: true })];
+  const directory = await mkdtemp(join(on ?? tmp, 'covey-bench-'));
+  const undo: (() => Promise<unknown>)[] = [() => rm(directory, { recursive: true })];
   const dispose = async () => {
     for (const step of undo.splice(0).reverse()) await step();
   };
-  const image = (name: string) => join(folder, `${name}.img`);
-  const mount = (name: string) => run('mount', ['-o', 'loop', image(name), join(folder, name)]);
+  const image = (name: string) => join(directory, `${name}.img`);
+  const mount = (name: string) => run('mount', ['-o', 'loop', image(name), join(directory, name)]);
   try {
     if (on === null) {
-      await run('mount', ['-t', 'tmpfs', '-o', `size=${3 * size + 1024}M`, 'tmpfs', folder]);
-      undo.push(() => run('umount', [folder]));
+      await run('mount', ['-t', 'tmpfs', '-o', `size=${3 * size + 1024}M`, 'tmpfs', directory]);
+      undo.push(() => run('umount', [directory]));
     }
     for (const name of ['a', 'b']) {
-      await mkdir(join(folder, name));
+      await mkdir(join(directory, name));
       await run('truncate', ['-s', `${2 * size + 1024}M`, image(name)]);
       await run('mkfs.btrfs', ['-q', '-K', image(name)]);
       await mount(name);
-      undo.push(() => run('umount', [join(folder, name)]));
+      undo.push(() => run('umount', [join(directory, name)]));
     }
-    await initCa({ dir: join(folder, 'ca') });
+    await initCa({ dir: join(directory, 'ca') });
     for (const name of ['node1', 'node2'])
-      await issue({ name, role: 'peer', dir: join(folder, 'ca'), out: join(folder, name) });
-    const snapshots = await makeData(join(folder, 'a'), size, content);
+      await issue({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
+    const snapshots = await makeData(join(directory, 'a'), size, content);
     return {
-      folder,
+      directory,
       snapshots,
       dispose,
       reset: async () => {
-        await empty(join(folder, 'b'));
+        await empty(join(directory, 'b'));
         if (on === null) return;
-        await run('umount', [join(folder, 'a')]);
-        // Drops what the kernel has cached of the file.
+        await run('umount', [join(directory, 'a')]);
+        // Drops the image file from the page cache.
         await run('dd', [`of=${image('a')}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0']);
         await mount('a');
       },
@@ -78,8 +79,8 @@ export async function setStage(
 }
 
 /**
- * A volume, a snapshot, one per cent of it written anew at a hundred places by random bytes, a
- * snapshot.
+ * Creates a volume, takes a snapshot, overwrites 1% with random bytes at 100 offsets, and takes a
+ * second snapshot.
  */
 async function makeData(root: string, size: number, content: Content): Promise<[string, string]> {
   const store = await openStore(root);
@@ -89,10 +90,10 @@ async function makeData(root: string, size: number, content: Content): Promise<[
   if (content === 'rows') await writeFile(file, rows(size));
   else await dd('bs=1M', `count=${size}`);
   const first = await store.snapshot('db');
-  const piece = Math.max(4096, Math.floor((size * MIB) / 100 / 100 / 4096) * 4096);
+  const blockBytes = Math.max(4096, Math.floor((size * MIB) / 100 / 100 / 4096) * 4096);
   for (let index = 0; index < 100; index++) {
-    const at = Math.floor((index * size * MIB) / 100 / piece);
-    await dd(`bs=${piece}`, 'count=1', `seek=${at}`);
+    const at = Math.floor((index * size * MIB) / 100 / blockBytes);
+    await dd(`bs=${blockBytes}`, 'count=1', `seek=${at}`);
   }
   const second = await store.snapshot('db');
   await run('sync', []);
@@ -100,15 +101,17 @@ async function makeData(root: string, size: number, content: Content): Promise<[
 }
 
 /**
- * So many MiB of rows differ, then they come again: what is packed is packed in pieces of a quarter
- * of a MiB.
+ * The rows repeat after this size. Compression cannot exploit that, because it works on chunks of
+ * 256 KiB.
  */
-const DIFFERENT = 8;
+const UNIQUE_MIB = 8;
 
-/** Orders of a shop, each with a number, a time, a customer, a price and a random key. */
+/**
+ * Returns the orders of a shop, each with a number, a time, a customer, a price and a random key.
+ */
 function rows(size: number): Buffer[] {
   const states = ['open', 'paid', 'packed', 'sent', 'returned'];
-  const text = Array.from({ length: (DIFFERENT * MIB) / 64 }, (_, id) =>
+  const text = Array.from({ length: (UNIQUE_MIB * MIB) / 64 }, (_, id) =>
     [
       id,
       new Date(1_700_000_000_000 + id * 7_919).toISOString(),
@@ -118,11 +121,11 @@ function rows(size: number): Buffer[] {
       randomBytes(12).toString('hex'),
     ].join('\t'),
   );
-  const different = Buffer.from(text.join('\n')).subarray(0, DIFFERENT * MIB);
-  return Array.from({ length: Math.ceil(size / DIFFERENT) }, () => different);
+  const unique = Buffer.from(text.join('\n')).subarray(0, UNIQUE_MIB * MIB);
+  return Array.from({ length: Math.ceil(size / UNIQUE_MIB) }, () => unique);
 }
 
-/** Removes what was received and waits until its room is free. */
+/** Removes the received snapshots and waits until their space is freed. */
 async function empty(root: string): Promise<void> {
   const store = await openStore(root);
   for (const { name } of await store.snapshots()) await store.removeSnapshot(name);

@@ -12,11 +12,11 @@ import type { ImageReport } from './image-sides.ts';
 import type { Place } from './table.ts';
 import { type Sample, sideCommand, sideEnvironment } from './ways.ts';
 
-/** Of an app's image, in MiB: what it stands on, and its own layer. */
-const BASE = 700;
-const OWN = 300;
+/** The sizes of the base image and of the app's own layer. */
+const BASE_MIB = 700;
+const APP_LAYER_MIB = 300;
 
-/** Two Docker Engines, the names of an image in the first, and of the one on which it stands. */
+/** Two Docker Engines, and the names of the app image and its base image in the first one. */
 interface Engines {
   from: OwnEngine;
   to: OwnEngine;
@@ -24,40 +24,41 @@ interface Engines {
   base: string;
 }
 
-interface ImageWay {
+interface ImageMethod {
   name: 'ssh' | 'handoff';
   copy(engines: Engines, name: string): Promise<ImageReport>;
 }
 
 /**
- * How an image comes to another Docker: all of it, then its own layer alone, where the rest is
- * there. With the bytes of both in the archives that `docker save` makes.
+ * Measures the transfer of an image to another Docker Engine: first the full image, then only the
+ * app's layer to an engine that has the base. `saved` has the sizes of both in `docker save`
+ * archives, in bytes.
  */
 export async function measureImages(
-  folder: string,
-  { program, rounds, say }: { program: string; rounds: number; say: (line: string) => void },
-): Promise<{ place: Place; saved: [all: number, own: number] }> {
-  const sshd = await startSshd(folder);
-  const ways = [...(sshd ? [bySsh(sshd.config)] : []), byPeers(folder, program)];
-  const samples = new Map(ways.map(({ name }) => [name, [] as Sample[]]));
+  directory: string,
+  { program, rounds, print }: { program: string; rounds: number; print: (line: string) => void },
+): Promise<{ result: Place; saved: [all: number, own: number] }> {
+  const sshd = await startSshd(directory);
+  const methods = [...(sshd ? [bySsh(sshd.config)] : []), byPeers(directory, program)];
+  const samples = new Map(methods.map(({ name }) => [name, [] as Sample[]]));
   const [from, to] = await Promise.all([startOwnEngine(), startOwnEngine()]);
   try {
-    await initCa({ dir: join(folder, 'ca') });
+    await initCa({ dir: join(directory, 'ca') });
     for (const name of ['node1', 'node2'])
-      await issue({ name, role: 'peer', dir: join(folder, 'ca'), out: join(folder, name) });
-    const engines = { from, to, ...(await makeImages(from, folder)) };
+      await issue({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
+    const engines = { from, to, ...(await makeImages(from, directory)) };
     for (let round = 0; round < rounds; round++) {
-      for (const way of round % 2 === 0 ? ways : ways.toReversed()) {
-        const sample = await measure(way, engines);
-        say(
-          `images, round ${round + 1}, ${way.name}: ${sample.full.toFixed(2)} + ${sample.increment.toFixed(2)} s`,
+      for (const method of round % 2 === 0 ? methods : methods.toReversed()) {
+        const sample = await measure(method, engines);
+        print(
+          `images, round ${round + 1}, ${method.name}: ${sample.full.toFixed(2)} + ${sample.increment.toFixed(2)} s`,
         );
-        samples.get(way.name)?.push(sample);
+        samples.get(method.name)?.push(sample);
       }
     }
     const [all, base] = [await savedBytes(from, engines.app), await savedBytes(from, engines.base)];
     return {
-      place: { name: 'images', size: BASE + OWN, samples: Object.fromEntries(samples) },
+      result: { name: 'images', size: BASE_MIB + APP_LAYER_MIB, samples: Object.fromEntries(samples) },
       saved: [all, all - base],
     };
   } finally {
@@ -65,75 +66,75 @@ export async function measureImages(
   }
 }
 
-async function measure(way: ImageWay, engines: Engines): Promise<Sample> {
+async function measure(method: ImageMethod, engines: Engines): Promise<Sample> {
   const { to, app, base } = engines;
-  const all = await way.copy(engines, app);
+  const all = await method.copy(engines, app);
   await to.docker('rmi', app);
-  await way.copy(engines, base);
-  const own = await way.copy(engines, app);
+  await method.copy(engines, base);
+  const own = await method.copy(engines, app);
   await to.docker('rmi', app, base);
   return {
     full: all.seconds,
     increment: own.seconds,
     ...(all.sent &&
-      own.sent && { more: { bytes: [all.sent.bytes, own.sent.bytes], receiving: all.sent.memory } }),
+      own.sent && { details: { bytes: [all.sent.bytes, own.sent.bytes], receiving: all.sent.memory } }),
   };
 }
 
-/** As one does it by hand. */
-function bySsh(config: string): ImageWay {
+/** The manual method: `docker save | ssh | docker load`. */
+function bySsh(config: string): ImageMethod {
   const script = 'to=$2; docker --host "$1" save "$3" | ssh -F "$4" bench "docker --host $to load"';
   return {
     name: 'ssh',
     async copy({ from, to }, name) {
-      const began = performance.now();
+      const startedAt = performance.now();
       await run('bash', ['-c', script, 'ssh', from.host, to.host, name, config]);
-      return { seconds: (performance.now() - began) / 1000 };
+      return { seconds: (performance.now() - startedAt) / 1000 };
     },
   };
 }
 
-/** As peers do it, a process each. */
-function byPeers(folder: string, program: string): ImageWay {
+/** covey's method, with one process per peer. */
+function byPeers(directory: string, program: string): ImageMethod {
   return {
     name: 'handoff',
     async copy({ from, to }, name) {
-      const giver = spawn(process.execPath, sideCommand(program, 'give', folder, from.host), {
+      const source = spawn(process.execPath, sideCommand(program, 'give', directory, from.host), {
         stdio: ['pipe', 'pipe', 'inherit'],
         env: { ...process.env, ...sideEnvironment },
       });
-      const ended = once(giver, 'exit');
-      const { value: port = '' } = await createInterface({ input: giver.stdout })
+      const exited = once(source, 'exit');
+      const { value: port = '' } = await createInterface({ input: source.stdout })
         [Symbol.asyncIterator]()
         .next();
       const { stdout } = await run(
         process.execPath,
-        sideCommand(program, 'take', folder, to.host, port, name),
+        sideCommand(program, 'take', directory, to.host, port, name),
         {
           env: sideEnvironment,
         },
       );
-      giver.stdin.end();
-      await ended;
+      source.stdin.end();
+      await exited;
       return JSON.parse(stdout);
     },
   };
 }
 
 /**
- * An image of random bytes in files of 100 KiB, and the one below it, by the names under which
- * nodes keep them.
+ * Builds a base image and an app image from 100 KiB files of random bytes, and tags them with the
+ * names that nodes use.
  */
-async function makeImages(engine: OwnEngine, folder: string): Promise<{ app: string; base: string }> {
-  const make = async (project: string, size: number, below: string) => {
-    const context = join(folder, project);
+async function makeImages(engine: OwnEngine, directory: string): Promise<{ app: string; base: string }> {
+  const make = async (project: string, size: number, parent: string) => {
+    const context = join(directory, project);
     const files = join(context, project);
     await mkdir(files, { recursive: true });
     const script = 'head -c "$1" /dev/urandom | split -b 100k -a 4 - "$2"';
     await run('bash', ['-c', script, 'make', `${size * MIB}`, join(files, 'part')]);
     await writeFile(
       join(context, 'Dockerfile'),
-      `FROM ${below}\nCOPY ${project} /${project}\nCMD ["${project}"]\n`,
+      `FROM ${parent}\nCOPY ${project} /${project}\nCMD ["${project}"]\n`,
     );
     await engine.docker('build', '--quiet', '--tag', `bench/${project}`, context);
     await rm(context, { recursive: true });
@@ -142,8 +143,8 @@ async function makeImages(engine: OwnEngine, folder: string): Promise<{ app: str
     await engine.docker('tag', `bench/${project}`, name);
     return name;
   };
-  const base = await make('base', BASE, 'scratch');
-  return { base, app: await make('app', OWN, base) };
+  const base = await make('base', BASE_MIB, 'scratch');
+  return { base, app: await make('app', APP_LAYER_MIB, base) };
 }
 
 async function savedBytes({ host }: OwnEngine, name: string): Promise<number> {

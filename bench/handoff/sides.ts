@@ -13,34 +13,34 @@ import { createPace } from '../../src/volumes/transfer/pace.ts';
 import { openPins } from '../../src/volumes/transfer/pins.ts';
 import { openReceiver } from '../../src/volumes/transfer/receive.ts';
 
-// The two nodes of a handoff, a process each, whose memory is measured: they import what a transfer
-// needs and no more.
+// The two nodes of a volume transfer. Each runs in its own process, whose memory is measured, so
+// this file imports only what a transfer needs.
 
 export const logger = createLogger({ level: 'silent' });
-export const say = (text: string): void => void process.stdout.write(`${text}\n`);
+export const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
-/** What the sending side says when it is done, as JSON. */
+/** The result that the sender prints as JSON. */
 export interface SideReport {
   seconds: number;
   bytes: number;
-  /** Peak, in MiB. */
+  /** The peak memory, in MiB. */
   memory: number;
-  /** Seconds of processors that it took, those of btrfs among them. */
+  /** The CPU time in seconds, including that of btrfs. */
   cpu: number;
 }
 
 /**
- * The receiving node: says its port, how much CPU it had taken whenever it is asked by a line, and
- * with the end of its input its peak of memory.
+ * Runs the receiving node. Prints its port, then its CPU time for each line of input, and its peak
+ * memory when the input closes.
  */
-export async function receiveSide(folder: string): Promise<void> {
-  const store = await openStore(join(folder, 'b'));
-  const pins = await openPins(join(folder, 'state-b'), logger);
+export async function receiveSide(directory: string): Promise<void> {
+  const store = await openStore(join(directory, 'b'));
+  const pins = await openPins(join(directory, 'state-b'), logger);
   const guard = volumeGuard();
-  const tls = await material(folder, 'node2');
+  const tls = await material(directory, 'node2');
   const admit = async () => undefined;
-  const take = await openReceiver({ store, pins, guard, log: logger, admit, keys: tls });
-  const acceptor = acceptStreams({ name: volumeProtocol, take, logger });
+  const receive = await openReceiver({ store, pins, guard, log: logger, admit, keys: tls });
+  const acceptor = acceptStreams({ name: volumeProtocol, take: receive, logger });
   const listener = await listen({
     host: '127.0.0.1',
     port: 0,
@@ -49,24 +49,29 @@ export async function receiveSide(folder: string): Promise<void> {
     onGrpc: (socket) => socket.destroy(),
     protocols: { [volumeProtocol]: acceptor.protocol },
   });
-  say(`${listener.port}`);
-  process.stdin.on('data', async () => say(`${await processorTime()}`));
+  print(`${listener.port}`);
+  process.stdin.on('data', async () => print(`${await processorTime()}`));
   await once(process.stdin, 'end');
   listener.close();
   await acceptor.close();
-  say(`${await peakMemory()}`);
+  print(`${await peakMemory()}`);
 }
 
 /**
- * The sending node: sends one snapshot, at most so many bytes a second (0: as many as it can), and
- * says its `SideReport`.
+ * Runs the sending node. Sends one snapshot at up to `rate` bytes per second (0 means unlimited)
+ * and prints a `SideReport`.
  */
-export async function sendSide(folder: string, port: number, snapshot: string, rate: number): Promise<void> {
-  const tls = await material(folder, 'node1');
-  const store = await openStore(join(folder, 'a'));
-  const pins = await openPins(join(folder, 'state-a'), logger);
+export async function sendSide(
+  directory: string,
+  port: number,
+  snapshot: string,
+  rate: number,
+): Promise<void> {
+  const tls = await material(directory, 'node1');
+  const store = await openStore(join(directory, 'a'));
+  const pins = await openPins(join(directory, 'state-a'), logger);
   const before = await processorTime();
-  const began = performance.now();
+  const startedAt = performance.now();
   const { bytes } = await handOff({
     store,
     pins,
@@ -82,29 +87,29 @@ export async function sendSide(folder: string, port: number, snapshot: string, r
     open: (name, signal) =>
       openStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),
   });
-  const seconds = (performance.now() - began) / 1000;
+  const seconds = (performance.now() - startedAt) / 1000;
   const cpu = (await processorTime()) - before;
   const report: SideReport = { seconds, bytes, memory: await peakMemory(), cpu };
-  say(JSON.stringify(report));
+  print(JSON.stringify(report));
 }
 
-export const material = (folder: string, name: string): Promise<TlsMaterial> =>
+export const material = (directory: string, name: string): Promise<TlsMaterial> =>
   loadTls({
-    ca: join(folder, name, 'ca.pem'),
-    cert: join(folder, name, 'node.pem'),
-    key: join(folder, name, 'node.key'),
+    ca: join(directory, name, 'ca.pem'),
+    cert: join(directory, name, 'node.pem'),
+    key: join(directory, name, 'node.key'),
   });
 
-/** Of this process, in MiB, as the kernel counts it. */
+/** Returns the peak resident memory of this process, in MiB. */
 export async function peakMemory(): Promise<number> {
   const line = /VmHWM:\s+(\d+) kB/.exec(await readFile('/proc/self/status', 'utf8'));
   return Math.round(Number(line?.[1]) / 1024);
 }
 
-/** Seconds of processors that this process has taken, and its children that have ended. */
+/** Returns the CPU time of this process and of its exited children, in seconds. */
 export async function processorTime(): Promise<number> {
   const fields = (await readFile('/proc/self/stat', 'utf8')).split(') ').at(-1)?.split(' ') ?? [];
-  // In ticks, of which Linux tells programs a hundred a second: of the process by user and kernel,
-  // then of its children.
+  // The fields are the user and kernel time of the process, then of its children. Linux reports
+  // them in ticks of 1/100 s.
   return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
 }

@@ -2,10 +2,12 @@ import { median } from '../statistics.ts';
 import { MIB } from './data.ts';
 import type { Sample, Way } from './ways.ts';
 
-/** The rounds of each way in one place, in the order in which they were measured. */
+/**
+ * The samples of each method on one medium (disk, tmpfs or images), in the order of measurement.
+ */
 export interface Place {
   name: string;
-  /** Of the full copy, in MiB. */
+  /** The size of the full copy, in MiB. */
   size: number;
   samples: Partial<Record<Way['name'], Sample[]>>;
 }
@@ -15,25 +17,25 @@ const HEAD =
 const ALIGN = '--- | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---:';
 
 /**
- * A table in Markdown. Of the times it has the median. A ratio is the median too, of the ratios
- * within each round: what else the machine does meanwhile slows all ways of a round alike.
+ * Returns the results as a Markdown table. Times are medians. A ratio is the median of the ratios
+ * within each round, because other load on the machine slows all methods of a round equally.
  */
-export function table(places: readonly Place[]): string {
-  const rows = places.flatMap(({ name: place, size, samples }) =>
-    Object.entries(samples).map(([way, rounds]) => {
+export function table(results: readonly Place[]): string {
+  const rows = results.flatMap(({ name: medium, size, samples }) =>
+    Object.entries(samples).map(([method, rounds]) => {
       const full = median(rounds.map((round) => round.full));
-      const ratio = (to: Way['name'], of: 'full' | 'increment' = 'full') => {
+      const ratio = (to: Way['name'], field: 'full' | 'increment' = 'full') => {
         const other = samples[to];
         if (!other) return '-';
-        return median(rounds.map((round, index) => (other[index]?.[of] ?? 0) / round[of])).toFixed(2);
+        return median(rounds.map((round, index) => (other[index]?.[field] ?? 0) / round[field])).toFixed(2);
       };
       const cpu = rounds.flatMap((round) => round.cpu ?? []);
-      const { more } = rounds[0] ?? {};
+      const { details } = rounds[0] ?? {};
       const memory = (side: 'sending' | 'receiving') =>
-        Math.max(...rounds.map((round) => round.more?.[side] ?? 0));
+        Math.max(...rounds.map((round) => round.details?.[side] ?? 0));
       return [
-        place,
-        way,
+        medium,
+        method,
         `${full.toFixed(2)} s`,
         (size / full).toFixed(0),
         ratio('pipe'),
@@ -41,14 +43,14 @@ export function table(places: readonly Place[]): string {
         cpu.length === 0 ? '' : `${median(cpu).toFixed(2)} s`,
         `${median(rounds.map((round) => round.increment)).toFixed(2)} s`,
         ratio('ssh', 'increment'),
-        more
-          ? more.bytes
+        details
+          ? details.bytes
               .map((bytes) => `${(bytes / MIB).toFixed(1)}`)
               .join(' + ')
               .concat(' MiB')
           : '',
-        more
-          ? `${more.sending === undefined ? '' : `${memory('sending')} and `}${memory('receiving')} MiB`
+        details
+          ? `${details.sending === undefined ? '' : `${memory('sending')} and `}${memory('receiving')} MiB`
           : '',
       ].join(' | ');
     }),

@@ -7,17 +7,17 @@ import { startSshd } from '../../test/support/sshd.ts';
 import type { Stage } from './data.ts';
 import { processorTime, type SideReport } from './sides.ts';
 
-/** One round of one way: the full copy, then the increment. */
+/** One round of one method: the seconds for the full copy and for the increment. */
 export interface Sample {
   full: number;
   increment: number;
   /**
-   * Seconds of processors for the full copy, both ends together, without the kernel's own threads
-   * and the server of ssh; not of images, which daemons send.
+   * The CPU seconds of both sides for the full copy, without kernel threads and the ssh server. Not
+   * set for images, which the Docker daemons send.
    */
   cpu?: number;
-  /** Of handoff alone: bytes sent, peak memory of both sides in MiB. */
-  more?: { bytes: [full: number, increment: number]; sending?: number; receiving: number };
+  /** Only for covey's method: the bytes sent, and the peak memory of each side in MiB. */
+  details?: { bytes: [full: number, increment: number]; sending?: number; receiving: number };
 }
 
 export interface Way {
@@ -26,13 +26,13 @@ export interface Way {
   dispose?(): Promise<void>;
 }
 
-/** `btrfs send | btrfs receive` on one machine: the floor. */
+/** The baseline: `btrfs send | btrfs receive` on one machine. */
 export function pipe(): Way {
   return {
     name: 'pipe',
     measure: (stage) =>
       timed(stage, async (snapshot, parent) => {
-        // The shell makes the pipe, so that nobody stands between the two.
+        // The shell creates the pipe, so that the data does not pass through this process.
         const script = 'to=$1; shift; btrfs "$@" | btrfs receive -q "$to"; btrfs filesystem sync "$to"';
         const args = sendArgs(stage, snapshot, parent);
         await run('bash', ['-c', script, 'pipe', await target(stage), ...args]);
@@ -40,12 +40,15 @@ export function pipe(): Way {
   };
 }
 
-/** The same through ssh as it comes, to a server of its own; undefined where there is no sshd. */
-export async function ssh(folder: string): Promise<Way | undefined> {
-  const server = await startSshd(folder);
+/**
+ * The same pipe through ssh with default settings, to a private server. Returns undefined if sshd
+ * is not installed.
+ */
+export async function ssh(directory: string): Promise<Way | undefined> {
+  const server = await startSshd(directory);
   if (!server) return undefined;
-  const there = 'btrfs receive -q $to && btrfs filesystem sync $to';
-  const script = `to=$1 config=$2; shift 2; btrfs "$@" | ssh -F "$config" bench "${there}"`;
+  const remoteCommand = 'btrfs receive -q $to && btrfs filesystem sync $to';
+  const script = `to=$1 config=$2; shift 2; btrfs "$@" | ssh -F "$config" bench "${remoteCommand}"`;
   return {
     name: 'ssh',
     measure: (stage) =>
@@ -58,7 +61,8 @@ export async function ssh(folder: string): Promise<Way | undefined> {
 }
 
 /**
- * Starts one side as a peer is started (see Dockerfile). What this Node was told it is told too.
+ * Returns the Node.js arguments that start one side like a peer (see the Dockerfile). The options
+ * of this process are passed on.
  */
 export const sideCommand = (program: string, ...args: string[]): string[] => [
   '--max-semi-space-size=1',
@@ -68,12 +72,12 @@ export const sideCommand = (program: string, ...args: string[]): string[] => [
 ];
 export const sideEnvironment = { MALLOC_ARENA_MAX: '1' };
 
-/** As peers do it. */
+/** covey's method, with one process per peer. */
 export function handoff(program: string, rate = 0): Way {
   return {
     name: 'handoff',
-    async measure({ folder, snapshots }) {
-      const receiver = spawn(process.execPath, sideCommand(program, 'receive', folder), {
+    async measure({ directory, snapshots }) {
+      const receiver = spawn(process.execPath, sideCommand(program, 'receive', directory), {
         stdio: ['pipe', 'pipe', 'inherit'],
         env: { ...process.env, ...sideEnvironment },
       });
@@ -82,29 +86,29 @@ export function handoff(program: string, rate = 0): Way {
       const send = async (snapshot: string): Promise<SideReport> => {
         const { stdout } = await run(
           process.execPath,
-          sideCommand(program, 'send', folder, port, snapshot, `${rate}`),
+          sideCommand(program, 'send', directory, port, snapshot, `${rate}`),
           {
             env: sideEnvironment,
           },
         );
         return JSON.parse(stdout);
       };
-      const taken = async () => {
+      const receiverCpuSeconds = async () => {
         receiver.stdin.write('\n');
         return Number((await lines.next()).value);
       };
-      const before = await taken();
+      const before = await receiverCpuSeconds();
       const full = await send(snapshots[0]);
-      const cpu = full.cpu + (await taken()) - before;
+      const cpu = full.cpu + (await receiverCpuSeconds()) - before;
       const increment = await send(snapshots[1]);
       receiver.stdin.end();
       const receiving = Number((await lines.next()).value);
-      await rm(join(folder, 'state-a'), { recursive: true, force: true });
+      await rm(join(directory, 'state-a'), { recursive: true, force: true });
       return {
         full: full.seconds,
         increment: increment.seconds,
         cpu,
-        more: {
+        details: {
           bytes: [full.bytes, increment.bytes],
           sending: Math.max(full.memory, increment.memory),
           receiving,
@@ -114,15 +118,15 @@ export function handoff(program: string, rate = 0): Way {
   };
 }
 
-/** Both transfers, in seconds, by a function that does one. */
+/** Times the full and the incremental transfer. `transfer` performs one of them. */
 async function timed(
   { snapshots: [first, second] }: Stage,
   transfer: (snapshot: string, parent: string | undefined) => Promise<void>,
 ): Promise<Sample> {
   const clock = async (work: Promise<void>) => {
-    const began = performance.now();
+    const startedAt = performance.now();
     await work;
-    return (performance.now() - began) / 1000;
+    return (performance.now() - startedAt) / 1000;
   };
   const before = await processorTime();
   const full = await clock(transfer(first, undefined));
@@ -130,14 +134,14 @@ async function timed(
   return { full, increment: await clock(transfer(second, first)), cpu };
 }
 
-function sendArgs({ folder }: Stage, snapshot: string, parent: string | undefined): string[] {
-  const at = (name: string) => join(folder, 'a/snapshots', name);
+function sendArgs({ directory }: Stage, snapshot: string, parent: string | undefined): string[] {
+  const at = (name: string) => join(directory, 'a/snapshots', name);
   return ['send', '-q', ...(parent === undefined ? [] : ['-p', at(parent)]), at(snapshot)];
 }
 
-/** Where the others receive. */
-async function target({ folder }: Stage): Promise<string> {
-  const to = join(folder, 'b/snapshots');
+/** Creates and returns the directory that `btrfs receive` writes to. */
+async function target({ directory }: Stage): Promise<string> {
+  const to = join(directory, 'b/snapshots');
   await mkdir(to, { recursive: true });
   return to;
 }

@@ -12,14 +12,14 @@ export interface Question {
   host: string;
   port?: number;
   tls?: boolean;
-  /** Default: a connection of its own. */
+  /** By default, each request uses a new connection. */
   agent?: Agent | undefined;
 }
 
-/** One GET of `/`. */
+/** Sends one `GET /` request. */
 export function ask({ address, host, port, tls = false, agent }: Question): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const how = {
+    const options = {
       host: address,
       path: '/',
       headers: { host },
@@ -27,8 +27,8 @@ export function ask({ address, host, port, tls = false, agent }: Question): Prom
       signal: AbortSignal.timeout(10_000),
       ...(port === undefined ? {} : { port }),
     };
-    const asked = (tls ? requestTls : request)(
-      tls ? { ...how, servername: host, rejectUnauthorized: false } : how,
+    const outgoing = (tls ? requestTls : request)(
+      tls ? { ...options, servername: host, rejectUnauthorized: false } : options,
       (response) => {
         let body = '';
         response.setEncoding('utf8');
@@ -39,30 +39,33 @@ export function ask({ address, host, port, tls = false, agent }: Question): Prom
         response.on('end', () => resolve({ status: response.statusCode ?? 0, body }));
       },
     );
-    asked.on('error', reject);
-    asked.end();
+    outgoing.on('error', reject);
+    outgoing.end();
   });
 }
 
-/** Between two requests, in milliseconds: few enough to leave the machine to what is measured. */
-const EVERY = 2;
+/** The pause between two requests, which leaves CPU time for the measured processes. */
+const POLL_INTERVAL_MS = 2;
 
-/** Asks until the answer is `body`. @throws Error after `longest` milliseconds */
+/**
+ * Polls until the response has status 200 and the expected `body`.
+ * @throws Error after `timeoutMs`
+ */
 export async function untilAnswered(
-  question: Question,
+  target: Question,
   body: string,
-  { signal, longest = 60_000 }: { signal: AbortSignal; longest?: number },
+  { signal, timeoutMs = 60_000 }: { signal: AbortSignal; timeoutMs?: number },
 ): Promise<void> {
-  const end = performance.now() + longest;
+  const deadline = performance.now() + timeoutMs;
   let last = 'nothing';
   for (;;) {
     signal.throwIfAborted();
-    // a connection that a reload closes is an answer too: not yet
-    const answer = await ask(question).catch((error: Error) => ({ status: 0, body: error.message }));
-    if (answer.status === 200 && answer.body === body) return;
-    last = `${answer.status} ${answer.body.slice(0, 100)}`;
-    if (performance.now() > end)
-      throw new Error(`${question.host} does not answer ${body} after ${longest} ms, but ${last}`);
-    await pause(EVERY);
+    // A reload may close the connection. Treat that as "not yet".
+    const response = await ask(target).catch((error: Error) => ({ status: 0, body: error.message }));
+    if (response.status === 200 && response.body === body) return;
+    last = `${response.status} ${response.body.slice(0, 100)}`;
+    if (performance.now() > deadline)
+      throw new Error(`${target.host} does not answer ${body} after ${timeoutMs} ms, but ${last}`);
+    await pause(POLL_INTERVAL_MS);
   }
 }

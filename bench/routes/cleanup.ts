@@ -1,6 +1,6 @@
 /**
- * What was started, to be stopped last first: at the end, on a failure, and when the bench is told
- * to stop.
+ * A stack of cleanup steps. They run in reverse order when the benchmark finishes, fails or is
+ * interrupted.
  */
 export interface Cleanup {
   add(undo: () => unknown): void;
@@ -23,7 +23,10 @@ export function createCleanup(): Cleanup {
   return { add: (undo) => undos.push(undo), run };
 }
 
-/** Aborts on SIGINT and SIGTERM, once: what runs ends by the signal, and stops what it started. */
+/**
+ * Returns a signal that aborts on the first SIGINT or SIGTERM, so that the benchmark stops and
+ * cleans up.
+ */
 export function stopSignal(): AbortSignal {
   const stopping = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const)

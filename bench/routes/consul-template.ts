@@ -17,27 +17,27 @@ export async function hasConsulTemplate(): Promise<boolean> {
 }
 
 /**
- * consul-template on proxies of its own, with templates that make of the same records what covey
- * makes: the map and the sites. HAProxy is told by SIGUSR2, which reads the map anew, Caddy by
- * `caddy reload`: each after its own file.
+ * Starts consul-template with its own proxies. Its templates render the same domain map and sites
+ * from the records as covey does. When its file changes, HAProxy gets SIGUSR2, which reloads the
+ * map, and Caddy gets `caddy reload`.
  */
 export async function startConsulTemplate(
   stage: Stage,
   cleanup: Cleanup,
   signal: AbortSignal,
 ): Promise<Router> {
-  const { consul, places } = stage;
-  const proxies = await startNodeProxies(`template${stage.apps.length}`, stage.folder, cleanup);
-  const { folder, names, address } = proxies;
-  const at = (name: string) => join(folder, name);
+  const { consul, addresses } = stage;
+  const proxies = await startNodeProxies(`template${stage.apps.length}`, stage.directory, cleanup);
+  const { directory, names, address } = proxies;
+  const at = (name: string) => join(directory, name);
   const { haproxySettings, settings } = controlsOf(proxies);
-  // its Caddy has one socket for HTTP
+  // This Caddy has a single socket for HTTP.
   const paths = { ...haproxySettings.paths, caddyHttp: settings.paths.http };
   await writeFile(at('domains.map.ctmpl'), mapTemplate);
-  await writeFile(at('haproxy.cfg.ctmpl'), haproxyConfig(paths, places.nodes));
+  await writeFile(at('haproxy.cfg.ctmpl'), haproxyConfig(paths, addresses.nodes));
   await writeFile(at('Caddyfile.ctmpl'), caddyTemplate(settings.paths));
   const reload = `docker kill --signal USR2 ${names.haproxy}`;
-  // by standard input, since the file is not in the container
+  // Pass the file on standard input, because it is not mounted in the container.
   const load = `docker exec -i ${names.caddy} caddy reload --adapter caddyfile --config - --address unix/${settings.paths.admin}`;
   const templates = [
     [at('haproxy.cfg.ctmpl'), paths.domainMap.replace('domains.map', 'haproxy.cfg'), reload],
@@ -58,14 +58,14 @@ export async function startConsulTemplate(
   await log.close();
   cleanup.add(async () => {
     if (child.exitCode !== null || child.signalCode !== null) return;
-    const gone = once(child, 'exit');
+    const exited = once(child, 'exit');
     child.kill('SIGINT');
-    await gone;
+    await exited;
   });
   const { pid = 0 } = child;
   for (const app of stage.apps.slice(-2)) {
     const body = app.master === SELF ? UPSTREAM : app.master;
-    await untilAnswered({ address, host: hostOf(app) }, body, { signal, longest: 120_000 });
+    await untilAnswered({ address, host: hostOf(app) }, body, { signal, timeoutMs: 120_000 });
   }
   await isCalm(pid, signal);
   return { address, pid };
@@ -76,7 +76,7 @@ const eachApp = '{{ range ls "app" }}{{ with .Value | parseJSON }}';
 const mapTemplate = `${eachApp}{{ $master := .master }}{{ range .domains }}{{ . }} node-{{ $master }}
 {{ end }}{{ end }}{{ end }}`;
 
-/** Nothing in it comes from Consul: it is written once. */
+/** Returns the HAProxy configuration. It uses no data from Consul, so it is written only once. */
 function haproxyConfig(
   { domainMap, socket, caddyHttp }: { domainMap: string; socket: string; caddyHttp: string },
   nodes: Readonly<Record<string, string>>,
@@ -105,7 +105,7 @@ ${others.join('\n')}`;
 }
 
 /**
- * The sites as the records have them, at the socket where HAProxy brings HTTP, or at that of HTTPS.
+ * Returns the Caddyfile template. It binds each site from the records to the socket for its scheme.
  */
 function caddyTemplate({ admin, http, https }: { admin: string; http: string; https: string }): string {
   const site = (scheme: 'http' | 'https', socket: string) =>

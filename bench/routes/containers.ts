@@ -14,46 +14,63 @@ import type { Cleanup } from './cleanup.ts';
 
 const PREFIX = 'covey-bench';
 
-/** Of this run's containers, so that two runs have none in common. */
+/** A suffix for container names, so that two runs never share a container. */
 const SUFFIX = randomBytes(3).toString('hex');
 
-/** HAProxy and Caddy of one node, whose folders have the same paths here and in the containers. */
+/**
+ * The HAProxy and Caddy of one node. Their directories have the same paths on the host and in the
+ * containers.
+ */
 export interface NodeProxies extends ProxyContainers {
   node: string;
-  folder: string;
-  /** Where HAProxy is reached from this machine and from other containers. */
+  directory: string;
+  /** The address of HAProxy, reachable from this machine and from other containers. */
   address: string;
 }
 
 export async function startNodeProxies(node: string, parent: string, cleanup: Cleanup): Promise<NodeProxies> {
-  const folder = join(parent, node);
-  await mkdir(folder);
-  const inside = { run: join(folder, 'run'), haproxy: join(folder, 'haproxy'), srv: join(folder, 'srv') };
+  const directory = join(parent, node);
+  await mkdir(directory);
+  const inside = {
+    run: join(directory, 'run'),
+    haproxy: join(directory, 'haproxy'),
+    srv: join(directory, 'srv'),
+  };
   const proxies = await startProxyContainers({
-    folder,
+    folder: directory,
     inside,
     prefix: `${PREFIX}-${node}`,
     suffix: SUFFIX,
   });
   cleanup.add(proxies.remove);
-  return { ...proxies, node, folder, address: await addressOf(proxies.names.haproxy) };
+  return { ...proxies, node, directory, address: await addressOf(proxies.names.haproxy) };
 }
 
 /**
- * A HAProxy of its own with this configuration in its folder `haproxy`; `options` are those of
- * `docker run`.
+ * Starts a standalone HAProxy with `config`, which is written to `directory`. `options` are passed
+ * to `docker run`.
  */
 export async function startHaproxy(
-  { name, folder, config }: { name: string; folder: string; config: string },
+  { name, directory, config }: { name: string; directory: string; config: string },
   options: readonly string[],
   cleanup: Cleanup,
 ): Promise<{ name: string; address: string }> {
   const full = `${PREFIX}-${name}-${SUFFIX}`;
-  await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, 'haproxy.cfg'), config);
+  await mkdir(directory, { recursive: true });
+  await writeFile(join(directory, 'haproxy.cfg'), config);
   cleanup.add(() => makeEngine().removeContainer(full, { force: true }));
   await run([
-    ...['docker', 'run', '--detach', '--name', full, '--user', 'root', '--volume', `${folder}:${folder}`],
+    ...[
+      'docker',
+      'run',
+      '--detach',
+      '--name',
+      full,
+      '--user',
+      'root',
+      '--volume',
+      `${directory}:${directory}`,
+    ],
     ...[
       ...options,
       '--entrypoint',
@@ -62,15 +79,15 @@ export async function startHaproxy(
       '-W',
       '-db',
       '-f',
-      join(folder, 'haproxy.cfg'),
+      join(directory, 'haproxy.cfg'),
     ],
   ]);
   return { name: full, address: await addressOf(full) };
 }
 
 /**
- * Answers every request with `name`: as an upstream on 8080, and as the HAProxy of a node on its
- * ports for nodes.
+ * Starts a stub that responds to every request with `name`. It acts as an upstream on port 8080,
+ * and as another node's HAProxy on the inter-node port 1080.
  */
 export async function startAnswering(
   name: string,
@@ -88,16 +105,16 @@ frontend answer
     bind :1080 accept-proxy
     http-request return status 200 content-type text/plain string ${name}
 `;
-  return startHaproxy({ name, folder: join(parent, name), config }, [], cleanup);
+  return startHaproxy({ name, directory: join(parent, name), config }, [], cleanup);
 }
 
-/** What renders and applies for these proxies, as in a peer. */
-export function controlsOf({ node, folder, names }: NodeProxies) {
+/** Returns the clients and settings that a peer would use to configure these proxies. */
+export function controlsOf({ node, directory, names }: NodeProxies) {
   const engine = makeEngine();
   const execIn = (container: string) => (argv: readonly string[], signal: AbortSignal, input?: string) =>
     engine.exec(container, argv, { signal, ...(input === undefined ? {} : { input }) });
-  const run = (name: string) => join(folder, 'run', name);
-  const at = (name: string) => join(folder, 'haproxy', name);
+  const run = (name: string) => join(directory, 'run', name);
+  const at = (name: string) => join(directory, 'haproxy', name);
   const caddy = {
     admin: run('caddy-admin.sock'),
     http: run('caddy-http.sock'),
@@ -122,7 +139,7 @@ export function controlsOf({ node, folder, names }: NodeProxies) {
         socket: run('haproxy.sock'),
         caddyHttp: links.http,
         caddyHttps: links.https,
-        run: join(folder, 'run'),
+        run: join(directory, 'run'),
       },
     },
   };

@@ -8,15 +8,16 @@ import { controlsOf, startNodeProxies } from './containers.ts';
 import { hostOf, keyOf, makeApps, recordOf } from './records.ts';
 import { type Stage, UPSTREAM } from './stage.ts';
 
-/** The node behind the first. */
+/** The node to which the first node forwards requests. */
 const SECOND = 'node4';
 
 export const ways = ['container', 'one hop', 'two hops', 'two hops, HTTPS'] as const;
 export type HopWay = (typeof ways)[number];
 
 /**
- * Milliseconds of each request, one after the other on connections that stay, in rounds of all ways
- * in turn: to an app's container itself, through its own node, and through another node.
+ * Returns the latency of each request in milliseconds, by path and round. Requests are sequential
+ * and use keep-alive connections. The paths lead directly to the app's container, through the app's
+ * own node, and through another node.
  */
 export async function measureHops(
   stage: Stage,
@@ -24,53 +25,53 @@ export async function measureHops(
   cleanup: Cleanup,
   signal: AbortSignal,
 ): Promise<Record<HopWay, number[][]>> {
-  const second = await startNodeProxies(SECOND, stage.folder, cleanup);
-  stage.places.nodes = { ...stage.places.nodes, [SECOND]: second.address };
-  // Its number is beyond those of all others, and not one whose site has HTTP alone.
+  const second = await startNodeProxies(SECOND, stage.directory, cleanup);
+  stage.addresses.nodes = { ...stage.addresses.nodes, [SECOND]: second.address };
+  // The app's number is higher than all others, and is one whose site also has HTTPS.
   const app = { ...lastOf(10_000), master: SECOND };
-  await serveAlone();
+  await configureSecondNode();
   await stage.write(app);
 
   const host = hostOf(app);
   const { address } = stage.proxies;
-  const [upstream = '', port = ''] = stage.places.upstream.split(':');
+  const [upstream = '', port = ''] = stage.addresses.upstream.split(':');
   const agents = [
     new Agent({ keepAlive: true, maxSockets: 1 }),
     new TlsAgent({ keepAlive: true, maxSockets: 1 }),
   ];
   const [agent, tlsAgent] = agents;
-  const questions: Record<HopWay, Question> = {
+  const targets: Record<HopWay, Question> = {
     container: { address: upstream, port: Number(port), host, agent },
     'one hop': { address: second.address, host, agent },
     'two hops': { address, host, agent },
     'two hops, HTTPS': { address, host, agent: tlsAgent, tls: true },
   };
-  const found: Record<HopWay, number[][]> = {
+  const latencies: Record<HopWay, number[][]> = {
     container: [],
     'one hop': [],
     'two hops': [],
     'two hops, HTTPS': [],
   };
   try {
-    for (const way of ways) await untilAnswered(questions[way], UPSTREAM, { signal });
+    for (const path of ways) await untilAnswered(targets[path], UPSTREAM, { signal });
     for (let round = 0; round < rounds; round++) {
       const turn = round % ways.length;
-      for (const way of [...ways.slice(turn), ...ways.slice(0, turn)])
-        found[way].push(await times(questions[way], requests, signal));
+      for (const path of [...ways.slice(turn), ...ways.slice(0, turn)])
+        latencies[path].push(await timeRequests(targets[path], requests, signal));
     }
   } finally {
     for (const each of agents) each.destroy();
   }
-  return found;
+  return latencies;
 
-  async function serveAlone(): Promise<void> {
+  async function configureSecondNode(): Promise<void> {
     const good = { caddy: new Map(), haproxy: new Map(), hosts: new Map() };
     const goodParts = { load: async () => good, save: async () => undefined };
     const applier = createApplier({ ...controlsOf(second), goodParts });
-    const apps = [{ key: keyOf(app), value: recordOf(app, stage.places), modifyIndex: 1 }];
+    const apps = [{ key: keyOf(app), value: recordOf(app, stage.addresses), modifyIndex: 1 }];
     const members = [{ name: SECOND, address: second.address }];
-    const refused = await applier.apply(viewOf({ apps, maintenance: [], members }), signal);
-    if (refused.length > 0) throw new Error(`${SECOND} refuses its app: ${JSON.stringify(refused)}`);
+    const rejected = await applier.apply(viewOf({ apps, maintenance: [], members }), signal);
+    if (rejected.length > 0) throw new Error(`${SECOND} refuses its app: ${JSON.stringify(rejected)}`);
   }
 }
 
@@ -80,14 +81,14 @@ function lastOf(count: number) {
   return app;
 }
 
-async function times(question: Question, requests: number, signal: AbortSignal): Promise<number[]> {
-  const found: number[] = [];
+async function timeRequests(target: Question, requests: number, signal: AbortSignal): Promise<number[]> {
+  const latencies: number[] = [];
   for (let index = 0; index < requests; index++) {
     signal.throwIfAborted();
-    const began = performance.now();
-    const { status, body } = await ask(question);
-    found.push(performance.now() - began);
-    if (status !== 200 || body !== UPSTREAM) throw new Error(`${question.host} answers ${status} ${body}`);
+    const startedAt = performance.now();
+    const { status, body } = await ask(target);
+    latencies.push(performance.now() - startedAt);
+    if (status !== 200 || body !== UPSTREAM) throw new Error(`${target.host} answers ${status} ${body}`);
   }
-  return found;
+  return latencies;
 }

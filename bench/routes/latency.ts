@@ -4,17 +4,19 @@ import { cpuOf, isCalm } from './process.ts';
 import { type BenchApp, hostOf, SELF } from './records.ts';
 import { OTHERS, type Stage, UPSTREAM } from './stage.ts';
 
-/** Between two changes, in milliseconds: longer than whatever holds reloads apart. */
-const SPACING = 1_200;
+/** The pause between two changes. It is longer than any minimum interval between reloads. */
+const SPACING_MS = 1_200;
 
-/** One change, and how the new route is known. */
+/**
+ * A changed app, with the host to request and the response that shows that the new route is active.
+ */
 interface Change {
   app: BenchApp;
   host: string;
   body: string;
 }
 
-/** Where HAProxy is asked, and the process that keeps it in step with the records. */
+/** The address of HAProxy, and the process that updates it from the records. */
 export interface Router {
   address: string;
   pid: number;
@@ -22,11 +24,17 @@ export interface Router {
 
 export type ChangeKind = 'map' | 'caddy';
 
-/** What changes took. */
+/** The cost of a series of changes. */
 export interface ChangeTimes {
-  /** Milliseconds from the beginning of the write to the end of the first right answer, of each. */
+  /**
+   * For each change, the milliseconds from the start of the write to the end of the first correct
+   * response.
+   */
   times: number[];
-  /** CPU of the process for one, what follows the answer included, in milliseconds; on average. */
+  /**
+   * The average CPU time of the process per change, in milliseconds, including its work after the
+   * response.
+   */
   cpu: number;
 }
 
@@ -42,12 +50,12 @@ export async function measureChanges(
   for (let index = 0; index < samples; index++) {
     await stage.check();
     const before = await cpuOf(pid);
-    const { app, host, body } = kind === 'map' ? otherMaster(stage, index) : newDomain(stage, index);
-    const began = performance.now();
+    const { app, host, body } = kind === 'map' ? otherMaster(stage, index) : addDomain(stage, index);
+    const startedAt = performance.now();
     await stage.write(app);
     await untilAnswered({ address, host }, body, { signal });
-    times.push(performance.now() - began);
-    await pause(SPACING, undefined, { signal });
+    times.push(performance.now() - startedAt);
+    await pause(SPACING_MS, undefined, { signal });
     await isCalm(pid, signal);
     cpu += (await cpuOf(pid)) - before;
   }
@@ -55,32 +63,32 @@ export async function measureChanges(
 }
 
 /**
- * The apps below this number stay where they are: a node that no app names as its master is none,
- * and that is a reload.
+ * Apps below this number never move. A node that is the master of no app would disappear from the
+ * configuration, which causes a reload.
  */
-const STAYING = 4;
+const PINNED_APPS = 4;
 
-/** An app of another node moves to a third one: on this node only its map changes. */
+/** Moves an app between the two other nodes, so that only the map changes on the measured node. */
 export function otherMaster({ apps }: Pick<Stage, 'apps'>, index: number): Change {
-  const app = pick(apps, index, ({ master, number }) => master !== SELF && number >= STAYING);
+  const app = pick(apps, index, ({ master, number }) => master !== SELF && number >= PINNED_APPS);
   app.master = app.master === OTHERS[0] ? OTHERS[1] : OTHERS[0];
   app.release++;
   return { app, host: hostOf(app), body: app.master };
 }
 
-/** An app of this node gets one more domain. */
-function newDomain({ apps }: Pick<Stage, 'apps'>, index: number): Change {
+/** Adds a domain to an app of the measured node. */
+function addDomain({ apps }: Pick<Stage, 'apps'>, index: number): Change {
   const app = pick(apps, index, ({ master }) => master === SELF);
   app.release++;
   const host = `v${app.release}.${hostOf(app)}`;
-  app.more = [host];
+  app.extraDomains = [host];
   return { app, host, body: UPSTREAM };
 }
 
-/** One app after the other of those that are meant, spread over all of them. */
-function pick(apps: readonly BenchApp[], index: number, isMeant: (app: BenchApp) => boolean): BenchApp {
-  const meant = apps.filter(isMeant);
-  const app = meant[(index * 7) % meant.length];
+/** Picks one of the eligible apps. Consecutive indexes are spread over the list. */
+function pick(apps: readonly BenchApp[], index: number, isEligible: (app: BenchApp) => boolean): BenchApp {
+  const eligible = apps.filter(isEligible);
+  const app = eligible[(index * 7) % eligible.length];
   if (!app) throw new Error('there is no such app');
   return app;
 }

@@ -1,15 +1,15 @@
 import { connect, type Socket } from 'node:net';
 
 /**
- * Connections at once, and how many requests each sends in one go: the client must not be what
- * limits.
+ * The concurrent connections, and the requests that each sends per batch. The client must not be
+ * the bottleneck.
  */
 const CONNECTIONS = 32;
 const PIPELINED = 16;
 
 /**
- * Requests a second that are answered with 200, on connections that stay, for the hosts in turn. Of
- * an answer it looks at the status and at the body.
+ * Measures the requests per second that get status 200, on keep-alive connections that rotate
+ * through the hosts. Checks the status and the body of each response.
  */
 export async function requestsPerSecond(
   {
@@ -26,42 +26,42 @@ export async function requestsPerSecond(
   let next = 0;
   let answered = 0;
   const sockets = new Set<Socket>();
-  const began = performance.now();
-  const until = began + seconds * 1000;
-  const one = () =>
+  const startedAt = performance.now();
+  const deadline = startedAt + seconds * 1000;
+  const runConnection = () =>
     new Promise<void>((resolve, reject) => {
       const socket = connect(80, address);
       sockets.add(socket);
       socket.setEncoding('latin1').setNoDelay(true);
-      let got = '';
+      let received = '';
       const send = () => {
-        got = '';
+        received = '';
         socket.write(batches[next++ % batches.length] ?? '');
       };
-      const fail = (what: string) => reject(new Error(`${address} ${what}: ${got.slice(0, 200)}`));
+      const fail = (reason: string) => reject(new Error(`${address} ${reason}: ${received.slice(0, 200)}`));
       socket.on('connect', send);
       socket.on('error', reject);
       socket.on('close', () => fail(`closed a connection after ${answered} answers`));
       socket.on('data', (chunk: string) => {
-        got += chunk;
-        if (!got.endsWith(end) || got.split(end).length <= PIPELINED) return;
-        if (got.split(status).length !== PIPELINED + 1) return fail('answered otherwise');
+        received += chunk;
+        if (!received.endsWith(end) || received.split(end).length <= PIPELINED) return;
+        if (received.split(status).length !== PIPELINED + 1) return fail('answered otherwise');
         answered += PIPELINED;
-        if (signal.aborted || performance.now() > until) resolve();
+        if (signal.aborted || performance.now() > deadline) resolve();
         else send();
       });
       socket.setTimeout(10_000, () => fail('does not answer'));
     });
   try {
-    await Promise.all(Array.from({ length: CONNECTIONS }, one));
+    await Promise.all(Array.from({ length: CONNECTIONS }, runConnection));
   } finally {
     for (const socket of sockets) socket.removeAllListeners('close').destroy();
   }
   signal.throwIfAborted();
-  return { answered, rate: answered / ((performance.now() - began) / 1000) };
+  return { answered, rate: answered / ((performance.now() - startedAt) / 1000) };
 }
 
-/** Requests that go out together are for hosts from all over the list. */
+/** Builds the batches. Each one contains hosts from all over the list. */
 function batched(hosts: readonly string[]): Buffer[] {
   const count = Math.ceil(hosts.length / PIPELINED);
   return Array.from({ length: count }, (_, batch) => {

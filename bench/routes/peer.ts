@@ -12,35 +12,39 @@ import { SELF } from './records.ts';
 const ROOT = join(import.meta.dirname, '../..');
 
 /**
- * As in the Dockerfile, from the package. What this Node was told the peer is told too, such as
- * `--cpu-prof`.
+ * Runs the bundled peer as the Dockerfile does. The options of this process, such as `--cpu-prof`,
+ * are passed on.
  */
 const OPTIONS = ['--max-semi-space-size=1', ...process.execArgv, join(ROOT, 'dist/peer.js')];
 
-/** Status of a peer without settings, all of whose modules are loaded and compiled. */
+/**
+ * The exit status of a peer without settings. By then it has loaded and compiled all of its
+ * modules.
+ */
 const EX_CONFIG = 78;
 
-/** Longest wait for a peer that is told to stop, in milliseconds. */
-const STOP = 30_000;
+const STOP_TIMEOUT_MS = 30_000;
 
-/** The daemon itself, in a process of its own. */
+/** The real peer daemon, running in its own process. */
 export interface BenchPeer {
   pid: number;
-  /** Why it ended, if it has. */
+  /**
+   * Returns the exit status and the last log lines if the peer has exited, and undefined otherwise.
+   */
   failure(): Promise<string | undefined>;
 }
 
 /**
- * Starts the peer with its settings in a file, its certificates and a BTRFS store of its own, and
- * with the options and the environment of Node as in the Dockerfile.
+ * Starts a peer with its own settings file, certificates and BTRFS store. The Node.js options and
+ * the environment match the Dockerfile.
  */
 export async function startPeerProcess(
-  { folder, names }: NodeProxies,
+  { directory, names }: NodeProxies,
   consul: { host: string; port: number },
   cleanup: Cleanup,
 ): Promise<BenchPeer> {
-  const at = (name: string) => join(folder, name);
-  await makeStore(folder, cleanup);
+  const at = (name: string) => join(directory, name);
+  await makeStore(directory, cleanup);
   await initCa({ dir: at('ca') });
   await issue({ name: SELF, role: 'peer', dir: at('ca'), out: at('tls') });
   for (const name of ['plugins', 'deploy']) await mkdir(at(name));
@@ -52,17 +56,17 @@ export async function startPeerProcess(
     driver: { pluginDir: at('plugins') },
     store: at('store'),
     deploy: at('deploy'),
-    state: folder,
+    state: directory,
     run: at('run'),
     certificates: 'internal',
     haproxyContainer: names.haproxy,
     caddyContainer: names.caddy,
   };
-  // JSON is YAML
+  // JSON is valid YAML.
   await writeFile(at('covey.yml'), JSON.stringify(settings));
   const { PATH = '', HOME = '' } = process.env;
-  const like = { NODE_ENV: 'production', MALLOC_ARENA_MAX: '1', NODE_COMPILE_CACHE: at('compiled') };
-  const env = { PATH, HOME, ...like, COVEY_CONFIG: at('covey.yml') };
+  const imageEnv = { NODE_ENV: 'production', MALLOC_ARENA_MAX: '1', NODE_COMPILE_CACHE: at('compiled') };
+  const env = { PATH, HOME, ...imageEnv, COVEY_CONFIG: at('covey.yml') };
   await compile({ ...env, COVEY_CONFIG: at('nowhere') });
   const log = await open(at('peer.log'), 'w');
   const child = spawn(process.execPath, OPTIONS, { stdio: ['ignore', log.fd, log.fd], env });
@@ -71,12 +75,12 @@ export async function startPeerProcess(
   cleanup.add(() => stop(child));
   const failure = async () => {
     if (child.exitCode === null && child.signalCode === null) return undefined;
-    const said = (await readFile(at('peer.log'), 'utf8')).trim().split('\n').slice(-10);
-    return `The peer ended with ${child.exitCode ?? child.signalCode}:\n${said.join('\n')}`;
+    const lastLines = (await readFile(at('peer.log'), 'utf8')).trim().split('\n').slice(-10);
+    return `The peer ended with ${child.exitCode ?? child.signalCode}:\n${lastLines.join('\n')}`;
   };
   const listens = async () => {
-    const ended = await failure();
-    if (ended !== undefined) throw new Error(ended);
+    const exitMessage = await failure();
+    if (exitMessage !== undefined) throw new Error(exitMessage);
     return (await readFile(at('peer.log'), 'utf8')).includes('"The peer is listening"') || undefined;
   };
   await until(listens, { timeout: 30_000, describe: () => 'the peer does not listen after 30 s' });
@@ -89,10 +93,10 @@ async function compile(env: Record<string, string>): Promise<void> {
   if (code !== EX_CONFIG) throw new Error(`The peer without settings ended with ${code}, not ${EX_CONFIG}.`);
 }
 
-/** A BTRFS filesystem in a file. */
-async function makeStore(folder: string, cleanup: Cleanup): Promise<void> {
-  const image = join(folder, 'store.img');
-  const store = join(folder, 'store');
+/** Creates a BTRFS file system in a file and mounts it. */
+async function makeStore(directory: string, cleanup: Cleanup): Promise<void> {
+  const image = join(directory, 'store.img');
+  const store = join(directory, 'store');
   await mkdir(store);
   await run(['truncate', '-s', '256M', image]);
   await run(['mkfs.btrfs', '-q', image]);
@@ -102,9 +106,9 @@ async function makeStore(folder: string, cleanup: Cleanup): Promise<void> {
 
 async function stop(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  const gone = once(child, 'exit');
+  const exited = once(child, 'exit');
   child.kill('SIGTERM');
-  const late = setTimeout(() => child.kill('SIGKILL'), STOP);
-  await gone;
-  clearTimeout(late);
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
+  await exited;
+  clearTimeout(killTimer);
 }

@@ -2,45 +2,44 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { run } from '../../lab/run.ts';
 
-/**
- * Of the kernel's clock for processes, a second. Linux has had this one for user space for ever.
- */
-const TICKS = 100;
+/** The clock ticks per second that Linux has always reported to user space. */
+const TICKS_PER_SECOND = 100;
 
-/** CPU that a process has used, in seconds. */
+/** Returns the CPU time that a process has used, in seconds. */
 export async function cpuOf(pid: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-  // the second field, the program's name in parentheses, may hold blanks; utime and stime are the
-  // fields 14 and 15
+  // The second field is the program's name in parentheses and may contain spaces. utime and stime
+  // are fields 14 and 15.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / TICKS;
+  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
 
-/** Memory of a process that is resident, in MiB: now, and at its peak. */
+/** Returns the current and the peak resident memory of a process, in MiB. */
 export async function memoryOf(pid: number): Promise<{ now: number; peak: number }> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   const field = (name: string) => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]) / 1024;
   return { now: field('VmRSS'), peak: field('VmHWM') };
 }
 
-/** CPU of all processes of a container, in seconds. */
+/** Returns the CPU time of all processes in a container, in seconds. */
 export async function cpuOfContainer(name: string): Promise<number> {
   const [, ...pids] = (await run(['docker', 'top', name, '-eo', 'pid'])).trim().split(/\s+/);
   const all = await Promise.all(pids.map((pid) => cpuOf(Number(pid))));
   return all.reduce((sum, each) => sum + each, 0);
 }
 
-/** Calm: less than this share of a core within one look, this many looks in a row. */
-const CALM = { share: 0.1, look: 250, looks: 2, longest: 120_000 };
+/** A process is idle if it uses less than `share` of a core in `samples` consecutive intervals. */
+const IDLE = { share: 0.1, intervalMs: 250, samples: 2, timeoutMs: 120_000 };
 
-/** Waits until the process has nothing more to do. */
+/** Waits until the process is idle. */
 export async function isCalm(pid: number, signal: AbortSignal): Promise<void> {
-  const end = performance.now() + CALM.longest;
-  for (let calm = 0; calm < CALM.looks; ) {
+  const deadline = performance.now() + IDLE.timeoutMs;
+  for (let idleSamples = 0; idleSamples < IDLE.samples; ) {
     const before = await cpuOf(pid);
-    await pause(CALM.look, undefined, { signal });
+    await pause(IDLE.intervalMs, undefined, { signal });
     const used = (await cpuOf(pid)) - before;
-    calm = used < (CALM.share * CALM.look) / 1000 ? calm + 1 : 0;
-    if (performance.now() > end) throw new Error(`process ${pid} is not calm after ${CALM.longest} ms`);
+    idleSamples = used < (IDLE.share * IDLE.intervalMs) / 1000 ? idleSamples + 1 : 0;
+    if (performance.now() > deadline)
+      throw new Error(`process ${pid} is not calm after ${IDLE.timeoutMs} ms`);
   }
 }

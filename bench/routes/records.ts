@@ -3,37 +3,39 @@ import { type AppRecord, formatRecord } from '../../src/app/record.ts';
 /** The node that is measured. */
 export const SELF = 'node1';
 
-/** Where the apps of the cluster are reached. */
+/** The addresses at which the cluster's apps are reached. */
 export interface Places {
-  /** Address of each node, by its name. */
+  /** The address of each node, by name. */
   nodes: Readonly<Record<string, string>>;
-  /** `address:port` of what all apps are served by. */
+  /** The `address:port` of the upstream that serves all apps. */
   upstream: string;
 }
 
 export interface BenchApp {
   name: string;
   master: string;
-  /** Domains besides its own. */
-  more: readonly string[];
-  /** Grows with each deploy. */
+  /** Additional domains. */
+  extraDomains: readonly string[];
+  /** Incremented by each deploy. */
   release: number;
-  /** Its number: every one alike in all runs. */
+  /**
+   * The index of the app. It determines the app's record, which is therefore the same in every run.
+   */
   number: number;
 }
 
-/** The apps 0 to `count - 1`: every second one has another node as its master, in turn `others`. */
+/** Returns the apps 0 to `count - 1`. Every second app runs on one of `others`, in rotation. */
 export function makeApps(count: number, others: readonly string[]): BenchApp[] {
   return Array.from({ length: count }, (_, number) => ({
     name: `site${String(number).padStart(4, '0')}_main`,
     master: number % 2 === 0 ? SELF : (others[((number - 1) / 2) % others.length] ?? SELF),
-    more: [],
+    extraDomains: [],
     release: 1,
     number,
   }));
 }
 
-/** The host of an app's first domain. */
+/** Returns the host of an app's first domain. */
 export function hostOf({ name }: BenchApp): string {
   return `www.${name.replace('_', '-')}.bench.example`;
 }
@@ -43,12 +45,16 @@ export function keyOf({ name }: BenchApp): string {
 }
 
 /**
- * One or two domains; with HTTPS, or for every third HTTP alone; every twentieth has a port of its
- * own.
+ * Returns the record of an app. It has one or two domains. Every third app uses only HTTP, and
+ * every twentieth has its own TCP port.
  */
 export function recordOf(app: BenchApp, { nodes, upstream }: Places): string {
   const { name, master, number, release } = app;
-  const domains = [hostOf(app), ...(number % 4 < 2 ? [hostOf(app).replace('www.', '')] : []), ...app.more];
+  const domains = [
+    hostOf(app),
+    ...(number % 4 < 2 ? [hostOf(app).replace('www.', '')] : []),
+    ...app.extraDomains,
+  ];
   const schemes = number % 3 === 0 ? ['http'] : ['http', 'https'];
   const urls = domains.flatMap((domain) => schemes.map((scheme) => `${scheme}://${domain}`));
   const container = `${name.replace('_', '-')}-web-1`;
@@ -66,7 +72,7 @@ export function recordOf(app: BenchApp, { nodes, upstream }: Places): string {
     caddyfile: `${urls.join(', ')} {\n    encode gzip\n    header X-App ${name}\n    reverse_proxy ${upstream}\n}\n`,
     haproxy: number % 20 === 0 ? portOf(number, container) : {},
     ct: { web: container },
-    // a node would look for the snapshots of those that it does not have
+    // With volumes, the node would search for snapshots that do not exist.
     volumes: [],
     commit: release.toString(16).padStart(40, '0'),
   };

@@ -10,82 +10,82 @@ import { type BenchPeer, startPeerProcess } from './peer.ts';
 import { isCalm } from './process.ts';
 import { type BenchApp, hostOf, keyOf, makeApps, type Places, recordOf } from './records.ts';
 
-/** The most operations that Consul takes in a transaction. */
-const TRANSACTION = 64;
+/** The maximum number of operations in a Consul transaction. */
+const MAX_TRANSACTION_OPS = 64;
 
-/** What the upstream of all apps says. */
+/** The response body of the upstream that serves all apps. */
 export const UPSTREAM = 'upstream';
 
-/** A node with everything but apps' containers, beside two others that only answer. */
+/** The test environment: a complete node without app containers, and two stubs for other nodes. */
 export interface Stage {
-  folder: string;
+  directory: string;
   kv: Kv;
   consul: { host: string; port: number };
   proxies: NodeProxies;
   peer: BenchPeer;
-  places: Places;
-  /** Those that have records now. */
+  addresses: Places;
+  /** The apps that currently have records. */
   apps: BenchApp[];
   /**
-   * Writes the records that are missing to `count` apps, and waits until all are served and the
-   * peer is calm.
+   * Adds records until there are `count` apps, and waits until all are served and the peer is idle.
    */
   grow(count: number): Promise<void>;
-  /** Writes the record of the app as it is now. */
+  /** Writes the app's current state to its record. */
   write(app: BenchApp): Promise<void>;
-  /** Fails where the peer has ended. */
+  /** Throws if the peer has exited. */
   check(): Promise<void>;
 }
 
-/** Names of the nodes that only answer. */
+/** The names of the stub nodes. */
 export const OTHERS = ['node2', 'node3'] as const;
 
-/** A folder for all that a run writes. */
+/** Creates a temporary directory for all files of a run. */
 export async function makeFolder(cleanup: Cleanup): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-bench-'));
-  cleanup.add(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+  const directory = await mkdtemp(join(tmpdir(), 'covey-bench-'));
+  cleanup.add(() => rm(directory, { recursive: true, force: true }));
+  return directory;
 }
 
-export async function setStage(folder: string, cleanup: Cleanup, signal: AbortSignal): Promise<Stage> {
+export async function setStage(directory: string, cleanup: Cleanup, signal: AbortSignal): Promise<Stage> {
   const consul = await startConsul({ node: 'node1' });
   cleanup.add(consul.stop);
-  const proxies = await startNodeProxies('node1', folder, cleanup);
+  const proxies = await startNodeProxies('node1', directory, cleanup);
   const nodes: Record<string, string> = { node1: proxies.address };
-  for (const name of OTHERS) nodes[name] = (await startAnswering(name, folder, cleanup)).address;
-  const upstream = await startAnswering(UPSTREAM, folder, cleanup);
-  const places = { nodes, upstream: `${upstream.address}:8080` };
+  for (const name of OTHERS) nodes[name] = (await startAnswering(name, directory, cleanup)).address;
+  const upstream = await startAnswering(UPSTREAM, directory, cleanup);
+  const addresses = { nodes, upstream: `${upstream.address}:8080` };
   const { host, port } = consul;
   const peer = await startPeerProcess(proxies, { host, port }, cleanup);
   const kv = createKv(consul.client);
-  // A peer that boots looks for the containers of its apps, which none of these has.
+  // Let the peer finish starting first. At startup it searches for its apps' containers, and these
+  // apps have none.
   await isCalm(peer.pid, signal);
   const stage: Stage = {
-    folder,
+    directory,
     kv,
     consul: { host, port },
     proxies,
     peer,
-    places,
+    addresses,
     apps: [],
     write: async (app) => {
-      await kv.put(keyOf(app), recordOf(app, places));
+      await kv.put(keyOf(app), recordOf(app, addresses));
     },
     grow: async (count) => {
       const added = makeApps(count, OTHERS).slice(stage.apps.length);
-      for (let at = 0; at < added.length; at += TRANSACTION) {
+      for (let at = 0; at < added.length; at += MAX_TRANSACTION_OPS) {
         const ops = added
-          .slice(at, at + TRANSACTION)
-          .map((app) => ({ op: 'set' as const, key: keyOf(app), value: recordOf(app, places) }));
+          .slice(at, at + MAX_TRANSACTION_OPS)
+          .map((app) => ({ op: 'set' as const, key: keyOf(app), value: recordOf(app, addresses) }));
         await kv.transaction(ops, signal);
       }
       stage.apps.push(...added);
-      const answers = added.slice(-2).map((app) => {
+      const responses = added.slice(-2).map((app) => {
         const body = app.master === 'node1' ? UPSTREAM : app.master;
-        const longest = 120_000;
-        return untilAnswered({ address: proxies.address, host: hostOf(app) }, body, { signal, longest });
+        const timeoutMs = 120_000;
+        return untilAnswered({ address: proxies.address, host: hostOf(app) }, body, { signal, timeoutMs });
       });
-      await Promise.all(answers).catch(async (error) => {
+      await Promise.all(responses).catch(async (error) => {
         await stage.check();
         throw error;
       });

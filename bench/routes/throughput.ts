@@ -9,7 +9,7 @@ import { requestsPerSecond } from './load.ts';
 import { cpuOfContainer } from './process.ts';
 import { hosts, type Variant, type VariantName, variants } from './variants.ts';
 
-/** Requests a second, and CPU of HAProxy for one, in microseconds. */
+/** The requests per second, and HAProxy's CPU time per request in microseconds. */
 export interface Throughput {
   rate: number;
   cpu: number;
@@ -17,62 +17,67 @@ export interface Throughput {
 
 const BODY = 'answer';
 
-/** One round of each way in turn, each round in another order, after one that does not count. */
+/** Measures every variant in each round, in rotating order, after one warm-up round. */
 export async function measureThroughput(
-  folder: string,
+  directory: string,
   { domains, rounds, seconds }: { domains: number; rounds: number; seconds: number },
   cleanup: Cleanup,
   signal: AbortSignal,
 ): Promise<Record<VariantName, Throughput[]>> {
   const paths = (name: VariantName) => {
-    const own = join(folder, name.replace(' ', '-'));
-    return { folder: own, map: join(own, 'domains.map'), answering: join(folder, 'answer/answer.sock') };
+    const own = join(directory, name.replace(' ', '-'));
+    return {
+      directory: own,
+      map: join(own, 'domains.map'),
+      backendSocket: join(directory, 'answer/answer.sock'),
+    };
   };
-  const { answering } = paths('covey');
-  // The one that is measured has the first core for itself, as far as this program goes.
-  const last = Math.min(1, cpus().length - 1);
-  const config = answer(answering);
+  const { backendSocket } = paths('covey');
+  // Reserve the first core for the measured HAProxy, at least among this program's containers.
+  const backendCpu = Math.min(1, cpus().length - 1);
+  const config = backendConfig(backendSocket);
   await startHaproxy(
-    { name: 'answer', folder: join(folder, 'answer'), config },
-    ['--cpuset-cpus', `${last}`],
+    { name: 'answer', directory: join(directory, 'answer'), config },
+    ['--cpuset-cpus', `${backendCpu}`],
     cleanup,
   );
   const all = variants(domains, paths);
-  const asked = hosts(all[0]?.map ?? '');
+  const requestHosts = hosts(all[0]?.map ?? '');
   const started = [];
   for (const variant of all) started.push(await start(variant));
-  const found: Record<VariantName, Throughput[]> = { covey: [], 'bare map': [], chain: [] };
+  const results: Record<VariantName, Throughput[]> = { covey: [], 'bare map': [], chain: [] };
   for (let round = 0; round <= rounds; round++) {
     const turn = round % started.length;
     for (const { name, container, address } of [...started.slice(turn), ...started.slice(0, turn)]) {
-      await pause(200, undefined, { signal }); // what the last one left in the kernel is not measured with this one
+      // Let the kernel finish the previous variant's work, so that it is not measured here.
+      await pause(200, undefined, { signal });
       const before = await cpuOfContainer(container);
       const { rate, answered } = await requestsPerSecond(
-        { address, hosts: asked, body: BODY, seconds },
+        { address, hosts: requestHosts, body: BODY, seconds },
         signal,
       );
       const cpu = (((await cpuOfContainer(container)) - before) / answered) * 1e6;
-      if (round > 0) found[name].push({ rate, cpu });
+      if (round > 0) results[name].push({ rate, cpu });
     }
   }
-  return found;
+  return results;
 
   async function start({ name, config: text, map }: Variant) {
     const own = paths(name);
-    await mkdir(own.folder, { recursive: true });
+    await mkdir(own.directory, { recursive: true });
     await writeFile(own.map, map);
     const { name: container, address } = await startHaproxy(
-      { name: name.replace(' ', '-'), folder: own.folder, config: text },
-      ['--cpuset-cpus', '0', '--volume', `${join(folder, 'answer')}:${join(folder, 'answer')}`],
+      { name: name.replace(' ', '-'), directory: own.directory, config: text },
+      ['--cpuset-cpus', '0', '--volume', `${join(directory, 'answer')}:${join(directory, 'answer')}`],
       cleanup,
     );
-    await untilAnswered({ address, host: asked.at(-1) ?? '' }, BODY, { signal });
+    await untilAnswered({ address, host: requestHosts.at(-1) ?? '' }, BODY, { signal });
     return { name, container, address };
   }
 }
 
-/** Behind all ways alike. */
-function answer(socket: string): string {
+/** Returns the configuration of the backend that all variants share. */
+function backendConfig(socket: string): string {
   return `defaults
     mode http
     timeout connect 5s

@@ -6,29 +6,30 @@ import { hostOf } from './records.ts';
 import type { Stage } from './stage.ts';
 
 export interface Usage {
-  /** Share of a core, 0 to 1. */
+  /** The share of one core, from 0 to 1. */
   cpu: number;
-  /** Resident, in MiB: at the end, and the peak since the process began. */
+  /** The resident memory in MiB: at the end, and the peak since the process started. */
   memory: { now: number; peak: number };
 }
 
-/** What the peer takes while nothing changes. */
+/** Measures the peer's resource usage while nothing changes. */
 export async function atRest(stage: Stage, seconds: number, signal: AbortSignal): Promise<Usage> {
   await isCalm(stage.peer.pid, signal);
-  return during(stage, () => pause(seconds * 1000, undefined, { signal })); // the time that is measured
+  // This delay is the measured interval.
+  return measureUsage(stage, () => pause(seconds * 1000, undefined, { signal }));
 }
 
 export interface Load extends Usage {
-  /** Changes a second that were written. */
+  /** The changes per second that were actually written. */
   rate: number;
-  /** Milliseconds from the last write until it was served. */
+  /** The milliseconds from the last write until it was served. */
   behind: number;
 }
 
-/** Writes under way at once: Consul may be slow, and no more than these may wait for it. */
-const UNDER_WAY = 16;
+/** Limits the writes that wait for Consul, which may be slow. */
+const MAX_CONCURRENT_WRITES = 16;
 
-/** What it takes while `rate` records a second change, each to another master. */
+/** Measures the peer's resource usage while `rate` records per second get a new master. */
 export async function underChanges(
   stage: Stage,
   { rate, seconds }: { rate: number; seconds: number },
@@ -38,13 +39,13 @@ export async function underChanges(
   const failures: unknown[] = [];
   let written = 0;
   let last = otherMaster(stage, 0);
-  const began = performance.now();
-  const end = began + seconds * 1000;
+  const startedAt = performance.now();
+  const deadline = startedAt + seconds * 1000;
   const work = async () => {
-    for (let index = 1; performance.now() < end && failures.length === 0; index++) {
+    for (let index = 1; performance.now() < deadline && failures.length === 0; index++) {
       signal.throwIfAborted();
-      await pause(Math.max(0, began + (index * 1000) / rate - performance.now()));
-      while (writes.size >= UNDER_WAY) await Promise.race(writes);
+      await pause(Math.max(0, startedAt + (index * 1000) / rate - performance.now()));
+      while (writes.size >= MAX_CONCURRENT_WRITES) await Promise.race(writes);
       last = otherMaster(stage, index);
       const write = stage
         .write(last.app)
@@ -55,19 +56,23 @@ export async function underChanges(
     }
     await Promise.all(writes);
   };
-  const usage = await during(stage, work);
+  const usage = await measureUsage(stage, work);
   const [failure] = failures;
   if (failure !== undefined) throw failure;
-  const done = performance.now();
-  const question = { address: stage.proxies.address, host: hostOf(last.app) };
-  await untilAnswered(question, last.app.master, { signal });
-  return { ...usage, rate: written / ((done - began) / 1000), behind: performance.now() - done };
+  const finishedAt = performance.now();
+  const target = { address: stage.proxies.address, host: hostOf(last.app) };
+  await untilAnswered(target, last.app.master, { signal });
+  return {
+    ...usage,
+    rate: written / ((finishedAt - startedAt) / 1000),
+    behind: performance.now() - finishedAt,
+  };
 }
 
-async function during({ peer }: Stage, work: () => Promise<unknown>): Promise<Usage> {
+async function measureUsage({ peer }: Stage, work: () => Promise<unknown>): Promise<Usage> {
   const before = await cpuOf(peer.pid);
-  const began = performance.now();
+  const startedAt = performance.now();
   await work();
-  const cpu = ((await cpuOf(peer.pid)) - before) / ((performance.now() - began) / 1000);
+  const cpu = ((await cpuOf(peer.pid)) - before) / ((performance.now() - startedAt) / 1000);
   return { cpu, memory: await memoryOf(peer.pid) };
 }

@@ -6,8 +6,8 @@ import { SELF } from './records.ts';
 export type VariantName = 'covey' | 'bare map' | 'chain';
 
 /**
- * A way to route by domain, all to the same backend: HAProxy's configuration, and its map where it
- * has one.
+ * A way to route by domain: an HAProxy configuration, and its map if it uses one. All variants
+ * route to the same backend.
  */
 export interface Variant {
   name: VariantName;
@@ -15,16 +15,19 @@ export interface Variant {
   map: string;
 }
 
-/** Files that a configuration names. */
+/** The paths that a configuration refers to. */
 export interface VariantPaths {
   map: string;
-  /** Socket of what answers behind the backend. */
-  answering: string;
-  /** Folder for HAProxy's own sockets. */
-  folder: string;
+  /** The socket of the backend server. */
+  backendSocket: string;
+  /** The directory for HAProxy's own sockets. */
+  directory: string;
 }
 
-/** The same domains, one an app, in the three ways; all are this node's. */
+/**
+ * Returns the three variants for the same domains. Each app has one domain and runs on the measured
+ * node.
+ */
 export function variants(count: number, paths: (name: VariantName) => VariantPaths): Variant[] {
   const apps = Array.from({ length: count }, (_, number): HaproxyApp => {
     const name = `site${String(number).padStart(4, '0')}_main`;
@@ -44,33 +47,33 @@ export function hosts(map: string): string[] {
   return map.split('\n').flatMap((line) => line.split(' ')[0] || []);
 }
 
-/** As the peer writes it. */
-function rendered(apps: readonly HaproxyApp[], { map, answering, folder }: VariantPaths): string {
+/** Returns the configuration that a peer would write. */
+function rendered(apps: readonly HaproxyApp[], { map, backendSocket, directory }: VariantPaths): string {
   const paths = {
     ...haproxyDefaults.paths,
     domainMap: map,
-    socket: `${folder}/haproxy.sock`,
-    caddyHttp: answering,
+    socket: `${directory}/haproxy.sock`,
+    caddyHttp: backendSocket,
   };
   const members = [{ name: SELF, address: '127.0.0.1' }];
   return renderHaproxy({ node: SELF, members, apps, settings: { ...haproxyDefaults, paths } });
 }
 
-/** What routes by the map in the frontend for HTTP gives way to a rule for each host. */
+/** Replaces the map lookup in the HTTP frontend with one rule per host. */
 function chained(config: string, apps: readonly HaproxyApp[]): string {
   const rules = apps
     .flatMap(({ name, domains }) => hostsOf(name, domains))
     .map((host) => `    use_backend node-${SELF}-http if { hdr(host) -i ${host} }`);
   const [before = '', after = ''] = config.split(/(?<=^frontend http-in\n)/m);
   const [frontend = '', ...rest] = after.split(/(?=^frontend )/m);
-  const kept = frontend.split('\n').filter((line) => !line.includes('txn.to'));
-  if (frontend.split('\n').length - kept.length !== 3)
+  const otherLines = frontend.split('\n').filter((line) => !line.includes('txn.to'));
+  if (frontend.split('\n').length - otherLines.length !== 3)
     throw new Error('the rules of the map are not the three that they were: adapt the chain to them');
-  return `${before}${kept.join('\n').trimEnd()}\n${rules.join('\n')}\n\n${rest.join('')}`;
+  return `${before}${otherLines.join('\n').trimEnd()}\n${rules.join('\n')}\n\n${rest.join('')}`;
 }
 
-/** The least that routes by a map. */
-function bare({ map, answering }: VariantPaths): string {
+/** Returns the smallest configuration that routes by a map. */
+function bare({ map, backendSocket }: VariantPaths): string {
   return `defaults
     mode http
     timeout connect 5s
@@ -82,6 +85,6 @@ frontend http-in
     use_backend %[req.hdr(host),lower,map_str(${map})]-http
 
 backend node-${SELF}-http
-    server caddy unix@${answering} send-proxy-v2
+    server caddy unix@${backendSocket} send-proxy-v2
 `;
 }

@@ -1,4 +1,5 @@
-# Fills a file with random bytes, then writes 64 KiB of it anew, now here and now there, about 3 MiB a second.
+# Fills a file with random bytes, then keeps overwriting 64 KiB blocks at random offsets, at about 3
+# MiB per second.
 use strict;
 use warnings;
 use Fcntl qw(O_RDWR O_CREAT SEEK_SET);
