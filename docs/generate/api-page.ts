@@ -31,7 +31,7 @@ export function apiPage({ services, messages, enums }: Protos): string {
     contents.join(''),
     ...services.flatMap((service) => [
       `## ${service.name}\n`,
-      `${text(service.comment)}\n`,
+      `${escapeComment(service.comment)}\n`,
       ...service.methodsArray.map(methodOf),
     ]),
     '## Messages\n',
@@ -44,20 +44,22 @@ export function apiPage({ services, messages, enums }: Protos): string {
 function methodOf(method: protobuf.Method): string {
   const request = `${method.requestStream ? 'a stream of ' : ''}${linkTo(method.requestType)}`;
   const response = `${method.responseStream ? 'a stream of ' : ''}${linkTo(method.responseType)}`;
-  return [`### ${methodName(method)}\n`, `${request} → ${response}\n`, `${text(method.comment)}\n`].join(
-    '\n',
-  );
+  return [
+    `### ${methodName(method)}\n`,
+    `${request} → ${response}\n`,
+    `${escapeComment(method.comment)}\n`,
+  ].join('\n');
 }
 
 function messageOf(message: protobuf.Type): string {
   const rows = message.fieldsArray.map((field) => [
     code(field.name),
     typeOf(field),
-    oneLine(text(field.comment)),
+    oneLine(escapeComment(field.comment)),
   ]);
   return [
     `### ${fullName(message)}\n`,
-    ...(message.comment ? [`${text(message.comment)}\n`] : []),
+    ...(message.comment ? [`${escapeComment(message.comment)}\n`] : []),
     rows.length === 0
       ? 'This message has no fields.\n'
       : markdownTable(['Field', 'Type', 'Description'], rows),
@@ -67,7 +69,7 @@ function messageOf(message: protobuf.Type): string {
 function enumOf(each: protobuf.Enum): string {
   const rows = Object.keys(each.values).map((value) => [
     code(value),
-    oneLine(text(each.comments[value] ?? null)),
+    oneLine(escapeComment(each.comments[value] ?? null)),
   ]);
   return `### ${fullName(each)}\n\n${markdownTable(['Value', 'Description'], rows)}`;
 }
@@ -79,7 +81,7 @@ function typeOf(field: protobuf.Field): string {
   return field.repeated ? `list of ${type}` : type;
 }
 
-/** Both services have calls of the same name, so each is named with its service. */
+/** Includes the service in the name, because both services have calls with the same name. */
 const methodName = (method: protobuf.Method): string => `${method.parent?.name}.${method.name}`;
 
 const linkToMethod = (method: protobuf.Method): string =>
@@ -87,11 +89,11 @@ const linkToMethod = (method: protobuf.Method): string =>
 
 const linkTo = (name: string): string => `[${name}](#${anchorOf(name)})`;
 
-/** As GitHub makes it of a heading. */
+/** Returns the anchor that GitHub generates for a heading. */
 const anchorOf = (heading: string): string => heading.toLowerCase().replaceAll('.', '');
 
-/** A comment; what stands in backquotes is code already. */
-function text(comment: string | null): string {
+/** Escapes a proto comment for Markdown, except for the code in backticks. */
+function escapeComment(comment: string | null): string {
   return (comment ?? '')
     .split(/(`[^`]*`)/)
     .map((part) => (part.startsWith('`') ? part : escaped(part)))

@@ -65,14 +65,15 @@ of those in the table below, or \`usage\` if the command line is invalid. \`--js
 export async function cliPage(): Promise<string> {
   const program = await loadProgram();
   const visible = program.createHelp().visibleCommands(program);
-  const own = visible.filter((verb) => program.commands.includes(verb));
-  const singly = (verbs: readonly Command[]) =>
-    verbs.flatMap((verb) => (verb.commands.length > 0 ? verb.commands : [verb]));
-  const all = singly(own);
-  const lineOf = (verb: Command) =>
-    `- [${nameOf(verb)}](#${anchorOf(verb)}): ${escaped(verb.description())}\n`;
-  const names = [...Map.groupBy(own, (verb) => verb.helpGroup())].map(
-    ([heading, verbs]) => `**${heading.replace(/:$/, '')}**\n\n${singly(verbs).map(lineOf).join('')}`,
+  const topLevel = visible.filter((command) => program.commands.includes(command));
+  const withSubcommands = (commands: readonly Command[]) =>
+    commands.flatMap((command) => (command.commands.length > 0 ? command.commands : [command]));
+  const all = withSubcommands(topLevel);
+  const lineOf = (command: Command) =>
+    `- [${nameOf(command)}](#${anchorOf(command)}): ${escaped(command.description())}\n`;
+  const names = [...Map.groupBy(topLevel, (command) => command.helpGroup())].map(
+    ([heading, commands]) =>
+      `**${heading.replace(/:$/, '')}**\n\n${withSubcommands(commands).map(lineOf).join('')}`,
   );
   return [
     intro,
@@ -85,20 +86,20 @@ export async function cliPage(): Promise<string> {
   ].join('\n');
 }
 
-function sectionOf(verb: Command): string {
-  const help = verb.createHelp();
-  const { text, examples } = furtherHelp(verb);
-  const described = verb.registeredArguments.map((argument) => [
+function sectionOf(command: Command): string {
+  const help = command.createHelp();
+  const { text, examples } = helpFooterOf(command);
+  const argumentRows = command.registeredArguments.map((argument) => [
     code(argument.name()),
     escaped(help.argumentDescription(argument)),
   ]);
-  const exits = exitsOfVerbs[verb.name()] ?? [];
+  const exits = exitsOfVerbs[command.name()] ?? [];
   return [
-    `## ${nameOf(verb)}\n`,
-    `${sentence(escaped(verb.description()))}\n`,
-    fenced(help.commandUsage(verb)),
-    ...(described.length === 0 ? [] : [markdownTable(['Argument', 'Description'], described)]),
-    ...(verb.options.length === 0 ? [] : [optionsOf(verb)]),
+    `## ${nameOf(command)}\n`,
+    `${sentence(escaped(command.description()))}\n`,
+    fenced(help.commandUsage(command)),
+    ...(argumentRows.length === 0 ? [] : [markdownTable(['Argument', 'Description'], argumentRows)]),
+    ...(command.options.length === 0 ? [] : [optionsOf(command)]),
     ...(text === '' ? [] : [`${text}\n`]),
     fenced(examples),
     ...(exits.length === 0
@@ -108,10 +109,10 @@ function sectionOf(verb: Command): string {
 }
 
 /** Returns the footer of a command's help: its free text and its examples. */
-function furtherHelp(verb: Command): { text: string; examples: string } {
+function helpFooterOf(command: Command): { text: string; examples: string } {
   let all = '';
-  verb.configureOutput({ writeOut: (part) => (all += part) }).outputHelp();
-  const after = all.slice(verb.helpInformation().length);
+  command.configureOutput({ writeOut: (part) => (all += part) }).outputHelp();
+  const after = all.slice(command.helpInformation().length);
   const [, text = '', examples = ''] =
     /^(.*?)\n?Examples?:\n(.*?)(?:\nExit status:.*)?$/s.exec(after.trimStart()) ?? [];
   return { text: text.trim(), examples: examples.replace(/^ {2}/gm, '').trim() };
@@ -148,10 +149,10 @@ function exitStatuses(): string {
 const exitsText = (exits: (typeof exitsOfVerbs)[string]): string =>
   exits.map(({ status, meaning }) => `- ${status}: ${escaped(meaning)}\n`).join('');
 
-const nameOf = (verb: Command): string =>
-  verb.parent?.parent ? `${nameOf(verb.parent)} ${verb.name()}` : verb.name();
+const nameOf = (command: Command): string =>
+  command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
 
-const anchorOf = (verb: Command): string => nameOf(verb).replaceAll(' ', '-');
+const anchorOf = (command: Command): string => nameOf(command).replaceAll(' ', '-');
 
 const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 

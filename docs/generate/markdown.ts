@@ -1,16 +1,14 @@
 /**
- * A table in Markdown. No spaces align its columns: they would make up a third of the long pages.
+ * Returns a Markdown table. The columns are not padded, because the spaces would make up a third of
+ * the long pages.
  */
 export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |\n`;
   return [head, head.map(() => '---'), ...rows].map(line).join('');
 }
 
-/**
- * Plain text: what Markdown would take for a tag, for emphasis or for the next cell is kept from
- * it.
- */
+/** Escapes the characters that Markdown would read as a tag, as emphasis or as a cell separator. */
 export const escaped = (text: string): string => text.replace(/[<*_|]/g, '\\$&');
 
-/** As code, in as many backquotes as it takes. */
+/** Formats text as inline code, with double backticks if it contains a backtick. */
 export const code = (text: string): string => (text.includes('`') ? `\`\`${text}\`\`` : `\`${text}\``);

@@ -22,7 +22,10 @@ interface Metric {
   labels: readonly string[];
 }
 
-/** All metrics of covey's own. No scrape takes place, so there is nothing to look at. */
+/**
+ * Returns covey's own metrics, sorted by name. They are never scraped here, so they need no data
+ * source.
+ */
 export function metricsOf(): Metric[] {
   const { registry } = createMetrics('', () => {
     throw new Error('The documentation generator must not scrape metrics.');

@@ -1,23 +1,23 @@
 import protobuf from 'protobufjs';
 import { root } from './root.ts';
 
-/** What proto/covey/v1 declares, with the comments above each, in the order of the files. */
+/** The declarations in proto/covey/v1 with their comments, in file order. */
 export interface Protos {
   readonly services: readonly protobuf.Service[];
   readonly messages: readonly protobuf.Type[];
   readonly enums: readonly protobuf.Enum[];
 }
 
-/** Reads the files of proto as the peer does, but with their comments. */
+/** Reads the same proto files as the peer, but keeps their comments. */
 export function readProtos(): Protos {
-  const read = new protobuf.Root();
-  read.resolvePath = (_, name) => `${root}proto/${name}`;
-  // A comment of `//` lines counts only in the alternate mode.
-  read.loadSync(['covey/v1/cluster.proto', 'covey/v1/peer.proto'], {
+  const protoRoot = new protobuf.Root();
+  protoRoot.resolvePath = (_, name) => `${root}proto/${name}`;
+  // protobufjs reads `//` comments only in the alternate mode.
+  protoRoot.loadSync(['covey/v1/cluster.proto', 'covey/v1/peer.proto'], {
     keepCase: true,
     alternateCommentMode: true,
   });
-  const all = below(read.lookup('covey.v1'));
+  const all = descendantsOf(protoRoot.lookup('covey.v1'));
   return {
     services: all.filter((each) => each instanceof protobuf.Service),
     messages: all.filter((each) => each instanceof protobuf.Type),
@@ -25,14 +25,20 @@ export function readProtos(): Protos {
   };
 }
 
-/** A message's or an enum's name, with that of the message around it: `StepProgress.State`. */
+/**
+ * Returns the name of a message or an enum, prefixed with the enclosing message:
+ * `StepProgress.State`.
+ */
 export function fullName({ name, parent }: protobuf.ReflectionObject): string {
   return parent instanceof protobuf.Type ? `${fullName(parent)}.${name}` : name;
 }
 
-/** What has no comment, by its full name; the messages themselves are explained by their fields. */
+/**
+ * Returns the full names of the services, calls, fields and enum values without a comment. A
+ * message needs none, because its fields describe it.
+ */
 export function uncommented({ services, messages, enums }: Protos): string[] {
-  const things = [...services, ...services.flatMap((each) => each.methodsArray)];
+  const servicesAndCalls = [...services, ...services.flatMap((each) => each.methodsArray)];
   const fields = messages.flatMap((message) => message.fieldsArray);
   const values = enums.flatMap((each) =>
     Object.keys(each.values)
@@ -40,12 +46,14 @@ export function uncommented({ services, messages, enums }: Protos): string[] {
       .map((value) => `${fullName(each)}.${value}`),
   );
   return [
-    ...[...things, ...fields].filter(({ comment }) => !comment).map((each) => each.fullName.slice(1)),
+    ...[...servicesAndCalls, ...fields]
+      .filter(({ comment }) => !comment)
+      .map((each) => each.fullName.slice(1)),
     ...values,
   ];
 }
 
-function below(object: protobuf.ReflectionObject | null): protobuf.ReflectionObject[] {
+function descendantsOf(object: protobuf.ReflectionObject | null): protobuf.ReflectionObject[] {
   if (!(object instanceof protobuf.Namespace)) return [];
-  return object.nestedArray.flatMap((each) => [each, ...below(each)]);
+  return object.nestedArray.flatMap((each) => [each, ...descendantsOf(each)]);
 }

@@ -66,30 +66,35 @@ After \`update.sh\`, a restore, a rollback, a migration or a failover, every ser
 The CLI reads [its own environment variables](cli.md#environment).
 `;
 
-/** What the page says of one setting. */
-interface Described {
+/** One row of the settings table. */
+interface SettingDescription {
   readonly key: string;
   readonly variable: string;
-  /** As Markdown; empty where the setting is left out unless somebody sets it. */
+  /** The default value as Markdown. Empty if the setting has no default. */
   readonly fallback: string;
-  /** Empty where the schema has no comment. */
+  /** The description. Empty if the schema has no comment. */
   readonly meaning: string;
 }
 
 /**
- * All settings, with the comments of the schema. "Default: …." at the end of one says what zod does
- * not know.
+ * Returns all settings with their comments from the schema. A comment that ends with "Default: …."
+ * specifies a default that is not in the zod schema.
  */
-export function describedSettings(): Described[] {
+export function describedSettings(): SettingDescription[] {
   const comments = readComments();
   return settings.map(({ key, variable, value }) => {
     const name = key.join('.');
-    const [meaning = '', said] = (comments.get(name) ?? '').split(' Default: ');
-    return { key: name, variable, fallback: said?.replace(/\.$/, '') ?? defaultOf(value), meaning };
+    const [meaning = '', documentedDefault] = (comments.get(name) ?? '').split(' Default: ');
+    return {
+      key: name,
+      variable,
+      fallback: documentedDefault?.replace(/\.$/, '') ?? defaultOf(value),
+      meaning,
+    };
   });
 }
 
-/** docs/reference/settings.md. */
+/** Returns docs/reference/settings.md. */
 export function settingsPage(): string {
   const rows = describedSettings().map(({ key, variable, fallback, meaning }) => [
     code(key),
@@ -106,7 +111,7 @@ function defaultOf(value: unknown): string {
   return typeof defaultValue === 'object' ? 'none' : code(String(defaultValue));
 }
 
-/** Path of a key -> the comment above it, on one line. */
+/** Returns the comment of each key in the schema as one line, by the key's dotted path. */
 function readComments(): Map<string, string> {
   const name = 'src/config/schema.ts';
   const source = ts.createSourceFile(name, readFileSync(root + name, 'utf8'), ts.ScriptTarget.ESNext, true);

@@ -12,11 +12,11 @@ test.each([
   ['proto/covey/v1/cluster.proto', 'unit', 'test/unit/proto/compatibility.test.ts'],
   ['proto/covey/v1/cluster.proto', 'integration', 'test/integration/peer/reflection.test.ts'],
   ['node/join.sh', 'integration', 'test/integration/cli/cluster.test.ts'],
-])('a change of %s leads to %s tests such as %s', (file, suite, found) => {
-  expect(testsOf([file]).get(suite)).toContain(found);
+])('a change to %s selects %s tests such as %s', (file, suite, expected) => {
+  expect(testsOf([file]).get(suite)).toContain(expected);
 });
 
-it('a page of the manual leads to no tests but those that always run', () => {
+it('a change to a page of the manual selects only the tests that always run', () => {
   const always = ['test/unit/docs/'];
   expect(Object.fromEntries(testsOf(['docs/reference/consul.md']))).toEqual({
     unit: always,

@@ -9,11 +9,14 @@ const file = z.object({ services: z.record(z.string(), service) });
 const compose = async () =>
   file.parse(load(await readFile(join(import.meta.dirname, '../../docker-compose.yml'), 'utf8')));
 
-it.each(['consul', 'haproxy', 'caddy'])('names one version of %s, which no pull changes', async (name) => {
-  expect((await compose()).services[name]?.image).toMatch(/:\d+\.\d+\.\d+$/);
-});
+it.each(['consul', 'haproxy', 'caddy'])(
+  'pins %s to an exact version, so that a pull cannot change it',
+  async (name) => {
+    expect((await compose()).services[name]?.image).toMatch(/:\d+\.\d+\.\d+$/);
+  },
+);
 
-it("shows Caddy the folder of an operator's ACME root, and none of the others", async () => {
+it('mounts only the Caddyfile and the ACME root directory from /etc into Caddy', async () => {
   const mounts = (await compose()).services.caddy?.volumes ?? [];
   expect(mounts.filter((mount) => mount.startsWith('/etc/'))).toEqual([
     '/etc/covey/Caddyfile:/etc/covey/Caddyfile:ro',

@@ -16,13 +16,13 @@ test('docs/reference/acceptance.md matches the test cases; update it with `vites
   await expect(acceptancePage()).toMatchFileSnapshot(`${root}docs/reference/acceptance.md`);
 });
 
-test('each cell has an outcome or the reason why it cannot be', () => {
+test('each cell of the acceptance matrix has either an outcome or a reason why it cannot occur', () => {
   const cells = projects.flatMap((project) => Object.values(TABLE[project]).flatMap(Object.values));
   expect(cells).toHaveLength(2 * Object.keys(TRANSITIONS).length * Object.keys(CONDITIONS).length);
   for (const cell of cells) expect(cell).toSatisfy((it) => 'never' in it !== 'outcome' in it);
 });
 
-test('the quick cells are ten or more, and touch every transition of each project and every condition', () => {
+test('at least ten quick cases cover every transition of each project and every condition', () => {
   const quick = projects.flatMap((project) =>
     casesOf(project)
       .filter((each) => each.quick)

@@ -13,11 +13,11 @@ test('docs/reference/api.md is up to date', () => {
   expect(hasPage, 'docs/reference/api.md is outdated: run `npm run docs`').toBe(true);
 });
 
-test('each service, call, field and value has a comment', () => {
+test('every proto service, call, field and enum value has a comment', () => {
   expect(uncommented(protos)).toEqual([]);
 });
 
-test('each call that a peer serves is there, and each link leads somewhere', () => {
+test('the API reference has a heading for every call, and its internal links resolve', () => {
   const calls = Object.entries({ Cluster: clusterMethods, Peer: peerMethods }).flatMap(([service, methods]) =>
     Object.keys(methods).map((method) => `${service}.${method}`),
   );

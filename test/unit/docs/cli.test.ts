@@ -10,6 +10,6 @@ test('docs/reference/cli.md is up to date', async () => {
   expect(hasPage, 'docs/reference/cli.md is outdated: run `npm run docs`').toBe(true);
 });
 
-test('each exit status of a verb belongs to one that there is', () => {
+test('every command-specific exit status belongs to an existing command', () => {
   expect(commandNames).toEqual(expect.arrayContaining(Object.keys(exitsOfVerbs)));
 });

@@ -8,7 +8,7 @@ const withoutCode = (page: string) => page.replace(/^ *```.*?^ *```$/gms, '');
 
 const pages = globSync(['*.md', 'docs/**/*.md', 'examples/**/*.md'], { cwd: root });
 
-/** The anchors of a page, as GitHub makes them of its headings. */
+/** Returns the anchors that GitHub generates for the headings of a page. */
 function anchorsOf(page: string): Set<string> {
   const headings = [...withoutCode(read(page)).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => heading);
   return new Set(headings.map(anchorOf));
@@ -20,7 +20,7 @@ const anchorOf = (heading: string): string =>
     .replace(/[^\p{L}\d_ -]/gu, '')
     .replaceAll(' ', '-');
 
-test.each(pages)('each link of %s leads to a file and a heading', (page) => {
+test.each(pages)('every link in %s points to an existing file and heading', (page) => {
   const links = [...withoutCode(read(page)).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
   const broken = links.filter((link) => {
     if (/^[a-z]+:/.test(link)) return false;
@@ -33,13 +33,13 @@ test.each(pages)('each link of %s leads to a file and a heading', (page) => {
 });
 
 /**
- * How hints and alerts name a page, with a heading or without: `docs/guides/network.md, "Renewal"`,
- * `"Disks" in docs/…`, `README, "Run it"`.
+ * Matches a reference to a page in a hint or an alert, with or without a heading:
+ * `docs/guides/network.md, "Renewal"`, `"Disks" in docs/…`, `README, "Run it"`.
  */
 const mention =
   /(?:"(?<before>[^"\n]+)" in )?(?<page>docs\/[\w/-]+\.md|\bREADME\b)(?:, "(?<behind>[^"\n]+)")?/g;
 
-test('each page and heading that a hint, a comment or a script names is there', () => {
+test('every page and heading that a hint, a comment or a script mentions exists', () => {
   const sources = globSync(['src/**/*.ts', 'proto/**/*.proto', 'node/*', 'examples/**/*.yml'], { cwd: root });
   const mentions = sources.flatMap((name) =>
     [...read(name).matchAll(mention)].map(({ groups: { page = '', before, behind } = {} }) => ({

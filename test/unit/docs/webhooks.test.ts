@@ -9,14 +9,14 @@ import { member, picture } from '../occurrences/pictures.ts';
 const page = readFileSync(`${root}docs/guides/webhooks.md`, 'utf8');
 const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => JSON.parse(json));
 
-test('the page lists each kind with its sentence', () => {
+test('the webhooks guide lists each event kind with its description', () => {
   const rows = [...page.matchAll(/^\| `([a-z]+\.[a-z]+)` +\| (.*?) +\| (.*?) +\|$/gm)].map(
     ([, kind, text]) => [kind, text],
   );
   expect(rows).toEqual(Object.entries(kinds));
 });
 
-test('the page lists the details of each kind', () => {
+test('the webhooks guide lists the detail fields of each event kind', () => {
   const source = readFileSync(`${root}src/occurrences/occurrence.ts`, 'utf8');
   const shapes = new Map(
     [...source.matchAll(/^type (\w+) = (?:(\w+) & )?\{(.*?)\};$/gms)].map(([, name, base, body]) => [
@@ -36,12 +36,12 @@ test('the page lists the details of each kind', () => {
     /^ {2}'([a-z]+\.[a-z]+)': ((?:Nothing|Of|Ended|\{).*);$/gm,
   )) {
     const row = page.split('\n').find((line) => line.startsWith(`| \`${kind}\``)) ?? '';
-    const told = [...(row.split('|')[3] ?? '').matchAll(/`(\w+)`/g)].map(([, name]) => name);
-    expect([kind, ...told]).toEqual([kind, ...fields(type.replaceAll(/'\w+'/g, ''))]);
+    const documented = [...(row.split('|')[3] ?? '').matchAll(/`(\w+)`/g)].map(([, name]) => name);
+    expect([kind, ...documented]).toEqual([kind, ...fields(type.replaceAll(/'\w+'/g, ''))]);
   }
 });
 
-test('the examples are what is sent', () => {
+test('the JSON examples in the webhooks guide match the events that are sent', () => {
   const lost = picture({
     at: 1772359200000,
     members: [member('node1'), member('node2'), member('node3', 'failed')],

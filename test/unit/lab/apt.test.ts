@@ -3,7 +3,7 @@ import { chooseMirror, parseDeb822, parseOneLine } from '../../../lab/host/apt.t
 
 const keyring = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
-test('sources in deb822 form: several suites, continued lines, comments, disabled and source-only stanzas', () => {
+test('parses deb822 sources with several suites and continuation lines, and skips comments, disabled and source-only stanzas', () => {
   const text = `# a comment
 Types: deb deb-src
 URIs: http://mirror.test/debian/
@@ -43,11 +43,11 @@ test.each([
   ],
   ['# deb http://m/debian bookworm main', undefined],
   ['deb-src http://m/debian bookworm main', undefined],
-])('sources in one-line form: %s', (line, expected) => {
+])('parses the one-line source %s', (line, expected) => {
   expect(parseOneLine(line)).toEqual(expected ? [{ signedBy: undefined, ...expected }] : []);
 });
 
-test('the mirror is the one of a Debian release, whatever else the machine uses', () => {
+test('chooses the mirror of a Debian release and ignores other sources', () => {
   const sources = [
     ...parseOneLine('deb https://vendor.test/node nodistro main'),
     ...parseOneLine('deb http://m/debian-security bookworm-security main'),

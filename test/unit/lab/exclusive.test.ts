@@ -1,19 +1,20 @@
 import { expect, test } from 'vitest';
 import { exclusive } from '../../../lab/exclusive.ts';
 
-test('one at a time, in spite of failures, and whoever waits is told', async () => {
+test('runs jobs one at a time even if one fails, and logs that a job is waiting', async () => {
   const name = `covey-test-${process.pid}`;
-  const said: string[] = [];
+  const logged: string[] = [];
   let inside = 0;
   const job = (fails: boolean) =>
     exclusive(
       name,
-      (line) => said.push(line),
+      (line) => logged.push(line),
       undefined,
       async () => {
         inside++;
         expect(inside).toBe(1);
-        await new Promise((resolve) => setTimeout(resolve, 10)); // time in which another could come in
+        // Leave time for another job to enter if the lock is broken.
+        await new Promise((resolve) => setTimeout(resolve, 10));
         inside--;
         if (fails) throw new Error('on purpose');
         return 'done';
@@ -21,10 +22,10 @@ test('one at a time, in spite of failures, and whoever waits is told', async () 
     );
   const results = await Promise.allSettled([job(false), job(true), job(false)]);
   expect(results.map((result) => result.status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
-  expect(said[0]).toContain('Waiting');
+  expect(logged[0]).toContain('Waiting');
 });
 
-test('whoever finds it taken gets it, also if it is free again just then', async () => {
+test('a waiting job acquires the lock even if it is released just as the job starts waiting', async () => {
   const name = `covey-test-${process.pid}-c`;
   const quick = () =>
     exclusive(
@@ -37,7 +38,7 @@ test('whoever finds it taken gets it, also if it is free again just then', async
     expect(await Promise.all([quick(), quick(), quick()])).toEqual(['done', 'done', 'done']);
 });
 
-test('waiting ends with the signal', async () => {
+test('stops waiting when the signal aborts', async () => {
   const name = `covey-test-${process.pid}-b`;
   const quiet = () => undefined;
   await exclusive(name, quiet, undefined, async () => {
