@@ -1,7 +1,7 @@
-# A cluster of one on a developer's machine:
+# A single-node cluster for development:
 #   sudo node/install.sh --interface eth0 --insecure
 #   docker compose -f docker-compose.yml -f docker-compose.dev.yml up -d --build
-# After a change of the sources the same again, which takes seconds.
+# After you change the sources, run the same command again. It takes seconds.
 services:
   consul:
     restart: "no"

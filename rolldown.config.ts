@@ -1,6 +1,6 @@
-// Makes `dist/`, what an installed covey runs: the command and the peer as plain JavaScript, with
-// all that they import. So the package needs no other one, whose native parts somebody would have
-// to compile. A checkout runs its sources instead.
+// Builds `dist/`, which an installed covey runs: the CLI and the peer as plain JavaScript, bundled
+// with all their imports. The package therefore has no dependencies, and users never have to
+// compile native modules. A checkout runs the sources instead.
 import { readdir, readFile } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { defineConfig, type Plugin } from 'rolldown';
@@ -10,7 +10,10 @@ const root = import.meta.dirname;
 const modules = join(root, 'node_modules') + sep;
 const sources = join(root, 'src') + sep;
 
-/** The folder of the package that a file belongs to; undefined for one of ours. */
+/**
+ * Returns the directory of the npm package that contains a file, or undefined for covey's own
+ * files.
+ */
 function packageOf(file: string): string | undefined {
   if (!file.startsWith(modules)) return undefined;
   const at = file.lastIndexOf(`node_modules${sep}`) + `node_modules${sep}`.length;
@@ -18,7 +21,10 @@ function packageOf(file: string): string | undefined {
   return join(file.slice(0, at), first.startsWith('@') ? join(first, second) : first);
 }
 
-/** Docker is asked over its socket, never over SSH; `ssh2` has native parts. */
+/**
+ * Replaces `ssh2`, which has native modules, with a stub. covey reaches Docker only through its
+ * socket.
+ */
 const withoutSsh: Plugin = {
   name: 'without-ssh',
   resolveId: { filter: { id: /^ssh2$/ }, handler: (name) => `\0${name}` },
@@ -26,32 +32,36 @@ const withoutSsh: Plugin = {
 };
 
 /**
- * Lets each module find the files that it reads: ours as if it still lay in `src`, those of a
- * package below `dist/packages`.
+ * Rewrites `import.meta.url` and `__dirname`, so that bundled modules still find the files that
+ * they read. covey's modules resolve paths as if they were still in `src`, and packages resolve
+ * them under `dist/packages`.
  */
-const places: Plugin = {
+const modulePaths: Plugin = {
   name: 'places',
   transform: {
     filter: { code: /import\.meta\.url|\b__dirname\b/ },
     async handler(code, id) {
-      const folder = packageOf(id);
-      const seen = (path: string) => `new URL(${JSON.stringify(path)}, import.meta.url)`;
+      const directory = packageOf(id);
+      const urlExpression = (path: string) => `new URL(${JSON.stringify(path)}, import.meta.url)`;
       if (id.startsWith(sources))
-        return code.replaceAll('import.meta.url', `${seen(`../${relative(root, id)}`)}.href`);
-      if (folder === undefined) return null;
-      const place = join('packages', relative(modules, folder));
-      for (const name of await readdir(folder, { recursive: true })) {
+        return code.replaceAll('import.meta.url', `${urlExpression(`../${relative(root, id)}`)}.href`);
+      if (directory === undefined) return null;
+      const target = join('packages', relative(modules, directory));
+      for (const name of await readdir(directory, { recursive: true })) {
         if (!name.endsWith('.proto') || name.includes('node_modules')) continue;
-        const source = await readFile(join(folder, name));
-        this.emitFile({ type: 'asset', fileName: join(place, name), source });
+        const source = await readFile(join(directory, name));
+        this.emitFile({ type: 'asset', fileName: join(target, name), source });
       }
-      const here = seen(join(place, relative(folder, dirname(id))));
+      const here = urlExpression(join(target, relative(directory, dirname(id))));
       return code.replaceAll(/\b__dirname\b/g, `require('node:url').fileURLToPath(${here})`);
     },
   },
 };
 
-/** One character beyond Latin has V8 keep the whole file at two bytes each: 2 MiB for a peer. */
+/**
+ * Escapes non-ASCII characters. A single character outside Latin-1 makes V8 store the entire file
+ * with two bytes per character, which costs a peer 2 MiB.
+ */
 const ascii: Plugin = {
   name: 'ascii',
   generateBundle(_, bundle) {
@@ -61,17 +71,24 @@ const ascii: Plugin = {
   },
 };
 
-/** The licences of all packages that are in `dist`, as they ask for; the same text once. */
+/**
+ * Writes the licenses of all bundled packages to `licences.txt`, as they require. Identical texts
+ * appear once.
+ */
 const licences: Plugin = {
   name: 'licences',
   async generateBundle(_, bundle) {
     const files = Object.values(bundle).flatMap((each) => (each.type === 'chunk' ? each.moduleIds : []));
-    const folders = new Set(files.map(packageOf).filter((folder) => folder !== undefined));
+    const directories = new Set(files.map(packageOf).filter((directory) => directory !== undefined));
     const owners = new Map<string, string[]>();
-    for (const folder of [...folders].sort()) {
-      const { name, version, license } = JSON.parse(await readFile(join(folder, 'package.json'), 'utf8'));
-      const found = (await readdir(folder)).filter((each) => /^(licen[cs]e|notice|copying)/i.test(each));
-      const texts = await Promise.all(found.sort().map((each) => readFile(join(folder, each), 'utf8')));
+    for (const directory of [...directories].sort()) {
+      const { name, version, license } = JSON.parse(await readFile(join(directory, 'package.json'), 'utf8'));
+      const licenseFiles = (await readdir(directory)).filter((each) =>
+        /^(licen[cs]e|notice|copying)/i.test(each),
+      );
+      const texts = await Promise.all(
+        licenseFiles.sort().map((each) => readFile(join(directory, each), 'utf8')),
+      );
       const text = texts.map((each) => each.trim()).join('\n\n');
       owners.set(text, [...(owners.get(text) ?? []), `${name} ${version} (${license})`]);
     }
@@ -80,8 +97,8 @@ const licences: Plugin = {
   },
 };
 
-/** What a browser gets as it is, beside the program of the pages. */
-const pages: Plugin = {
+/** Copies the static files of the web UI unchanged. */
+const staticFiles: Plugin = {
   name: 'pages',
   async generateBundle() {
     for (const name of ['index.html', 'look.css'])
@@ -93,17 +110,17 @@ const program = defineConfig({
   input: { covey: 'src/cli/main.ts', peer: 'src/peer/main.ts' },
   platform: 'node',
   transform: { target: 'node20', define: { BUNDLED_COMMIT: JSON.stringify(checkoutCommit(root)) } },
-  plugins: [withoutSsh, places, ascii, licences],
+  plugins: [withoutSsh, modulePaths, ascii, licences],
   output: { dir: 'dist', cleanDir: true, comments: false },
 });
 
-/** The pages of `covey ui`. Behind the program, which empties the folder. */
+/** The web UI. It must be built after `program`, which empties `dist`. */
 const web = defineConfig({
   input: { main: 'web/main.tsx' },
   platform: 'browser',
   // JSX is configured in web/tsconfig.json.
   transform: { target: 'es2023' },
-  plugins: [pages, licences],
+  plugins: [staticFiles, licences],
   moduleTypes: { '.css': 'text' },
   output: { dir: 'dist/web', minify: true, comments: false, chunkFileNames: '[name].js' },
 });

@@ -2,7 +2,7 @@ import { defineConfig } from 'vitest/config';
 import { SlowestFirst } from './test/slowest-first.ts';
 
 /**
- * End-to-end tests that `npm test` runs; the others take longer than it may, and are for `npm run
+ * The end-to-end tests that `npm test` runs. The others would make it too slow and run in `npm run
  * test:full`.
  */
 const CHOSEN = [
@@ -16,8 +16,8 @@ const CHOSEN = [
 ].map((name) => `test/e2e/${name}.test.ts`);
 
 /**
- * Integration tests that take longest, beside others of the same parts. `npm test` leaves them out,
- * by `--mode=short`, unless it is asked for files by their names.
+ * The slowest integration tests, for code that other tests also cover. `npm test` skips them with
+ * `--mode=short`, unless it is given file names.
  */
 const LONG = [
   'backups/full-store',
@@ -101,7 +101,7 @@ export default defineConfig(({ mode }) => ({
           name: 'unit',
           include: ['test/unit/**/*.test.ts'],
           testTimeout: 30_000,
-          maxWorkers: 2, // of two processors vitest would leave one to itself
+          maxWorkers: 2, // On two cores, vitest would default to one worker.
         },
       },
       {
@@ -111,11 +111,11 @@ export default defineConfig(({ mode }) => ({
           exclude: ['test/integration/proxy/**', ...(mode === 'short' ? LONG : [])],
           testTimeout: 120_000,
           hookTimeout: 300_000,
-          maxWorkers: 2, // they wait as much as they work
+          maxWorkers: 2, // These tests spend about half of their time waiting.
         },
       },
-      // They listen on the ports that apps name, so one file at a time; beside the others, which do
-      // not.
+      // These tests listen on the fixed ports that apps specify, so their files run one at a time.
+      // They can run in parallel with the other integration tests.
       {
         test: {
           name: 'proxies',

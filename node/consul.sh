@@ -1,40 +1,44 @@
 #!/bin/sh
-# Prints the configuration of this node's Consul, and puts the files that it names into a folder. install.sh calls it, with its
-# options in the environment.
+# Prints the configuration of this node's Consul agent, and writes the files that it refers to into
+# a directory. install.sh calls this script and passes its options in the environment.
 #
 #   NAME=node1 ADDRESS=10.0.0.1 JOIN=10.0.0.2 EXPECT=3 ENCRYPT=KEY CONSUL=closed GOSSIP= sh consul.sh /etc/covey/consul
 #
-# CONSUL says whom it lets in:
-#   open      whoever reaches its ports
-#   closed    other nodes, by TLS; and on the node itself who has the token, in the file `token`
-# An open cluster gets there node by node, by two states that get on with both neighbours:
-#   ready     takes TLS, and asks for a token nobody
-#   eager     also speaks TLS itself
-# GOSSIP=plain: until now the cluster's gossip was not encrypted.
+# CONSUL specifies who can access Consul:
+#   open      anyone who can reach its ports
+#   closed    other nodes over TLS, and local clients that have the token from the file `token`
+# An open cluster is closed node by node, through two intermediate states. Each state is compatible
+# with the previous and the next one:
+#   ready     accepts TLS, but requires no token
+#   eager     also uses TLS for outgoing connections
+# GOSSIP=plain means that the cluster's gossip was not encrypted until now.
 #
-# Token and keys are made of ENCRYPT, which all nodes have and nobody else: so each node makes the same ones, and none has to be
-# brought. The certificates of the peers would not do: they end, and are renewed through Consul.
+# The token and the keys are derived from ENCRYPT, a secret that only the nodes share. Every node
+# therefore generates the same ones, and nothing has to be distributed. The peers' certificates
+# cannot be used instead, because they expire and are renewed through Consul.
 set -eu
 umask 077
 folder=$1
 
-# An old clock must not make a certificate that others don't take yet.
+# Use fixed dates, so that a wrong clock cannot produce a certificate that other nodes reject as not
+# yet valid.
 begin=20200101000000Z
 end=21200101000000Z
 
-# settled NAME DEFAULT: what the operator's own files beside this one say of a setting, in JSON or HCL; the last one holds.
+# settled NAME DEFAULT: prints the value of a setting from the JSON and HCL files that the operator
+# may have added to the directory. The last value wins.
 settled() {
   found=$(cat "$folder"/*.json "$folder"/*.hcl 2> /dev/null |
     sed -n "s/^\(.*[^a-z_]\)\{0,1\}$1\"\{0,1\}[[:space:]]*[:=][[:space:]]*\"\([^\"]*\)\".*/\2/p" | tail -n 1 | tr '[:upper:]' '[:lower:]')
   found=${found%.}
   printf '%s' "${found:-$2}"
 }
-# Servers expect each other to be called so.
+# Consul servers expect this name in each other's certificates.
 name=server.$(settled datacenter dc1).$(settled domain consul)
 
 secret() { printf '%s\ncovey consul %s\n' "$ENCRYPT" "$1" | sha256sum | cut -c 1-64; }
 
-# Only where the key or the name is another one: each signature differs.
+# Issues the certificates only if the key or the name has changed, because every signature differs.
 certificates() {
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
@@ -99,20 +103,21 @@ case $CONSUL in
     ;;
 esac
 doors=''
-# By this the proxies of nodes know that all others have the token.
+# This marker shows the nodes' proxies that all other nodes have the token.
 if [ "$CONSUL" = closed ]; then : > "$folder/closed"; else rm -f "$folder/closed"; fi
 if [ "$CONSUL" = open ]; then
   rm -f "$folder/token"
 else
   certificates
   token=$(secret token | sed 's/^\(.\{8\}\)\(.\{4\}\)\(.\{4\}\)\(.\{4\}\)\(.\{12\}\).*/\1-\2-\3-\4-\5/')
-  # Consul knows it once no server is open any more, and refuses whom it does not know.
-  # Whole or not at all: who reads it asks for each call.
+  # Consul accepts the token only once no server is open, and it rejects unknown tokens. Write the
+  # file atomically, because clients read it for every call.
   if [ "$CONSUL" != ready ] && [ "$(cat "$folder/token" 2> /dev/null)" != "$token" ]; then
     printf '%s\n' "$token" > "$folder/token.new"
     mv "$folder/token.new" "$folder/token"
   fi
-  # By the names that all versions of Consul read. Whom a list is not for is refused it: an empty one would be of no apps.
+  # These key names work in all Consul versions. enable_key_list_policy rejects an unauthorized key
+  # listing, because an empty result would look like a cluster without apps.
   doors="
   \"ca_file\": \"$folder/root.pem\",
   \"cert_file\": \"$folder/node.pem\",
@@ -137,8 +142,9 @@ if [ "$GOSSIP" = plain ] && [ "$CONSUL" != closed ]; then
 fi
 
 join=$(printf '%s' "$JOIN" | sed 's/,,*/", "/g; s/.*/"&"/; s/^""$//')
-# A node that restarts or is cut off stays a member; it does not leave when it stops, and the others do not take a dead one from
-# the quorum (Consul reads that setting when the cluster is made).
+# A node that restarts or is disconnected stays a member. It does not leave when it stops, and the
+# other nodes do not remove a dead server from the quorum. Consul reads that last setting only when
+# the cluster is created.
 cat << END
 {
   "node_name": "$NAME",

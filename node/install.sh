@@ -43,7 +43,7 @@ die() {
 
 NAME='' ADDRESS='' INTERFACE='' JOIN='' EXPECT='' ENCRYPT='' CONSUL='' GOSSIP='' CERTIFICATES='' INSECURE='' STORE_FILE='' STORE_SIZE=''
 storage_only='' start='' bundle='' join_only=''
-# Of a bundle: settings, then each file behind its name.
+# Read a bundle. It contains the settings, followed by each file under a line `== NAME`.
 setting() { sed -n "/^== /q; s/^$1=//p" "$bundle" | head -n 1; }
 part() { awk -v head="== $1" '/^== / { on = ($0 == head); next } on' "$bundle"; }
 [ "$(id -u)" = 0 ] || die 'This script must run as root.'
@@ -69,7 +69,8 @@ while [ $# -gt 0 ]; do
           NAME=$(setting NAME) ADDRESS=$(setting ADDRESS) JOIN=$(setting JOIN) EXPECT=$(setting EXPECT)
           ENCRYPT=$(setting ENCRYPT) CERTIFICATES=$(setting CERTIFICATES)
           join_only=${JOIN:+true}
-          # One that is older than the closing of its cluster does not know of it.
+          # A bundle can only close Consul. An open one may have been created before its cluster was
+          # closed.
           [ "$(setting CONSUL)" != closed ] || CONSUL=closed
           ;;
         --name) NAME=$2 ;;
@@ -99,12 +100,12 @@ done
 case $CERTIFICATES in '' | acme | internal) ;; *) die '`--certificates` must be acme or internal.' ;; esac
 case $CONSUL in '' | open | closed | ready | eager) ;; *) die '`--consul` must be closed or open. To close an open cluster, use ready, then eager, then closed (see docs/guides/secure-consul.md).' ;; esac
 case $EXPECT in *[!0-9]*) die '`--expect` must be a number.' ;; esac
-# A node that joins others and elects itself would be refused by them.
+# A joining node that elects itself as the leader would be rejected by the others.
 if [ -n "$JOIN" ] && [ "${EXPECT:-1}" -lt 2 ]; then
   die '`--join` requires `--expect N`. Use the same number, 2 or more, on every node.'
 fi
 
-# write FILE MODE < content: by temporary file and rename, only if it differs.
+# write FILE MODE < content: replaces the file atomically, but only if the content differs.
 write() {
   cat > "$1.new"
   chmod "$2" "$1.new"
@@ -125,8 +126,9 @@ check_docker() {
 }
 
 folders() {
-  # Releases have passwords in their files, and the peer's own files all that apps say. Containers get what they mount whatever its
-  # folder lets others do. A folder that is there stays as it is: covey doctor says whom it lets in.
+  # Restrict access, because releases contain passwords and the peer's state contains the apps'
+  # data. Containers can still read their mounts, whatever the mode of a parent directory. An
+  # existing directory keeps its mode, and `covey doctor` reports if other users can access it.
   for each in /deploy /var/lib/covey; do [ -e "$each" ] || mkdir -m 700 "$each"; done
   mkdir -p $etc/tls $etc/ssh $etc/docker $etc/consul/cluster $etc/acme /run/covey /run/docker/plugins /var/lib/covey/haproxy /var/lib/covey/caddy \
     $store /deploy /srv
@@ -138,7 +140,8 @@ certificates() {
   part node.key | write $etc/tls/node.key 600
 }
 
-# What is missing of the programs that a node needs, from the system's own packages. What is there stays, wherever it is from.
+# Installs the missing programs from the system's packages. Installed programs are kept, whatever
+# their source.
 packages() {
   command -v apt-get > /dev/null || return 0
   set --
@@ -151,19 +154,21 @@ packages() {
       mkdir -p /etc/docker
       echo '{ "storage-driver": "overlay2" }' | write /etc/docker/daemon.json 644
     fi
-    # Where the kernel has AppArmor, Docker starts no container without its parser.
+    # If the kernel has AppArmor, Docker cannot start containers without its parser.
     [ ! -e /sys/module/apparmor ] || command -v apparmor_parser > /dev/null || set -- "$@" apparmor
   fi
   docker compose version > /dev/null 2>&1 || set -- "$@" compose
   [ $# -gt 0 ] || return 0
-  # One list that is not to be had, such as that of another program, hinders nothing that the others have.
+  # An unavailable package list, such as a third party's, must not block packages from the other
+  # lists.
   update_lists || say 'Cannot update all package lists. Continuing with the available lists.'
   wanted=''
   for package in "$@"; do
     case $package in
-      # Under three names; that of Debian 12 is too old, and `compose` below takes another.
+      # The package has three possible names. Debian 12's version is too old, so the function
+      # `compose` below installs another one.
       compose) wanted="$wanted $(offered docker-compose-plugin docker-compose-v2 docker-compose)" ;;
-      # Debian has its command apart since version 13.
+      # Since Debian 13, the Docker CLI is a separate package.
       docker.io) wanted="$wanted docker.io $(offered docker-cli)" ;;
       *) wanted="$wanted $package" ;;
     esac
@@ -172,10 +177,11 @@ packages() {
   set -- $wanted
   [ $# -gt 0 ] || return 0
   say "Installing $*"
-  # Another Docker's packages would have to go for some of these, and its containers with them.
+  # Some of these conflict with another Docker installation. --no-remove protects that one and its
+  # containers.
   apt install -q -y --no-install-recommends --no-remove "$@"
 }
-# Waits for whoever installs something now, as a machine does that has just booted.
+# Waits for an installation that is already running, which is common just after boot.
 apt() { DEBIAN_FRONTEND=noninteractive LC_ALL=C apt-get -o DPkg::Lock::Timeout=300 "$@" < /dev/null; }
 # DPkg::Lock::Timeout does not cover the lock of the package lists, so this polls it for up to 5 minutes.
 update_lists() {
@@ -190,7 +196,7 @@ update_lists() {
   done
   printf '%s\n' "$output"
 }
-# offered PACKAGE...: the first that the system can install, and not in version 0 or 1.
+# offered PACKAGE...: prints the first package that is installable in version 2 or later.
 offered() {
   for each in "$@"; do
     case $(LC_ALL=C apt-cache policy "$each" | sed -n 's/^  Candidate: //p') in
@@ -205,7 +211,8 @@ offered() {
 
 is_btrfs() { [ "$(stat -f -c %T $store)" = btrfs ]; }
 
-# A BTRFS in a file that has all its room from the beginning: where a disk is full below a sparse one, it turns read-only.
+# Creates a BTRFS file system in a fully allocated file. In a sparse file, BTRFS would become
+# read-only when the underlying disk fills up.
 make_store() {
   rm -f "$1.new"
   free=$(df -P -B 1 "$(dirname "$1")" | awk 'NR == 2 { print $4 }')
@@ -224,12 +231,12 @@ make_store() {
     die "Cannot create a volume store of ${STORE_SIZE:-256M or more} in $1: the disk has $((free / 1024 / 1024)) MiB free, and the minimum size is 256M. Free disk space, or change \`--store-size\` or \`--store-file\`."
   fi
   mkfs.btrfs -q "$1.new"
-  # It keeps what is written already. Not every filesystem can do it.
+  # fallocate preserves the data that is already written. Not every file system supports it.
   if ! problem=$(LC_ALL=C fallocate -l "$size" "$1.new" 2>&1); then
     case $problem in
       *'not supported'*) say "$1 stays sparse because its file system cannot preallocate space. Do not let its disk fill up, or BTRFS becomes read-only." ;;
       *)
-        rm "$1.new" # what it got until then is room that others need
+        rm "$1.new" # Release the space that was already allocated.
         die "Cannot create a volume store of $((size / 1024 / 1024)) MiB in $1: $problem. Free disk space, or change \`--store-size\` or \`--store-file\`."
         ;;
     esac
@@ -238,13 +245,13 @@ make_store() {
   say "Created a BTRFS volume store of $((size / 1024 / 1024)) MiB in $1"
 }
 
-# What an app leaves in a volume is no program with root's rights on the host, and no device. And what is deleted in a store that has
-# all its room must not give it back to the disk.
+# nosuid and nodev keep files in an app's volume from acting as setuid programs or devices on the
+# host. nodiscard keeps a fully allocated store from releasing the space of deleted files.
 store_options() {
   if [ "$(unallocated "$1")" -le 0 ]; then echo loop,noatime,nosuid,nodev,nodiscard; else echo loop,noatime,nosuid,nodev; fi
 }
 
-# unallocated FILE: its size less the bytes that it occupies on disk.
+# unallocated FILE: prints the file's size minus the bytes that it occupies on disk.
 unallocated() {
   # shellcheck disable=SC2046
   set -- $(stat -L -c '%b %B %s' "$1")
@@ -283,10 +290,11 @@ keep_allocated() {
   case $(findmnt -n -o OPTIONS --mountpoint $store) in *,discard*) mount -o remount,nodiscard $store ;; esac
 }
 
-# The store: as it is if it lies on BTRFS, else a file, mounted over a loop device.
+# Sets up the volume store. Uses its directory directly if that is on BTRFS, and otherwise mounts a
+# file through a loop device.
 storage() {
   file=${STORE_FILE:-/var/lib/buttervolume.img}
-  # All volumes are in it, for whoever can read it.
+  # Anyone who can read the file can read all volumes.
   [ ! -f "$file" ] || chmod 600 "$file"
   listed=$(fstab_source)
   if ! is_btrfs && [ -n "$listed" ]; then
@@ -310,7 +318,7 @@ storage() {
     fi
   fi
   keep_allocated
-  # So that a mount made here later reaches the peer's container.
+  # Make the mount shared, so that a later mount here also appears in the peer's container.
   mount --make-rshared $store 2> /dev/null || mount --make-rshared /
   [ -e $store/volumes ] || chmod 700 $store
   mkdir -p $store/volumes $store/snapshots
@@ -324,8 +332,10 @@ find_address() {
   [ -n "$ADDRESS" ] || die 'The address of this node is not set. Specify `--address` or `--interface`.'
 }
 
-# Whom the nodes to join let in: closed, open, or nothing where none answers. Only bash opens connections by itself; a server that is
-# closed ends this one at once, and an open one waits for more. Where one is closed all of them take who is.
+# Prints the Consul mode of the nodes to join: closed, open, or nothing if none is reachable. The
+# probe uses bash, because sh cannot open connections. A closed server drops the connection
+# immediately, and an open one waits for more data. If any server is closed, all of them accept a
+# closed node.
 others() {
   found=''
   for other in $(echo "$JOIN" | tr , ' '); do
@@ -339,7 +349,7 @@ others() {
   echo "$found"
 }
 
-# Whom Consul lets in, where nobody has said it.
+# Chooses the Consul mode if none was specified.
 doors() {
   if [ -z "$CONSUL" ] && [ -n "$INSECURE" ]; then
     CONSUL=open
@@ -350,13 +360,15 @@ doors() {
     CONSUL=$(others)
     [ "$CONSUL" != closed ] || [ -n "$ENCRYPT" ] ||
       die 'The nodes to join require their Consul key. Specify `--encrypt KEY`, with the value of ENCRYPT from /etc/covey/node.env on one of them.'
-    # Nobody answers: those of a bundle are open if it does not say otherwise, and others are begun together with this one.
+    # No node is reachable. A bundle's cluster is open unless the bundle specifies otherwise.
+    # Without a bundle, the other nodes are being set up together with this one.
     if [ -z "$CONSUL" ]; then
       if [ -n "$ENCRYPT" ] && [ -z "$bundle" ]; then CONSUL=closed; else CONSUL=open; fi
     fi
   fi
   [ "$CONSUL" = open ] || [ -n "$ENCRYPT" ] || die "\`--consul $CONSUL\` requires \`--encrypt KEY\`. Use the same key on every node."
-  # The key is new to a cluster that had none: who has it must still hear the others.
+  # If the cluster had no key, a node that has one must still accept unencrypted gossip from the
+  # others.
   case $CONSUL in
     ready) [ -n "$before" ] || GOSSIP=plain ;;
     open | closed) GOSSIP='' ;;
@@ -406,14 +418,16 @@ defaults() {
   [ -e /var/lib/covey/haproxy/domains.map ] || write /var/lib/covey/haproxy/domains.map 644 < /dev/null
   write /usr/local/bin/covey 755 < "$here/covey"
   guard
-  # Until the peer's socket is there Docker finds this instead, which fails at once and says why. Without it an engine that
-  # starts looks for the driver for 15 s before any container runs, and 15 s more for those of apps; the peer, which would
-  # bring the driver, starts with them and waits for the engine.
+  # Until the peer's socket exists, Docker finds this placeholder driver, which fails immediately
+  # with an explanation. Without it, a starting Docker Engine searches for the driver for 15 s
+  # before it runs any container, and for another 15 s for the apps' containers. The peer provides
+  # the driver, but it starts with those containers and waits for the engine.
   mkdir -p /etc/docker/plugins/anybox
   write /etc/docker/plugins/anybox/buttervolume:latest.json 644 < "$here/driver-absent.json"
 }
 
-# A restart that would leave a service too few members is refused: by apt, and by `reboot` where molly-guard is installed.
+# Installs the guard against restarts that would leave a service with too few members. It applies to
+# apt, and to `reboot` if molly-guard is installed.
 guard() {
   write /usr/local/sbin/covey-guard 755 < "$here/guard"
   mkdir -p /etc/molly-guard/run.d
@@ -424,14 +438,15 @@ DPkg::Pre-Install-Pkgs { "[ ! -x /usr/local/sbin/covey-guard ] || /usr/local/sbi
 END
 }
 
-# The package starts Docker where it may, which it does not where no init system runs.
+# Starts Docker if needed. The package normally does that, but not on a machine without an init
+# system.
 engine() {
   answers && return
   command -v docker > /dev/null || die 'Docker is not installed. Install it, then run this script again.'
   if [ -d /run/systemd/system ]; then
     systemctl enable --now docker || die 'Cannot start Docker. Run `journalctl -u docker` to find the cause.'
   elif ! service docker start; then
-    # Its script asks for limits that a container may not have.
+    # Docker's init script sets resource limits that may be forbidden in a container.
     setsid dockerd > /var/log/docker.log 2>&1 < /dev/null &
   fi
   tries=0
@@ -443,7 +458,8 @@ engine() {
 }
 answers() { docker info > /dev/null 2>&1; }
 
-# Any that is there will do, unless `covey cluster` has brought the files: then it has to be made of these.
+# Builds the peer image if it is missing. If `covey cluster` uploaded the files, an existing image
+# must also have been built from them.
 image() {
   made_of=$(cat "$here/../.made-of" 2> /dev/null || true)
   label='{{if .Config.Labels}}{{index .Config.Labels "covey.made-of"}}{{end}}'
@@ -454,7 +470,8 @@ image() {
   docker build --label "covey.made-of=$made_of" --tag covey/peer:latest "$here/.."
 }
 
-# While the peer's image is built. Where this fails, `up` does it again and says why.
+# Pulls the other images in the background while the peer image is built. If a pull fails, `up`
+# retries it and reports the error.
 pull() {
   sed -n 's/^ *image: //p' "$here/../docker-compose.yml" | while read -r each; do
     case $each in covey/*) continue ;; esac
@@ -462,7 +479,8 @@ pull() {
   done
 }
 
-# The one in the peer's image needs nothing that older systems have not.
+# Installs the Compose plugin from the peer image if it is missing. That binary also runs on older
+# systems.
 compose() {
   docker compose version > /dev/null 2>&1 && return
   image
@@ -475,7 +493,8 @@ compose() {
   say 'Installed the Compose plugin from the peer image'
 }
 
-# Containers must not send larger packets than the way out takes.
+# Creates the apps' network with the MTU of the default route, so that containers send no larger
+# packets.
 network() {
   docker network inspect cluster_default > /dev/null 2>&1 && return
   device=$(awk '$2 == "00000000" { print $1; exit }' /proc/net/route)
@@ -501,8 +520,9 @@ compose
 if [ -z "$INSECURE" ] && [ ! -e $etc/tls/node.pem ]; then
   say "The node certificate is missing. Run \`covey ca init\` (once per cluster) and \`covey ca issue $NAME --san $ADDRESS\`, then copy ca.pem, node.pem and node.key to $etc/tls."
 fi
-# When Consul was started, and whether it has read the settings of now: it does so when it starts, and an earlier call may have
-# broken off before that.
+# `consul` prints when Consul was started, and `settled` checks that it has loaded the current
+# settings. Consul loads them only at startup, and an earlier run may have been interrupted before
+# the restart.
 consul() { docker inspect --format '{{.State.StartedAt}}' covey-consul 2> /dev/null || true; }
 settled() { [ "$(docker exec covey-consul cat /tmp/settings 2> /dev/null)" = "$(cksum < $etc/consul/node.json)" ]; }
 started=$(consul)
@@ -514,7 +534,7 @@ fi
 image
 say "Starting the node's services"
 docker compose --project-directory "$here/.." up --detach --quiet-pull
-# Both read their settings when they start.
+# Consul and the peer read their settings only at startup.
 if [ "$started" = "$(consul)" ] && ! settled; then
   say 'Restarting Consul and the peer because their settings changed'
   docker restart covey-consul covey-peer > /dev/null

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Runs install.sh with a bundle from standard input, and shows what it says. It goes on to its end when the connection breaks
-# by which it was called: a machine with half a package is worse than one with none. Who calls again meanwhile waits.
+# Runs install.sh with a bundle from standard input, and shows its output. The installation
+# continues if the caller's connection drops, because a half-installed package is worse than none. A
+# second call waits for the first one to finish.
 #
 #   sh join.sh OPTION... < BUNDLE     the options are those of install.sh
 #   sh join.sh --same OPTION...       for a node that keeps its settings and certificates
@@ -28,7 +29,7 @@ setsid sh -c '
   status=0
   bundle=$1
   shift
-  # What it starts must not keep the lock.
+  # Close the lock, so that daemons started by install.sh do not inherit it.
   sh "$0/install.sh" "$@" 9>&- || status=$?
   [ -z "$bundle" ] || rm -f "$bundle"
   exit $status

@@ -1,9 +1,9 @@
 #!/bin/sh
-# What `covey cluster` asks of a machine before it makes a node of it. It changes nothing.
+# Inspects a machine for `covey cluster` before it becomes a node. Changes nothing.
 #
 #   sh look.sh ADDRESS...    addresses of the cluster's nodes, which the machine has to reach
 #
-# Prints a fact a line, as key=value; some keys come several times.
+# Prints one fact per line as key=value. Some keys occur several times.
 export LC_ALL=C
 # Not every login has the directory of snaps in its PATH.
 PATH=$PATH:/snap/bin
@@ -21,7 +21,7 @@ tell user "$(id -u)"
 )
 tell arch "$(uname -m)"
 tell host "$(uname -n)"
-# The address by which SSH came, then all.
+# Print the address that SSH connected to, then all local addresses.
 tell asked "$(echo "${SSH_CONNECTION-}" | cut -d ' ' -f 3)"
 awk '/32 host LOCAL/ && !seen[address]++ { print "address=" address } { address = $2 }' /proc/net/fib_trie
 tell free "$(df -P -k /var/lib | awk 'NR == 2 { print $4 }')"
@@ -31,7 +31,7 @@ if [ -e /var/lib/buttervolume.img ] || [ "$(stat -f -c %T /var/lib/buttervolume 
 tell node "$(setting NAME)"
 tell nodeAddress "$(setting ADDRESS)"
 tell consul "$(setting CONSUL)"
-# Where an installation broke off it may run by the settings before.
+# After an interrupted installation, Consul may still be running with the previous settings.
 if read=$(docker exec covey-consul cat /tmp/settings 2> /dev/null) && [ "$read" = "$(cksum < /etc/covey/consul/node.json)" ]; then
   tell settled yes
 fi
@@ -47,7 +47,8 @@ if command -v docker > /dev/null; then
   docker ps --format 'container={{.Names}}' 2> /dev/null
 fi
 
-# Who listens on which port: the third field is the state, 0A, the tenth the socket, which its process has open.
+# Print each listening port with its process. In these tables, state 0A (field 4) means listening,
+# and field 10 is the inode of the socket that the process has open.
 cat /proc/net/tcp /proc/net/tcp6 2> /dev/null | awk '$4 == "0A" { n = split($2, at, ":"); print at[n], $10 }' | sort -u |
   while read -r port socket; do
     open=$(find /proc/[0-9]*/fd -lname "socket:\[$socket\]" 2> /dev/null | head -n 1)
@@ -57,7 +58,7 @@ cat /proc/net/tcp /proc/net/tcp6 2> /dev/null | awk '$4 == "0A" { n = split($2, 
 
 for address in "$@"; do
   for port in 7700 8300 8301; do
-    # Only bash opens connections by itself.
+    # bash can open a TCP connection without another program, but sh cannot.
     timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1"' "$address" "$port" 2> /dev/null || tell unreached "$address:$port"
   done
 done
