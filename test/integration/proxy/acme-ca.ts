@@ -7,73 +7,74 @@ import { type Lookup, serveNames } from '../../../src/proxy/haproxy/dns.ts';
 import { initCa, issue } from '../../../src/rpc/ca.ts';
 import { visitTls } from './visitors.ts';
 
-/** A CA with an ACME server, as an operator has one within a company. */
+/** A private CA with an ACME server, like one that an operator runs inside a company. */
 export interface AcmeCa {
-  /** URL of the directory, for containers of the network. */
+  /** The ACME directory URL, as containers on the network reach it. */
   directory: string;
-  /** PEM file of the root that the ACME server's own certificate has. */
+  /** Path of the PEM file with the root that signed the ACME server's own certificate. */
   serverRoot: string;
-  /** PEM text of the root of what it issues. */
+  /** The root of the certificates that the CA issues, in PEM. */
   root: string;
-  /** How many certificates it has issued. */
+  /** Returns the number of certificates issued so far. */
   issued(): Promise<number>;
   dispose(): Promise<void>;
 }
 
 const HOST = 'acme-ca';
 const PORT = 14_000;
-const MANAGEMENT = 15_000;
+const MANAGEMENT_PORT = 15_000;
 
 /**
- * Pebble on a network of Docker's. It finds the hosts that it challenges by `lookup`, on their
- * usual ports.
+ * Starts Pebble on a Docker network. Pebble resolves the hosts that it challenges through `lookup`,
+ * and connects to their standard ports.
  */
 export async function startAcmeCa(network: string, lookup: Lookup): Promise<AcmeCa> {
-  await using started = new AsyncDisposableStack();
-  const folder = await mkdtemp(join(tmpdir(), 'covey-acme-'));
-  started.defer(() => rm(folder, { recursive: true }));
-  const { cert: serverRoot } = await initCa({ dir: folder });
-  await issue({ name: HOST, role: 'peer', dir: folder, out: folder });
-  await writeFile(join(folder, 'pebble.json'), JSON.stringify({ pebble: settings }));
+  await using cleanup = new AsyncDisposableStack();
+  const dir = await mkdtemp(join(tmpdir(), 'covey-acme-'));
+  cleanup.defer(() => rm(dir, { recursive: true }));
+  const { cert: serverRoot } = await initCa({ dir });
+  await issue({ name: HOST, role: 'peer', dir, out: dir });
+  await writeFile(join(dir, 'pebble.json'), JSON.stringify({ pebble: settings }));
 
   const format = '{{(index .IPAM.Config 0).Gateway}}';
   const gateway = (await run(['docker', 'network', 'inspect', '--format', format, network])).trim();
-  const names = await serveNames({ host: gateway, port: 0 }, lookup);
-  started.defer(() => names.close());
+  const dns = await serveNames({ host: gateway, port: 0 }, lookup);
+  cleanup.defer(() => dns.close());
 
   const id = await run([
     ...['docker', 'run', '--detach', '--network', network, '--network-alias', HOST],
-    ...['--user', `${process.getuid?.()}:${process.getgid?.()}`, '--volume', `${folder}:/etc/pebble:ro`],
-    ...['--publish', `127.0.0.1::${MANAGEMENT}`],
-    // at once, and each certificate by a challenge of its own
+    ...['--user', `${process.getuid?.()}:${process.getgid?.()}`, '--volume', `${dir}:/etc/pebble:ro`],
+    ...['--publish', `127.0.0.1::${MANAGEMENT_PORT}`],
+    // Validate without a delay, and require a new challenge for each certificate.
     ...['--env', 'PEBBLE_VA_NOSLEEP=1', '--env', 'PEBBLE_AUTHZREUSE=0'],
-    ...[images.pebble, '-config', '/etc/pebble/pebble.json', '-dnsserver', `${gateway}:${names.port}`],
+    ...[images.pebble, '-config', '/etc/pebble/pebble.json', '-dnsserver', `${gateway}:${dns.port}`],
   ]);
-  started.defer(async () => {
+  cleanup.defer(async () => {
     await run(['docker', 'rm', '--force', '--volumes', id]);
   });
-  const published = await run(['docker', 'port', id, `${MANAGEMENT}/tcp`]);
+  const published = await run(['docker', 'port', id, `${MANAGEMENT_PORT}/tcp`]);
   const port = Number(/:(\d+)$/m.exec(published)?.[1]);
   const ca = await readFile(serverRoot, 'utf8');
-  const answer = () => asked(port, '/roots/0', ca).catch(() => undefined); // not up yet: it is asked again
-  const root = await until(answer, {
+  // The CA is not up yet, and `until` retries.
+  const fetchRoot = () => getManagement(port, '/roots/0', ca).catch(() => undefined);
+  const root = await until(fetchRoot, {
     timeout: 30_000,
     every: 50,
-    describe: () => 'the CA does not answer; the log of its container says why',
+    describe: () => 'the CA does not respond; see the log of its container',
   });
-  const parts = started.move();
+  const resources = cleanup.move();
   return {
     directory: `https://${HOST}:${PORT}/dir`,
     serverRoot,
     root,
     issued: async () => (await run(['docker', 'logs', id])).split('Issued certificate serial').length - 1,
-    dispose: () => parts.disposeAsync(),
+    dispose: () => resources.disposeAsync(),
   };
 }
 
 const settings = {
   listenAddress: `0.0.0.0:${PORT}`,
-  managementListenAddress: `0.0.0.0:${MANAGEMENT}`,
+  managementListenAddress: `0.0.0.0:${MANAGEMENT_PORT}`,
   certificate: '/etc/pebble/node.pem',
   privateKey: '/etc/pebble/node.key',
   httpPort: 80,
@@ -81,9 +82,9 @@ const settings = {
   retryAfter: { authz: 1, order: 1 },
 };
 
-/** What Pebble's management interface answers. */
-async function asked(port: number, path: string, ca: string): Promise<string> {
+/** Returns the body of a response from Pebble's management interface. */
+async function getManagement(port: number, path: string, ca: string): Promise<string> {
   const { status, body } = await visitTls(port, HOST, [ca], path);
-  if (status !== 200) throw new Error(`the CA answers ${path} with ${status}`);
+  if (status !== 200) throw new Error(`the CA responded to ${path} with ${status}`);
   return body;
 }

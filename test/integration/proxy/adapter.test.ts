@@ -12,23 +12,31 @@ beforeAll(async () => {
 });
 afterAll(() => node.dispose());
 
-/** How many Caddyfiles were read, and of how many apps. */
-let read: number[] = [];
-const ask = async (text: string): Promise<CaddyConfig> => {
-  read.push(text.split('\n# app ').length - 1);
+/** The number of apps in each Caddyfile that Caddy has adapted. */
+let adaptedApps: number[] = [];
+const adaptInCaddy = async (text: string): Promise<CaddyConfig> => {
+  adaptedApps.push(text.split('\n# app ').length - 1);
   const sent = { type: 'text/caddyfile', text };
-  const answer = await askCaddy(`${node.run}/caddy-admin.sock`, '/adapt', AbortSignal.timeout(20_000), sent);
-  assertTaken(answer);
-  return configOf(answer);
+  const response = await askCaddy(
+    `${node.run}/caddy-admin.sock`,
+    '/adapt',
+    AbortSignal.timeout(20_000),
+    sent,
+  );
+  assertTaken(response);
+  return configOf(response);
 };
 
-const everywhere: Record<string, CaddySettings> = {
+const settingsVariants: Record<string, CaddySettings> = {
   "Caddy's own CA": { internalCa: true },
   ACME: { internalCa: false },
   'an ACME CA of the cluster': { internalCa: false, acme: { email: 'a@b.test', ca: 'https://ca.test/dir' } },
 };
 
-/** What an app may have at a host: sites alone, and what stands for all of Caddy too. */
+/**
+ * Variants of an app's CADDYFILE: plain sites, and sites that also affect Caddy's global
+ * configuration.
+ */
 const sites: readonly ((host: string) => string)[] = [
   (host) => `http://${host}, https://${host}, https://www.${host} {\n reverse_proxy web:80\n}`,
   (host) => `https://${host} {\n handle /a {\n  respond a\n }\n handle {\n  reverse_proxy web:80\n }\n}`,
@@ -45,22 +53,24 @@ const piecesOf = (apps: ReadonlyMap<number, number>, settings: CaddySettings): P
     node: 'n1',
     settings,
     apps: [...apps].map(([number, kind]) => {
-      // the eighth app has a host of the first one's
+      // The eighth app claims one of the first app's hosts.
       const host = number === 7 ? 'www.host0.test' : `host${number}.test`;
       return { name: `app${number}`, master: 'n1', maintenance: false, caddyfile: sites[kind]?.(host) ?? '' };
     }),
   });
 
 /**
- * Without what means nothing: in which order hosts, and the sites of different ones, stand; by what
- * number a server or a group goes; how the redirect is written, which is shorter where no site
- * stands beside it; and rules for certificates that only name hosts for which the usual ones hold.
+ * Normalizes a configuration by removing the differences that have no effect:
+ * - the order of hosts, and of the sites of different hosts
+ * - the numbers of servers and groups
+ * - the form of the redirect, which is shorter if its server has no site
+ * - certificate policies that only list hosts to which the default policy applies
  */
-function meaning(config: CaddyConfig): unknown {
+function normalize(config: CaddyConfig): unknown {
   const unordered = new Set(['sites', 'failed', 'skip', 'skip_hosts', 'subjects', 'policies']);
   const text = JSON.stringify(config, (key, value) => (key === 'group' ? 'group' : value));
-  const told: CaddyConfig = JSON.parse(text);
-  const servers = Object.values(told.apps?.http?.servers ?? {}).map(({ routes, errors, ...server }) => {
+  const parsed: CaddyConfig = JSON.parse(text);
+  const servers = Object.values(parsed.apps?.http?.servers ?? {}).map(({ routes, errors, ...server }) => {
     const sites = routes.filter((route) => JSON.stringify(route).includes('"host":'));
     const others = routes.length - sites.length;
     return [
@@ -68,7 +78,7 @@ function meaning(config: CaddyConfig): unknown {
       { ...server, sites, others, ...(errors ? { failed: Object(errors).routes } : {}) },
     ];
   });
-  const all = { ...told, apps: { ...told.apps, http: Object.fromEntries(servers) } };
+  const all = { ...parsed, apps: { ...parsed.apps, http: Object.fromEntries(servers) } };
   return JSON.parse(JSON.stringify(all), (key, value) =>
     unordered.has(key)
       ? value
@@ -79,7 +89,7 @@ function meaning(config: CaddyConfig): unknown {
   );
 }
 
-/** The same text for the same value, in whichever order its keys are. */
+/** Serializes a value with sorted keys, so that equal values produce the same text. */
 const canonical = (value: unknown): string =>
   JSON.stringify(value, (_, each) =>
     typeof each === 'object' && each !== null && !Array.isArray(each)
@@ -87,23 +97,26 @@ const canonical = (value: unknown): string =>
       : each,
   );
 
-it.each(Object.entries(everywhere))(
-  'makes of any changes what Caddy makes of the whole, with %s',
+it.each(Object.entries(settingsVariants))(
+  'any sequence of incremental changes matches adapting the full Caddyfile, with %s',
   async (_, settings) => {
     const change = fc.record({ app: fc.nat(7), kind: fc.integer({ min: -1, max: sites.length - 1 }) });
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 8 }),
         async (steps) => {
-          const { adapt } = createAdapter(ask);
+          const { adapt } = createAdapter(adaptInCaddy);
           const apps = new Map<number, number>();
           for (const changes of steps) {
             for (const { app, kind } of changes) kind < 0 ? apps.delete(app) : apps.set(app, kind);
             const pieces = piecesOf(apps, settings);
-            const [made, whole] = await Promise.allSettled([adapt(pieces), ask(pieces.join('\n'))]);
-            expect(made.status).toBe(whole.status);
-            if (made.status === 'fulfilled' && whole.status === 'fulfilled')
-              expect(meaning(made.value)).toEqual(meaning(whole.value));
+            const [incremental, full] = await Promise.allSettled([
+              adapt(pieces),
+              adaptInCaddy(pieces.join('\n')),
+            ]);
+            expect(incremental.status).toBe(full.status);
+            if (incremental.status === 'fulfilled' && full.status === 'fulfilled')
+              expect(normalize(incremental.value)).toEqual(normalize(full.value));
           }
         },
       ),
@@ -112,11 +125,11 @@ it.each(Object.entries(everywhere))(
   },
 );
 
-it('has Caddy read only what has changed', async () => {
-  const { adapt } = createAdapter(ask);
+it('has Caddy adapt only the sections that changed', async () => {
+  const { adapt } = createAdapter(adaptInCaddy);
   const apps = new Map([0, 1, 2, 3].map((app) => [app, 0]));
   await adapt(piecesOf(apps, { internalCa: true }));
-  read = [];
+  adaptedApps = [];
   await adapt(piecesOf(apps.set(2, 1).set(4, 2), { internalCa: true }));
-  expect(read).toEqual([1, 1, 1]);
+  expect(adaptedApps).toEqual([1, 1, 1]);
 });

@@ -7,14 +7,16 @@ import { listening, type Upstream } from './upstream.ts';
 
 const signal = AbortSignal.timeout(300_000);
 const PORT = 2222;
-const PATIENCE = { timeout: 15_000 };
-/** What the container was asked, with what answers it. */
-const asked: { url: string; response: ServerResponse }[] = [];
+const POLL = { timeout: 15_000 };
+/** The requests that the container has received, each with its pending response. */
+const received: { url: string; response: ServerResponse }[] = [];
 let container: Upstream;
 let node: Node;
 
 beforeAll(async () => {
-  container = await listening(createServer(({ url = '' }, response) => void asked.push({ url, response })));
+  container = await listening(
+    createServer(({ url = '' }, response) => void received.push({ url, response })),
+  );
   node = await startNode({ publish: [PORT] });
   const [ct = '', port] = container.address.split(':');
   const backend = { name: 'shop', ct, port: Number(port), peer_port: PORT, server_option: 'maxconn 1' };
@@ -36,31 +38,31 @@ afterAll(async () => {
 });
 
 async function visit(path: string) {
-  const visitor = request({ host: '127.0.0.1', port: await node.port(PORT), path, agent: false });
-  visitor.on('error', () => undefined); // he gives up, or the test is over
-  visitor.end();
-  return visitor;
+  const client = request({ host: '127.0.0.1', port: await node.port(PORT), path, agent: false });
+  client.on('error', () => undefined); // The client disconnects on purpose, or the test has finished.
+  client.end();
+  return client;
 }
 
-/** How many wait for their turn at the container. */
+/** Returns the number of requests in HAProxy's queue for the container. */
 async function queued(): Promise<number> {
   const [head = '', ...lines] = (await node.runtime('show stat', signal)).split('\n');
   const line = lines.find((each) => each.startsWith('backend-shop,BACKEND,'));
   return Number(line?.split(',')[head.split(',').indexOf('qcur')]);
 }
 
-it('who gives up holds no place in the queue of a container, which never hears of him', async () => {
+it('removes the request of a disconnected client from the queue, so it never reaches the container', async () => {
   await visit('/first');
-  await expect.poll(() => asked.map(({ url }) => url), PATIENCE).toEqual(['/first']);
+  await expect.poll(() => received.map(({ url }) => url), POLL).toEqual(['/first']);
   const second = await visit('/second');
-  await expect.poll(queued, PATIENCE).toBe(1);
+  await expect.poll(queued, POLL).toBe(1);
   second.destroy();
-  await expect.poll(queued, PATIENCE).toBe(0);
+  await expect.poll(queued, POLL).toBe(0);
   const third = await visit('/third');
-  await expect.poll(queued, PATIENCE).toBe(1);
-  asked[0]?.response.end();
-  await expect.poll(() => asked.map(({ url }) => url), PATIENCE).toEqual(['/first', '/third']);
-  asked[1]?.response.end('bye');
+  await expect.poll(queued, POLL).toBe(1);
+  received[0]?.response.end();
+  await expect.poll(() => received.map(({ url }) => url), POLL).toEqual(['/first', '/third']);
+  received[1]?.response.end('bye');
   const [{ statusCode }] = await once(third, 'response');
   expect(statusCode).toBe(200);
 });

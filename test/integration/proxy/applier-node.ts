@@ -12,23 +12,23 @@ export let signal: AbortSignal;
 export let node: Node;
 export let applier: Applier;
 
-/** The store of records: name -> value, as it lies in Consul. */
+/** The record of each app by name, serialized as in Consul. */
 export let records: Map<string, string>;
 
-/** The peer's state folder. */
+/** The peer's state directory. */
 let state: string;
 export let maintenance: Set<string>;
 
 const newApplier = () => nodeApplier('n1', node, state);
 
-export const record = (name: string, said: string, more: object = {}) => ({
+export const record = (name: string, body: string, more: object = {}) => ({
   ...onFirst(name),
-  caddyfile: `${sites(name)} {\n\trespond "${said}"\n}`,
+  caddyfile: `${sites(name)} {\n\trespond "${body}"\n}`,
   ...more,
 });
 
-export const put = (name: string, said: string, more: object = {}) =>
-  records.set(name, JSON.stringify(record(name, said, more)));
+export const put = (name: string, body: string, more: object = {}) =>
+  records.set(name, JSON.stringify(record(name, body, more)));
 
 export const broken = (name: string) => ({ caddyfile: `http://${host(name)} {\n\tno_such_directive\n}` });
 
@@ -42,18 +42,18 @@ export const view = () =>
     ],
   });
 
-/** Applies what is there; who is quarantined, and in which part. */
+/** Applies the current records. Returns each quarantined part as `APP PART`, with its error. */
 export const apply = async () =>
   (await applier.apply(view(), signal)).map(({ app, part, error }) => ({ who: `${app} ${part}`, error }));
 
 export const said = async (name: string) => (await node.visit(host(name))).body;
 
-/** The peer starts anew: what it knew in memory is gone. */
+/** Simulates a restart of the peer, which loses its in-memory state. */
 export function restartPeer(): void {
   applier = newApplier();
 }
 
-/** For a file of tests: a node with real proxies, and an applier, anew for each. */
+/** Sets up a new node with real proxies and a new applier for each test. */
 export function useApplier(): void {
   beforeEach(async () => {
     signal = AbortSignal.timeout(120_000);

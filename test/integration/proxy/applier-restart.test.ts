@@ -5,14 +5,14 @@ import { applier, apply, broken, node, put, restartPeer, said, useApplier, view 
 
 useApplier();
 
-it('shows what the records ask for and what is live, also after a restart of the peer', async () => {
+it('shows the desired and the live configuration, also after a restart of the peer', async () => {
   put('good', 'good 1');
   put('bad', 'bad 1');
   await apply();
-  const same = await applier.show(view());
-  expect(same.live).toEqual(same.wanted);
-  expect(same.live.Caddyfile).toContain('respond "bad 1"');
-  expect(same.live['domains.map']).toBe('bad.example.com node-n1\ngood.example.com node-n1\n');
+  const unchanged = await applier.show(view());
+  expect(unchanged.live).toEqual(unchanged.wanted);
+  expect(unchanged.live.Caddyfile).toContain('respond "bad 1"');
+  expect(unchanged.live['domains.map']).toBe('bad.example.com node-n1\ngood.example.com node-n1\n');
 
   put('good', 'good 2');
   put('bad', '', { caddyfile: 'http://bad.example.com {\n\tbind x\n}' });
@@ -20,7 +20,7 @@ it('shows what the records ask for and what is live, also after a restart of the
   expect(refused).toEqual([
     { app: 'bad', part: 'caddy', error: expect.stringContaining('line 2, column 2') },
   ]);
-  expect(live).toEqual(same.live);
+  expect(live).toEqual(unchanged.live);
   expect(wanted.Caddyfile).toBe(live.Caddyfile.replaceAll('good 1', 'good 2'));
   const worse = { caddyfile: 'http://bad.example.com {\n\tno_such_directive\n}' };
   put('bad', '', worse);
@@ -30,13 +30,13 @@ it('shows what the records ask for and what is live, also after a restart of the
     const shown = await applier.show(view(), 'bad');
     expect(shown.live.Caddyfile).toContain('respond "bad 1"');
     expect(shown.wanted.Caddyfile).toContain('no_such_directive');
-    const whole = await applier.show(view());
-    expect(whole.live.Caddyfile).toContain('good 2');
-    expect(whole.live['haproxy.cfg']).toBe(whole.wanted['haproxy.cfg']);
+    const full = await applier.show(view());
+    expect(full.live.Caddyfile).toContain('good 2');
+    expect(full.live['haproxy.cfg']).toBe(full.wanted['haproxy.cfg']);
   }
 });
 
-it('applies everything anew where it forgot: a proxy was started', async () => {
+it('applies the full configuration again after a proxy has restarted and the cache was cleared', async () => {
   put('foo', 'first');
   await apply();
   await node.kill('caddy');
@@ -47,7 +47,7 @@ it('applies everything anew where it forgot: a proxy was started', async () => {
   expect(await said('foo')).toBe('second');
 });
 
-it('keeps the last good part of a broken app live over a restart of the peer', async () => {
+it("continues to serve a broken app's last valid section after a restart of the peer", async () => {
   put('good', 'good 1');
   put('bad', 'bad 1');
   await apply();
@@ -58,7 +58,7 @@ it('keeps the last good part of a broken app live over a restart of the peer', a
   expect([await said('good'), await said('bad')]).toEqual(['good 1', 'bad 1']);
 });
 
-it('leaves port and host to the app that has them, also after a restart of the peer', async () => {
+it('leaves a port and a host with the app that already has them, also after a restart of the peer', async () => {
   const port = (name: string) => ({
     [`git-${name}`]: {
       frontend: { mode: 'tcp', bind: ['*:2222'] },
@@ -92,7 +92,7 @@ it('leaves port and host to the app that has them, also after a restart of the p
   }
 });
 
-it('leaves out an app whose port cannot be had, which shows only when it is live', async () => {
+it('quarantines an app whose port is in use, which only the reload reveals', async () => {
   put('good', 'good 1');
   // Another program in HAProxy's network namespace listens on the port.
   const listener =

@@ -18,7 +18,7 @@ import {
 
 useApplier();
 
-it('keeps the last good part of a broken app live, and all else goes on', async () => {
+it("continues to serve a broken app's last valid section, and updates all other apps", async () => {
   put('good', 'good 1');
   put('bad', 'bad 1');
   expect(await apply()).toEqual([]);
@@ -44,13 +44,13 @@ it('keeps the last good part of a broken app live, and all else goes on', async 
   expect(await said('good')).toBe('good 2');
 });
 
-it('leaves out a new app that is broken, in either proxy', async () => {
+it('quarantines a new app that Caddy or HAProxy rejects, and serves the others', async () => {
   put('good', 'good 1');
   put('bad', '', broken('bad'));
   const frontend = { mode: 'tcp', bind: ['*:2222'], options: ['no-such-option'] };
   const haproxy = { git: { frontend, backends: [{ port: 22, peer_port: 2223, ct: 'worse-git-1' }] } };
   put('worse', 'worse 1', { haproxy });
-  // Caddy reads it, but cannot start it
+  // Caddy can adapt this site, but fails to provision it.
   const site = `https://${host('keyless')} {\n\ttls /nowhere.pem /nowhere.key\n\trespond "x"\n}`;
   put('keyless', '', { caddyfile: site });
   const quarantined = await apply();
@@ -62,7 +62,7 @@ it('leaves out a new app that is broken, in either proxy', async () => {
   expect(await said('good')).toBe('good 1');
 });
 
-it('shows and takes away the maintenance page, for each path and method', async () => {
+it('serves the maintenance page for every path and method until maintenance ends, without reloading HAProxy', async () => {
   put('foo', 'at work');
   put('bar', 'too');
   await apply();
@@ -86,12 +86,12 @@ it('shows and takes away the maintenance page, for each path and method', async 
   maintenance.delete('foo');
   await apply();
   expect(await said('foo')).toBe('at work');
-  // neither has touched HAProxy
+  // Neither entering nor leaving maintenance mode has reloaded HAProxy.
   expect(await node.info('Pid')).toBe(worker);
 });
 
-it('takes the HAPROXY parts of an app away in maintenance, of built-in frontends too, and gives them back', async () => {
-  // HAProxy itself is who answers behind them, as the site of the app
+it("removes an app's HAPROXY sections during maintenance, including those in built-in frontends, and restores them", async () => {
+  // These backends point back to HAProxy, which responds with the app's site.
   const own = { ct: '127.0.0.1', port: 80, peer_port: 80 };
   const options = [`http-request set-header host ${host('foo')}`];
   const haproxy = {
@@ -115,7 +115,7 @@ it('takes the HAPROXY parts of an app away in maintenance, of built-in frontends
   };
   const all = { found: ['http-by-host', 'https-by-sni', 'backend-raw'], listening: true, rule: 'at work' };
   expect(await apply()).toEqual([]);
-  // the old worker may close its ports a moment later
+  // The old worker may close its ports a moment later.
   await expect.poll(parts, { timeout: 10_000 }).toEqual(all);
 
   maintenance.add('foo');
@@ -132,7 +132,7 @@ it('takes the HAPROXY parts of an app away in maintenance, of built-in frontends
   await expect.poll(parts, { timeout: 10_000 }).toEqual(all);
 });
 
-it('follows a record that was edited by hand, and tells once of one that cannot be read', async () => {
+it('applies a manually edited record, and reports an unreadable one once while serving its last version', async () => {
   put('foo', 'first');
   put('bar', 'other');
   await apply();
@@ -151,7 +151,7 @@ it('follows a record that was edited by hand, and tells once of one that cannot 
   expect(await said('foo')).toBe('mended');
 });
 
-it('sends an app of another node there, and takes it back', async () => {
+it('routes to another node after an app moves there, and serves it again after it moves back', async () => {
   put('foo', 'here');
   await apply();
   put('foo', 'there', { master: 'n2', ip: '192.0.2.8' });
@@ -162,7 +162,7 @@ it('sends an app of another node there, and takes it back', async () => {
   expect(await said('foo')).toBe('here again');
 });
 
-it('leads to apps of other nodes while Caddy is away, and says so until it is back', async () => {
+it('updates routes to other nodes while Caddy is down, and fails with `unavailable` until it is back', async () => {
   put('foo', 'here');
   await apply();
   await node.kill('caddy');
@@ -179,11 +179,11 @@ it('leads to apps of other nodes while Caddy is away, and says so until it is ba
   expect(await said('bar')).toBe('here');
 });
 
-it('judges a part without touching what is live', async () => {
+it('validates a record without changing the live configuration', async () => {
   put('foo', 'live');
   await apply();
   const worker = await node.info('Pid');
-  const wanted = (name: string, more: object) => {
+  const parsedRecord = (name: string, more: object) => {
     const [app] = viewOf({
       apps: [{ key: `app/${name}`, value: JSON.stringify(record(name, 'new', more)), modifyIndex: 1 }],
       maintenance: [],
@@ -192,15 +192,17 @@ it('judges a part without touching what is live', async () => {
     if (!app || !('record' in app)) throw new Error(`the test's own record of ${name} is wrong`);
     return app.record;
   };
-  await applier.check('foo', wanted('foo', {}), view(), signal);
-  await applier.check('bar', wanted('bar', { master: 'n2' }), view(), signal);
-  await expect(applier.check('foo', wanted('foo', broken('foo')), view(), signal)).rejects.toMatchObject({
+  await applier.check('foo', parsedRecord('foo', {}), view(), signal);
+  await applier.check('bar', parsedRecord('bar', { master: 'n2' }), view(), signal);
+  await expect(
+    applier.check('foo', parsedRecord('foo', broken('foo')), view(), signal),
+  ).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('no_such_directive'),
   });
   const frontend = { mode: 'tcp', bind: ['*:2222'], options: ['no-such-option'] };
   const haproxy = { git: { frontend, backends: [{ port: 22, peer_port: 2223, ct: 'foo-git-1' }] } };
-  await expect(applier.check('foo', wanted('foo', { haproxy }), view(), signal)).rejects.toMatchObject({
+  await expect(applier.check('foo', parsedRecord('foo', { haproxy }), view(), signal)).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('no-such-option'),
   });

@@ -21,7 +21,7 @@ const signal = AbortSignal.timeout(600_000);
 const HOST = 'a.example.com';
 const APP_PORTS = { tcp: 2221, http: 2222, session: 2223, acl: 2224, backend: 2225, quoted: 2226 };
 const RESUME_PORT = haproxyDefaults.exits.port;
-const PROOF_TLV = 0xe5;
+const SECRET_TLV = 0xe5;
 const APP_TLV = 0xe0;
 const GET = httpRequest('GET /', [`Host: ${HOST}`, 'Connection: close']);
 
@@ -92,7 +92,7 @@ async function exchange(port: number, ...parts: Buffer[]): Promise<string> {
   const socket = dialLoopback(await node.port(port))(() => socket.write(Buffer.concat(parts)));
   socket.setTimeout(20_000, () => reject(new Error(`Port ${port} neither responds nor closes.`)));
   socket.on('data', (chunk) => resolve(chunk.toString('latin1')));
-  socket.on('error', () => undefined); // a reset is a rejection, and `close` follows
+  socket.on('error', () => undefined); // A reset is a rejection, and `close` follows.
   socket.on('close', () => resolve(''));
   return promise.finally(() => socket.destroy());
 }
@@ -106,30 +106,30 @@ async function expectStillServing(): Promise<void> {
 }
 
 describe('the ports for other nodes', () => {
-  const proof: Tlv = [PROOF_TLV, PROOF.secret];
+  const secretTlv: Tlv = [SECRET_TLV, PROOF.secret];
 
-  it('accept a connection with the right proof', async () => {
-    expect(await exchange(1080, proxyHeader([APP_TLV, 'other'], proof), GET)).toMatch(/^HTTP\/1.1 200/);
+  it('accept a connection with the right shared secret', async () => {
+    expect(await exchange(1080, proxyHeader([APP_TLV, 'other'], secretTlv), GET)).toMatch(/^HTTP\/1.1 200/);
     // Caddy issues the certificate in the background. 16 03 starts a TLS handshake record.
     const hello = await clientHello(HOST);
-    const handshake = async () => (await exchange(1443, proxyHeader(proof), hello)).slice(0, 2);
+    const handshake = async () => (await exchange(1443, proxyHeader(secretTlv), hello)).slice(0, 2);
     await expect.poll(handshake, { timeout: 30_000 }).toBe('\x16\x03');
   });
 
   it.each<[string, Tlv[]]>([
-    ['a wrong proof', [[PROOF_TLV, 'b'.repeat(48)]]],
-    ['an empty proof', [[PROOF_TLV, '']]],
-    ['a truncated proof', [[PROOF_TLV, PROOF.secret.slice(0, -1)]]],
-    ['an oversized proof', [[PROOF_TLV, PROOF.secret.repeat(20)]]],
-    ['many wrong proofs', Array<Tlv>(200).fill([PROOF_TLV, 'b'])],
-    ['no proof', []],
+    ['a wrong secret', [[SECRET_TLV, 'b'.repeat(48)]]],
+    ['an empty secret', [[SECRET_TLV, '']]],
+    ['a truncated secret', [[SECRET_TLV, PROOF.secret.slice(0, -1)]]],
+    ['an oversized secret', [[SECRET_TLV, PROOF.secret.repeat(20)]]],
+    ['many wrong secrets', Array<Tlv>(200).fill([SECRET_TLV, 'b'])],
+    ['no secret', []],
   ])('reject a connection with %s, and HAProxy keeps running', async (_, tlvs) => {
     expect(await exchange(1080, proxyHeader(...tlvs), GET)).toBe('');
     expect(await exchange(1443, proxyHeader(...tlvs), await clientHello(HOST))).toBe('');
     await expectStillServing();
   });
 
-  it('accept a health check without a proof', async () => {
+  it('accept a health check without the shared secret', async () => {
     const check = httpRequest('HEAD /0', ['Host: shop-5fmaster.ddb14.check.covey']);
     expect(await exchange(1080, proxyHeader(), check)).toMatch(/^HTTP\/1.1 /);
   });
@@ -161,7 +161,7 @@ describe("a condition on fc_pp_tlv in an app's HAPROXY", () => {
   it('selects a backend of http-in only for the right value', async () => {
     const request = httpRequest('GET /', ['Host: other.example.com']);
     const send = (value: string) =>
-      exchange(1080, proxyHeader([PROOF_TLV, PROOF.secret], [APP_TLV, value]), request);
+      exchange(1080, proxyHeader([SECRET_TLV, PROOF.secret], [APP_TLV, value]), request);
     expect(await send('good')).toMatch(/^HTTP\/1.1 200/);
     expect(await send('wrong')).toMatch(/^HTTP\/1.1 503/);
     await expectStillServing();
@@ -180,7 +180,7 @@ describe('wrong, truncated, repeated and oversized input', () => {
     async (port) => {
       const headers = [1080, 1443, APP_PORTS.acl].includes(port)
         ? [
-            proxyHeader([PROOF_TLV, PROOF.secret], [APP_TLV, 'good']),
+            proxyHeader([SECRET_TLV, PROOF.secret], [APP_TLV, 'good']),
             Buffer.from('PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\n'),
           ]
         : [Buffer.alloc(0)];

@@ -5,59 +5,63 @@ import { answered, asking, everyone, only, untilAll } from './balance-visits.ts'
 
 useBalance();
 
-/** Longer than it takes to notice a loss. */
-const LONG = '/after/6000';
+/** A request that takes longer than HAProxy needs to detect a lost node. */
+const SLOW_PATH = '/after/6000';
 
 /**
- * Requests that take long, of which each node answers some; of kept connections and new ones,
- * HTTP/1.1 and HTTP/2.
+ * Starts slow requests that are spread over both nodes, on new and keep-alive connections and over
+ * HTTP/1.1 and HTTP/2. Returns a function that waits for them and lists the responding nodes for
+ * each kind of connection.
  */
-async function longRequests() {
-  const kept = Array.from({ length: 4 }, () => keeping('n1'));
-  for (const { ask: first } of kept) await first();
-  const begun: Record<string, Promise<string>[]> = {
-    http: kept.map(() => ask('n1', 'http', LONG)),
-    https: kept.map(() => ask('n1', 'https', LONG)),
-    h2: kept.map(() => askH2('n1', LONG)),
-    kept: kept.map((visitor) => visitor.ask(LONG)),
+async function startSlowRequests() {
+  const keepAliveClients = Array.from({ length: 4 }, () => keeping('n1'));
+  for (const { get: first } of keepAliveClients) await first();
+  const pending: Record<string, Promise<string>[]> = {
+    http: keepAliveClients.map(() => ask('n1', 'http', SLOW_PATH)),
+    https: keepAliveClients.map(() => ask('n1', 'https', SLOW_PATH)),
+    h2: keepAliveClients.map(() => askH2('n1', SLOW_PATH)),
+    keepAlive: keepAliveClients.map((client) => client.get(SLOW_PATH)),
   };
   return async () => {
-    const said: Record<string, string[]> = {};
-    for (const [how, asked] of Object.entries(begun))
-      said[how] = [...new Set(await Promise.all(asked))].toSorted();
-    for (const { end } of kept) end();
-    return said;
+    const responders: Record<string, string[]> = {};
+    for (const [kind, responses] of Object.entries(pending))
+      responders[kind] = [...new Set(await Promise.all(responses))].toSorted();
+    for (const { end } of keepAliveClients) end();
+    return responders;
   };
 }
-const fromBoth = { http: [...both], https: [...both], h2: [...both], kept: [...both] };
+const fromBoth = { http: [...both], https: [...both], h2: [...both], keepAlive: [...both] };
 
 afterEach(async () => {
   for (const name of both) slowness[name] = 0;
   await apply();
 });
 
-describe('what is under way', () => {
-  it('comes to its end on a node that is taken out, while what is new goes to the other', async () => {
+describe('in-flight requests to an app on two nodes', () => {
+  it('finish on a node that is removed from load balancing, while new requests go to the other node', async () => {
     await untilAll();
-    const ended = await longRequests();
+    const slowResponders = await startSlowRequests();
     await apply({ n2: { out: 'leaving' } });
-    await pause(2_000); // time itself is meant: by then all have asked (plan/actions/balance.ts)
+    // The delay is intended: after it, every HAProxy has checked the node, as in the `balance`
+    // step.
+    await pause(2_000);
     await apply({ n2: { out: 'gone' } });
     expect(await answered(4)).toEqual(only('n1'));
-    expect(await ended()).toEqual(fromBoth);
+    expect(await slowResponders()).toEqual(fromBoth);
     expect(await answered(4)).toEqual(only('n1'));
   });
 
-  it('goes on where both are slow, and both get what is new', async () => {
+  it('finish if both nodes respond slowly to checks, and both nodes still receive new requests', async () => {
     await untilAll();
     for (const name of both) slowness[name] = 1_500;
-    const ended = await longRequests();
-    const visitors = asking();
-    await pause(4_000); // time itself is meant: longer than it takes to notice a loss
-    const { failures } = await visitors.stop();
+    const slowResponders = await startSlowRequests();
+    const clients = asking();
+    await pause(4_000); // The delay is intended: it is longer than HAProxy needs to detect a lost node.
+    const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
-    // In turn: with other visitors between them all of these might come to the same one.
+    // Send these after the other clients have stopped. With other requests in between, round-robin
+    // could send all of them to the same node.
     expect(await answered(6)).toEqual(everyone);
-    expect(await ended()).toEqual(fromBoth);
+    expect(await slowResponders()).toEqual(fromBoth);
   });
 });

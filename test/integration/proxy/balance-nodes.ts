@@ -22,36 +22,39 @@ import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 
 /**
- * n1 is the app's master; both run its service `web`, each with a server of its own behind the same
- * name and port.
+ * n1 is the app's master. Both nodes run its service `web`, each with its own server behind the
+ * same host name and port.
  */
 export const both = ['n1', 'n2'] as const;
 export type Name = (typeof both)[number];
 
-/** How long Caddy's old servers stay, in milliseconds: as on a node. */
-const LEAVING = 500;
+/** How long Caddy's old servers stay up after a reload. The value is that of a real node. */
+const OLD_SERVER_GRACE_MS = 500;
 
 const signal = AbortSignal.timeout(900_000);
 const host = 'shop.example.com';
 
 export let nodes: Record<Name, Node>;
 let appliers: Record<Name, Applier>;
-/** Where those who wait at the master are told to go on. */
-const questions: Awaited<ReturnType<typeof serveQuestions>>[] = [];
+/** The peers' servers for hold subrequests, which release the requests held on the master. */
+const holdServers: Awaited<ReturnType<typeof serveQuestions>>[] = [];
 let addresses: Record<Name, string>;
 let servers: Record<Name, Server>;
-/** Addresses of this machine: where the server of each node listens. */
-let places: Record<Name, string>;
+/** The address of this machine on which each node's server listens. */
+let serverAddresses: Record<Name, string>;
 let port = 0;
 let state = '';
 
-/** How long each takes for what checks ask, in milliseconds. */
+/** How long each node's server delays its response to a health check. */
 export const slowness: Record<Name, number> = { n1: 0, n2: 0 };
 
-/** Who was asked for `/end`, one after the other. */
+/** The nodes whose servers have received `/end`, in order. */
 export const ended: Name[] = [];
 
-/** Says whose server it is; `/after/4000` does so after 4 s, and `/end` ends the connection. */
+/**
+ * Creates a server that responds with its node's name. `/after/4000` responds after 4 s, and `/end`
+ * destroys the connection.
+ */
 const newServer = (name: Name) =>
   createServer(({ method, url = '', socket }, response) => {
     if (url === '/end') {
@@ -59,24 +62,24 @@ const newServer = (name: Name) =>
       socket.destroy();
       return;
     }
-    const after = method === 'HEAD' ? slowness[name] : Number(/^\/after\/(\d+)$/.exec(url)?.[1] ?? 0);
-    setTimeout(() => response.end(name), after);
+    const delayMs = method === 'HEAD' ? slowness[name] : Number(/^\/after\/(\d+)$/.exec(url)?.[1] ?? 0);
+    setTimeout(() => response.end(name), delayMs);
   });
 
 export async function startServer(name: Name): Promise<void> {
   servers[name] = newServer(name);
-  await new Promise<void>((resolve) => servers[name].listen(port, places[name], resolve));
+  await new Promise<void>((resolve) => servers[name].listen(port, serverAddresses[name], resolve));
   port = (servers[name].address() as AddressInfo).port;
 }
 
-/** As a container that is gone. */
+/** Stops a node's server and closes its connections, like a container that has exited. */
 export async function stopServer(name: Name): Promise<void> {
   const closed = new Promise((resolve) => servers[name].close(resolve));
   servers[name].closeAllConnections();
   await closed;
 }
 
-/** What the record says of these hosts. */
+/** Returns the record fields of an app that serves these hosts. */
 export const ofHosts = (hosts: readonly string[]) => ({
   domains: hosts,
   urls: hosts.map((each) => `http://${each},https://${each}`).join(),
@@ -94,7 +97,7 @@ const record = (more: object = {}) => ({
   ...more,
 });
 
-/** A release with another container, which takes no connection. */
+/** Returns the record fields of a release with a second upstream, which accepts no connections. */
 export const withSecond = () => ({
   caddyfile: ofHosts([host]).caddyfile.replace(
     '{',
@@ -102,13 +105,15 @@ export const withSecond = () => ({
   ),
 });
 
-/** The record as it is read. */
+/** Returns the parsed record with these fields overridden. */
 export const recordOf = (more: object) => parseRecord('shop', JSON.stringify(record(more)));
 
-/** The master is stopped and started. */
+/** The hold of a redeploy, which stops and starts the app on its master. */
 const redeploy = { node: 'n1', from: 'n1', operation: 'o' };
 
-/** Makes the record live on both, and on `name` what it knows better. */
+/**
+ * Applies the record on both nodes, with each node's own load balancing state and an optional hold.
+ */
 export async function apply(
   states: Partial<Record<Name, BalanceState>> = {},
   more: object = {},
@@ -121,48 +126,48 @@ export async function apply(
   });
   await Promise.all(
     both.map(async (name) => {
-      const known = states[name];
+      const balanceState = states[name];
       const own: View = {
         ...view,
-        ...(known && { balance: new Map([['shop', known]]) }),
+        ...(balanceState && { balance: new Map([['shop', balanceState]]) }),
         ...(hold && { holds: new Map([['shop', { ...redeploy, state: hold, index: 8 }]]) }),
       };
-      const refused = await appliers[name].apply(own, signal);
-      if (refused.length > 0) throw new Error(JSON.stringify(refused));
+      const quarantined = await appliers[name].apply(own, signal);
+      if (quarantined.length > 0) throw new Error(JSON.stringify(quarantined));
     }),
   );
 }
 
-/** Caddy of the node is given its configuration anew with the next one. */
+/** Clears the node's cached configuration, so that the next `apply` reloads Caddy. */
 export function forget(name: Name): void {
   appliers[name].forget();
 }
 
-/** Whether the node's own check site says that the app answers, as its peer asks it. */
+/** Returns whether the node's check site reports the app as up. Queries it as the peer does. */
 export async function answersOn(name: Name, scheme: Scheme = 'http'): Promise<boolean> {
-  const { run: folder, haproxyConfig } = nodes[name];
-  // the link names the socket as the proxies see it
+  const { run: runDir, haproxyConfig } = nodes[name];
+  // The link's target is the socket's path inside the containers.
   const socket = basename(await readlink(join(dirname(haproxyConfig), 'caddy-http.sock')));
-  return askCheck(join(folder, socket), 'shop', { checks: 1, scheme }, new AbortController().signal);
+  return askCheck(join(runDir, socket), 'shop', { checks: 1, scheme }, new AbortController().signal);
 }
 
-/** Whose server answered who asked this node; or what went wrong. */
-export async function ask(node: Name, scheme: Scheme, path = '/', of = host): Promise<string> {
+/** Sends a request through `node`. Returns the name of the responding server, or the error. */
+export async function ask(node: Name, scheme: Scheme, path = '/', hostName = host): Promise<string> {
   try {
-    const { status, body } = await visitAt(addresses[node], scheme, of, { path });
+    const { status, body } = await visitAt(addresses[node], scheme, hostName, { path });
     return status === 200 ? body : `status ${status}`;
   } catch (thrown) {
     return (thrown as Error).message;
   }
 }
 
-/** A visitor who keeps his connection over TLS, until he is told to come back by another one. */
+/** Returns a client that reuses one TLS connection until the server asks it to reconnect. */
 export function keeping(node: Name) {
   const agent = new Agent({ keepAlive: true, maxSockets: 1, rejectUnauthorized: false });
-  const ask = (path = '/'): Promise<string> =>
+  const get = (path = '/'): Promise<string> =>
     new Promise((resolve) => {
       const options = { host: addresses[node], path, servername: host, headers: { host }, agent };
-      const asked = request(options, (response) => {
+      const outgoing = request(options, (response) => {
         let body = '';
         response.on('data', (data) => {
           body += data;
@@ -172,60 +177,64 @@ export function keeping(node: Name) {
         );
         response.on('error', ({ message }) => resolve(message));
       });
-      asked.on('error', ({ message }) => resolve(message));
-      asked.setTimeout(10_000, () => asked.destroy());
-      asked.end();
+      outgoing.on('error', ({ message }) => resolve(message));
+      outgoing.setTimeout(10_000, () => outgoing.destroy());
+      outgoing.end();
     });
-  return { ask, end: () => agent.destroy() };
+  return { get, end: () => agent.destroy() };
 }
 
-/** The same by HTTP/2, once. */
+/** Like `requestVia`, but on a new HTTP/2 connection. */
 export function askH2(node: Name, path: string): Promise<string> {
   return new Promise((resolve) => {
     const options = { servername: host, rejectUnauthorized: false };
     const session = connect(`https://${addresses[node]}`, options);
-    const end = (said: string) => {
+    const end = (text: string) => {
       session.destroy();
-      resolve(said);
+      resolve(text);
     };
     session.on('error', ({ message }) => end(message));
-    const asked = session.request({ ':path': path, ':authority': host });
-    let said = '';
-    asked.on('response', ({ ':status': status }) => {
+    const outgoing = session.request({ ':path': path, ':authority': host });
+    let text = '';
+    outgoing.on('response', ({ ':status': status }) => {
       if (status !== 200) end(`status ${status}`);
     });
-    asked.on('data', (data) => {
-      said += data;
+    outgoing.on('data', (data) => {
+      text += data;
     });
-    asked.on('error', ({ message }) => end(message));
-    asked.on('end', () => end(said === '' ? 'nothing' : said));
+    outgoing.on('error', ({ message }) => end(message));
+    outgoing.on('end', () => end(text === '' ? 'nothing' : text));
     session.setTimeout(10_000, () => end('timeout'));
   });
 }
 
-/** For a file of tests. @param settings of each Caddy, if not those of certificates of its own */
+/**
+ * Sets up both nodes and their servers once for the test file.
+ * @param settings Caddy's settings for each node. The default is the internal CA.
+ */
 export function useBalance(settings: Partial<Record<Name, CaddySettings>> = {}): void {
   beforeAll(async () => {
-    const found = Object.entries(networkInterfaces()).flatMap(([name, all = []]) =>
+    const interfaces = Object.entries(networkInterfaces()).flatMap(([name, all = []]) =>
       name === 'docker0' ? [] : all,
     );
-    const other = found.find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
+    const other = interfaces.find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
     if (other === undefined) throw new Error('this machine has one address only');
-    // Docker's network, where the first one is, is up once somebody is on it
-    const start = (address: string) => startNode({ hosts: { 'shop-web-1': address }, leaving: LEAVING });
+    // Docker's bridge, on which n1's server listens, is up only once a container is attached.
+    const start = (address: string) =>
+      startNode({ hosts: { 'shop-web-1': address }, leaving: OLD_SERVER_GRACE_MS });
     nodes = { n1: await start('host-gateway'), n2: await start(other) };
-    places = { n1: networkInterfaces().docker0?.[0]?.address ?? '', n2: other };
+    serverAddresses = { n1: networkInterfaces().docker0?.[0]?.address ?? '', n2: other };
     addresses = { n1: nodes.n1.address, n2: nodes.n2.address };
     servers = { n1: newServer('n1'), n2: newServer('n2') };
     for (const name of both) await startServer(name);
     state = await mkdtemp(join(tmpdir(), 'covey-balance-'));
     const applier = async (node: Name) => {
       const asides = asidesIn(nodes[node].run, AT_ONCE);
-      const answering = await serveQuestions(asides, { host: places.n1, port: 0 });
-      questions.push(answering);
+      const holdServer = await serveQuestions(asides, { host: serverAddresses.n1, port: 0 });
+      holdServers.push(holdServer);
       const haproxySettings = {
         ...haproxyDefaults,
-        questions: `${places.n1}:${answering.port}`,
+        questions: `${serverAddresses.n1}:${holdServer.port}`,
         proof: PROOF,
       };
       const own = settings[node] ?? { internalCa: true };
@@ -236,7 +245,7 @@ export function useBalance(settings: Partial<Record<Name, CaddySettings>> = {}):
   }, 180_000);
   afterAll(async () => {
     for (const node of Object.values(nodes ?? {})) await node.dispose();
-    for (const { close } of questions) await close();
+    for (const { close } of holdServers) await close();
     for (const server of Object.values(servers ?? {})) server.close();
     if (state) await rm(state, { recursive: true, force: true });
   });

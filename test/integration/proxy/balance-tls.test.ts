@@ -14,90 +14,87 @@ import {
 } from './balance-nodes.ts';
 import { asking, schemes } from './balance-visits.ts';
 
-// n1 has certificates; n2 waits for a CA that does not answer, as a node that is not the master
-// does.
+// n1 has certificates. n2 waits for an unreachable CA, so like a real node other than the master it
+// cannot obtain any.
 useBalance({ n2: { internalCa: false, acme: { ca: 'https://127.0.0.1:9/directory' } } });
 const ISSUER = '127.0.0.1-9-directory';
 
-const [ONE, MORE] = ['shop.example.com', 'more.example.com'] as const;
-/** A release that has another host. */
-const more = () => ofHosts([ONE, MORE]);
+const [FIRST, SECOND] = ['shop.example.com', 'more.example.com'] as const;
+/** Returns the record fields of a release with a second host. */
+const withSecondHost = () => ofHosts([FIRST, SECOND]);
 
-/**
- * As a copy from the master does it: Caddy of n2 has what that of n1 has, and is given its
- * configuration anew.
- */
+/** Copies a certificate from n1 to n2 and reloads n2's Caddy, as a copy from the master does. */
 async function copy(host: string, hosts: object): Promise<void> {
   const storage = (name: (typeof both)[number]) => openCaddyStorage(join(nodes[name].data, 'caddy'));
-  const given = () => storage('n1').certificates([host]);
-  await expect.poll(given, { timeout: 20_000 }).toHaveLength(1);
-  for (const each of await given())
+  const certificates = () => storage('n1').certificates([host]);
+  await expect.poll(certificates, { timeout: 20_000 }).toHaveLength(1);
+  for (const each of await certificates())
     expect(await storage('n2').keep({ ...each, issuer: ISSUER })).toBe('kept');
   forget('n2');
   await apply({}, hosts);
 }
 
-/** Who answers for a host, by scheme, of many requests. */
-async function answering(host: string): Promise<Record<string, string[]>> {
-  const found = schemes.map(async (scheme) => {
-    const said = new Set<string>();
+/** Sends many requests for a host, and returns the responding nodes for each scheme. */
+async function respondersByScheme(host: string): Promise<Record<string, string[]>> {
+  const entries = schemes.map(async (scheme) => {
+    const responders = new Set<string>();
     for (let count = 0; count < 6; count += 1)
-      for (const node of both) said.add(await ask(node, scheme, '/', host));
-    return [scheme, [...said].toSorted()];
+      for (const node of both) responders.add(await ask(node, scheme, '/', host));
+    return [scheme, [...responders].toSorted()];
   });
-  return Object.fromEntries(await Promise.all(found));
+  return Object.fromEntries(await Promise.all(entries));
 }
-const until = (host: string, wanted: { http: string[]; https: string[] }) =>
-  expect.poll(() => answering(host), { timeout: 20_000, interval: 100 }).toEqual(wanted);
+const expectResponders = (host: string, expected: { http: string[]; https: string[] }) =>
+  expect.poll(() => respondersByScheme(host), { timeout: 20_000, interval: 100 }).toEqual(expected);
 
 const all = { http: [...both], https: [...both] };
-const masterAlone = { http: [...both], https: ['n1'] };
+const httpsOnMasterOnly = { http: [...both], https: ['n1'] };
 
 describe('a node without a certificate', () => {
-  it('takes part in HTTP alone, and says so', async () => {
-    await until(ONE, masterAlone);
+  it('serves only HTTP, and its check site reports HTTPS as down', async () => {
+    await expectResponders(FIRST, httpsOnMasterOnly);
     expect(await answersOn('n2', 'http')).toBe(true);
     expect(await answersOn('n2', 'https')).toBe(false);
     expect(await answersOn('n1', 'https')).toBe(true);
   });
 
-  it('takes part in HTTPS as soon as it has been given it', async () => {
-    await copy(ONE, ofHosts([ONE]));
+  it('serves HTTPS within 5 s after it receives the certificate', async () => {
+    await copy(FIRST, ofHosts([FIRST]));
     const copied = performance.now();
-    await until(ONE, all);
+    await expectResponders(FIRST, all);
     expect(performance.now() - copied).toBeLessThan(5_000);
     expect(await answersOn('n2', 'https')).toBe(true);
   });
 
-  it('takes none of the host alone whose is missing, and what is under way there goes on', async () => {
-    await until(ONE, all);
-    const long = Array.from({ length: 4 }, () => ask('n1', 'https', '/after/6000'));
-    const visitors = asking();
-    await apply({}, more());
+  it('stops serving HTTPS only for the host whose certificate is missing, and finishes in-flight requests', async () => {
+    await expectResponders(FIRST, all);
+    const slowRequests = Array.from({ length: 4 }, () => ask('n1', 'https', '/after/6000'));
+    const clients = asking();
+    await apply({}, withSecondHost());
     await expect.poll(() => answersOn('n1', 'https'), { timeout: 20_000 }).toBe(true);
     expect(await answersOn('n2', 'https')).toBe(false);
-    await until(MORE, masterAlone);
-    await until(ONE, all);
-    // What was so by chance would not stay so. One after the other: both are balanced by the same
-    // turns, and two who ask in step get a node each.
-    expect((await answering(MORE)).https).toEqual(['n1']);
-    await until(ONE, all);
-    expect([...new Set(await Promise.all(long))].toSorted()).toEqual([...both]);
-    await copy(MORE, more());
-    await until(MORE, all);
-    // One host over TLS again.
-    await apply({}, ofHosts([ONE]));
-    await until(ONE, all);
-    expect((await visitors.stop()).failures).toEqual([]);
-    await apply({}, more());
-    await until(MORE, all);
+    await expectResponders(SECOND, httpsOnMasterOnly);
+    await expectResponders(FIRST, all);
+    // Check again to rule out a chance result. Check the hosts one after the other: they share the
+    // round-robin position, so two clients in lockstep would each always reach the same node.
+    expect((await respondersByScheme(SECOND)).https).toEqual(['n1']);
+    await expectResponders(FIRST, all);
+    expect([...new Set(await Promise.all(slowRequests))].toSorted()).toEqual([...both]);
+    await copy(SECOND, withSecondHost());
+    await expectResponders(SECOND, all);
+    // Go back to a single HTTPS host.
+    await apply({}, ofHosts([FIRST]));
+    await expectResponders(FIRST, all);
+    expect((await clients.stop()).failures).toEqual([]);
+    await apply({}, withSecondHost());
+    await expectResponders(SECOND, all);
   });
 
-  it('is not asked for a host of the release that runs there before that is recorded', async () => {
-    await until(ONE, all);
-    const next = ofHosts([ONE, MORE, 'next.example.com']);
-    await apply({ n2: { record: recordOf(next), index: 7 } }, more());
+  it('stays in HTTPS load balancing if only its uncommitted release has the host without a certificate', async () => {
+    await expectResponders(FIRST, all);
+    const next = ofHosts([FIRST, SECOND, 'next.example.com']);
+    await apply({ n2: { record: recordOf(next), index: 7 } }, withSecondHost());
     expect(await answersOn('n2', 'https')).toBe(true);
-    await apply({}, more());
+    await apply({}, withSecondHost());
   });
 });

@@ -2,49 +2,55 @@ import { expect } from 'vitest';
 import { ask, both, keeping } from './balance-nodes.ts';
 
 export const schemes = ['http', 'https'] as const;
-const ways = both.flatMap((node) => schemes.map((scheme) => [node, scheme] as const));
+const routes = both.flatMap((node) => schemes.map((scheme) => [node, scheme] as const));
 
-/** All that answered `count` requests, by each way. */
+/**
+ * Sends `count` requests through each node and scheme. Returns the distinct results as `NODE SCHEME
+ * RESPONDER`.
+ */
 export async function answered(count: number): Promise<string[]> {
-  const found = new Set<string>();
+  const results = new Set<string>();
   for (let index = 0; index < count; index += 1)
-    for (const [node, scheme] of ways) found.add(`${node} ${scheme} ${await ask(node, scheme)}`);
-  return [...found].toSorted();
+    for (const [node, scheme] of routes) results.add(`${node} ${scheme} ${await ask(node, scheme)}`);
+  return [...results].toSorted();
 }
 
-export const everyone = ways
+export const everyone = routes
   .flatMap(([node, scheme]) => both.map((by) => `${node} ${scheme} ${by}`))
   .toSorted();
-export const only = (by: string) => ways.map(([node, scheme]) => `${node} ${scheme} ${by}`).toSorted();
+export const only = (by: string) => routes.map(([node, scheme]) => `${node} ${scheme} ${by}`).toSorted();
 export const untilAll = async () =>
   expect.poll(() => answered(6), { timeout: 20_000, interval: 100 }).toEqual(everyone);
 
-/** Asks by each way, again and again, until it is told to stop: what was no answer, with when. */
+/**
+ * Sends requests continuously through each node and scheme. `stop` returns the number of requests
+ * and each failure with its start time and duration.
+ */
 export function asking() {
-  let goesOn = true;
+  let isRunning = true;
   let count = 0;
   const failures: { at: number; what: string; took: number }[] = [];
-  const kept = both.map((node) => ({ node, ...keeping(node) }));
-  const visitors = [
-    ...ways.map(([node, scheme]) => ({ who: `${node} ${scheme}`, visit: () => ask(node, scheme) })),
-    ...kept.map(({ node, ask: visit }) => ({ who: `${node} kept https`, visit })),
+  const keepAliveClients = both.map((node) => ({ node, ...keeping(node) }));
+  const clients = [
+    ...routes.map(([node, scheme]) => ({ label: `${node} ${scheme}`, visit: () => ask(node, scheme) })),
+    ...keepAliveClients.map(({ node, get: visit }) => ({ label: `${node} keep-alive https`, visit })),
   ];
   const done = Promise.all(
-    visitors.map(async ({ who, visit }) => {
-      while (goesOn) {
+    clients.map(async ({ label, visit }) => {
+      while (isRunning) {
         const at = performance.now();
-        const what = await visit();
+        const result = await visit();
         count += 1;
-        if (what !== 'n1' && what !== 'n2')
-          failures.push({ at, what: `${who} ${what}`, took: performance.now() - at });
+        if (result !== 'n1' && result !== 'n2')
+          failures.push({ at, what: `${label} ${result}`, took: performance.now() - at });
       }
     }),
   );
   return {
     stop: async () => {
-      goesOn = false;
+      isRunning = false;
       await done;
-      for (const { end } of kept) end();
+      for (const { end } of keepAliveClients) end();
       return { count, failures };
     },
   };

@@ -18,7 +18,7 @@ import { answered, asking, only, schemes, untilAll } from './balance-visits.ts';
 useBalance();
 
 describe('an app on two nodes', () => {
-  it('has a peer know whether it answers on its node', async () => {
+  it('is reported as up to a peer only while it responds on that node and is in load balancing', async () => {
     expect(await answersOn('n2')).toBe(true);
     await apply({ n2: { out: 'leaving' } });
     expect(await answersOn('n2')).toBe(false);
@@ -32,34 +32,34 @@ describe('an app on two nodes', () => {
     ).toBe(false);
   });
 
-  it('is answered by both, whichever node is asked', async () => {
+  it('is served by both nodes, whichever node receives the request', async () => {
     await untilAll();
   });
 
-  it('has a node whose container does not answer out within 3 s, and in again when it does', async () => {
+  it('drops a node within 3 s if its container stops responding, and adds it back when it recovers', async () => {
     await untilAll();
-    const visitors = asking();
-    const stopped = performance.now();
+    const clients = asking();
+    const stoppedAt = performance.now();
     await stopServer('n2');
     await expect.poll(() => answered(3), { timeout: 20_000, interval: 100 }).toEqual(only('n1'));
-    const { failures } = await visitors.stop();
-    expect(Math.max(0, ...failures.map(({ at }) => at - stopped))).toBeLessThan(3_000);
-    // what only asks is asked again elsewhere
+    const { failures } = await clients.stop();
+    expect(Math.max(0, ...failures.map(({ at }) => at - stoppedAt))).toBeLessThan(3_000);
+    // HAProxy retries a GET on another node.
     expect(failures.filter(({ what }) => what.endsWith('http status 502'))).toEqual([]);
     expect(Math.max(0, ...failures.map(({ took }) => took))).toBeLessThan(3_000);
     await startServer('n2');
     await untilAll();
   });
 
-  it('has a request that ends who takes it reach one more node at most', async () => {
+  it('retries a request that kills its connection on at most one other node', async () => {
     await untilAll();
     ended.length = 0;
     expect(await ask('n1', 'http', '/end')).toBe('status 502');
-    // By a connection that was kept Caddy asks the same one twice.
+    // On a keep-alive connection, Caddy retries the same server once, so ignore repetitions.
     expect(ended.filter((name, index) => name !== ended[index - 1])).toHaveLength(2);
   });
 
-  it('is answered by nodes on which all of its containers answer; where none is, by the master', async () => {
+  it('falls back to the master if no node has all of its containers responding', async () => {
     await untilAll();
     await apply({}, withSecond());
     await expect.poll(() => answered(3), { timeout: 20_000, interval: 100 }).toEqual(only('n1'));
@@ -67,18 +67,19 @@ describe('an app on two nodes', () => {
     await untilAll();
   });
 
-  it('has a node that no longer answers at all out within 3 s', async () => {
+  it('drops a node within 3 s if the node stops responding entirely', async () => {
     await untilAll();
     const { haproxyContainer } = nodes.n2.settings;
-    const stopped = performance.now();
-    // it takes connections still, and says nothing on them: worse than one that is gone
+    const stoppedAt = performance.now();
+    // A paused HAProxy still accepts connections but never responds, which is worse than a dead
+    // one.
     await run(['docker', 'pause', haproxyContainer]);
     const failures: number[] = [];
     try {
-      while (performance.now() - stopped < 6_000) {
+      while (performance.now() - stoppedAt < 6_000) {
         for (const scheme of schemes) {
-          const begun = performance.now();
-          if ((await ask('n1', scheme)) !== 'n1') failures.push(begun - stopped);
+          const startedAt = performance.now();
+          if ((await ask('n1', scheme)) !== 'n1') failures.push(startedAt - stoppedAt);
         }
       }
     } finally {
@@ -88,11 +89,13 @@ describe('an app on two nodes', () => {
     await untilAll();
   });
 
-  it('changes a node without a request that fails, when it is taken out before', async () => {
+  it('loses no request while a node is updated, if the node is first removed from load balancing', async () => {
     await untilAll();
-    const visitors = asking();
+    const clients = asking();
     await apply({ n2: { out: 'leaving' } });
-    await pause(2_000); // time itself is meant: by then all have asked (plan/actions/balance.ts)
+    // The delay is intended: after it, every HAProxy has checked the node, as in the `balance`
+    // step.
+    await pause(2_000);
     await apply({ n2: { out: 'gone' } });
     await nodes.n2.caddy.idle();
     await stopServer('n2');
@@ -100,33 +103,35 @@ describe('an app on two nodes', () => {
     await startServer('n2');
     await apply();
     await untilAll();
-    const { count, failures } = await visitors.stop();
+    const { count, failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
     expect(count).toBeGreaterThan(100);
   });
 
-  it('answers by the other node while requests wait for the master, and by it when they go on', async () => {
+  it('is served by the other node while the master holds requests, and by both after the hold', async () => {
     await untilAll();
-    const visitors = asking();
+    const clients = asking();
     await apply({}, {}, 'held');
     await stopServer('n1');
-    await pause(2_000); // time itself is meant, as above: by then none goes to the master any more, and who waits there is not cut off
+    // The delay is intended, as above. After it, no new request goes to the master, and the
+    // requests held there must still be connected.
+    await pause(2_000);
     expect(await answered(4)).toEqual(only('n2'));
     await startServer('n1');
     await apply({}, {}, 'returned');
     await untilAll();
     await apply();
-    const { failures } = await visitors.stop();
+    const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
   });
 
-  it('gets a further node without a request that fails', async () => {
+  it('loses no request when a second node is added', async () => {
     await apply({}, { balanced: { nodes: ['n1'], services: ['web'], hosts: ['shop.example.com'] } });
     expect(await answered(4)).toEqual(only('n1'));
-    const visitors = asking();
+    const clients = asking();
     await apply();
     await untilAll();
-    const { failures } = await visitors.stop();
+    const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
   });
 });

@@ -14,41 +14,40 @@ beforeAll(async () => {
 });
 afterAll(() => node.dispose());
 
-const text = (...directives: string[]) => {
+const caddyConfig = (...directives: string[]) => {
   const caddyfile = `http://a.example.com, https://a.example.com {\n\t${directives.join('\n\t')}\n}`;
   const app = { name: 'foo', master: 'n1', caddyfile, maintenance: false };
   return renderCaddy({ node: 'n1', apps: [app], settings: { internalCa: true } });
 };
 const body = async () => (await node.visit('a.example.com')).body;
 
-describe('load', () => {
-  it('makes the sites live, one after the other version', async () => {
-    for (const said of ['one', 'two']) {
-      await node.caddy.load(text(`respond "${said}"`), signal);
-      expect(await body()).toBe(said);
+describe('caddy.load', () => {
+  it('serves each new version of a site', async () => {
+    for (const version of ['one', 'two']) {
+      await node.caddy.load(caddyConfig(`respond "${version}"`), signal);
+      expect(await body()).toBe(version);
     }
   });
 
-  it('takes many in a row, refused ones between them', async () => {
+  it('accepts many configurations in a row, with rejected ones in between', async () => {
     for (let i = 0; i < 40; i++) {
-      await node.caddy.load(text(`respond "number ${i}"`), signal);
-      const refused = node.caddy.load(text(`respond "number ${i}"`, 'no_such_directive'), signal);
-      await expect(refused).rejects.toMatchObject({ code: 'invalid' });
+      await node.caddy.load(caddyConfig(`respond "number ${i}"`), signal);
+      const rejected = node.caddy.load(caddyConfig(`respond "number ${i}"`, 'no_such_directive'), signal);
+      await expect(rejected).rejects.toMatchObject({ code: 'invalid' });
     }
     expect(await body()).toBe('number 39');
   });
 
-  it('does not wait until Caddy has cleaned up its memory after the load before', async () => {
-    const begun = performance.now();
-    for (let i = 0; i < 8; i++) await node.caddy.load(text(`respond "quiet ${i}"`), signal);
-    // it takes a tenth of a second each, and took three seconds where the socket of before was
-    // waited for
-    expect(performance.now() - begun).toBeLessThan(10_000);
+  it("does not wait for Caddy's garbage collection after the previous load", async () => {
+    const startedAt = performance.now();
+    for (let i = 0; i < 8; i++) await node.caddy.load(caddyConfig(`respond "quiet ${i}"`), signal);
+    // Each load takes about 0.1 s. It took 3 s when the load waited for the previous socket.
+    expect(performance.now() - startedAt).toBeLessThan(10_000);
     expect(await body()).toBe('quiet 7');
   });
 
-  it('serves HTTPS with a certificate of its own', async () => {
-    await node.caddy.load(text('respond "secret"'), signal);
+  it('serves HTTPS with a certificate from the internal CA', async () => {
+    await node.caddy.load(caddyConfig('respond "secret"'), signal);
     const open = await node.open('a.example.com');
     expect(await open.get()).toBe('secret');
     open.close();
@@ -57,34 +56,37 @@ describe('load', () => {
   it.each([
     ['an unknown directive', 'no_such_directive', /no_such_directive/],
     [
-      'an argument that is none',
+      'an invalid argument',
       'respond "x" {\n\t\tclose yes please\n\t}',
       /respond.*unrecognized subdirective 'yes'/,
     ],
     [
-      'what shows only when it is started',
+      'a configuration that fails only during provisioning',
       'tls /nowhere.pem /nowhere.key',
       /open \/nowhere\.pem: no such file/,
     ],
-  ])('refuses %s with the cause, and serves on', async (_, directive, message) => {
-    await node.caddy.load(text('respond "before"'), signal);
-    await expect(node.caddy.load(text(directive), signal)).rejects.toMatchObject({
-      code: 'invalid',
-      message: expect.stringMatching(message),
-    });
-    expect(await body()).toBe('before');
-  });
+  ])(
+    'rejects %s with the cause, and continues to serve the previous configuration',
+    async (_, directive, message) => {
+      await node.caddy.load(caddyConfig('respond "before"'), signal);
+      await expect(node.caddy.load(caddyConfig(directive), signal)).rejects.toMatchObject({
+        code: 'invalid',
+        message: expect.stringMatching(message),
+      });
+      expect(await body()).toBe('before');
+    },
+  );
 });
 
-describe('validate', () => {
-  it('takes what is good, and makes nothing live', async () => {
-    await node.caddy.load(text('respond "live"'), signal);
-    await node.caddy.validate(text('respond "only looked at"'), signal);
+describe('caddy.validate', () => {
+  it('accepts a valid configuration without activating it', async () => {
+    await node.caddy.load(caddyConfig('respond "live"'), signal);
+    await node.caddy.validate(caddyConfig('respond "only looked at"'), signal);
     expect(await body()).toBe('live');
   });
 
-  it('refuses with the cause', async () => {
-    await expect(node.caddy.validate(text('no_such_directive'), signal)).rejects.toMatchObject({
+  it('rejects an invalid configuration with the cause', async () => {
+    await expect(node.caddy.validate(caddyConfig('no_such_directive'), signal)).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringMatching(
         /^Caddy rejected the configuration: (Error: )?[^{}]*no_such_directive[^{}]*$/,
@@ -92,27 +94,29 @@ describe('validate', () => {
     });
   });
 
-  it('finds what only the modules of Caddy know', async () => {
-    await expect(node.caddy.validate(text('tls /nowhere.pem /nowhere.key'), signal)).rejects.toMatchObject({
+  it('detects errors that appear only when Caddy provisions its modules', async () => {
+    await expect(
+      node.caddy.validate(caddyConfig('tls /nowhere.pem /nowhere.key'), signal),
+    ).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringContaining('/nowhere.pem'),
     });
   });
 });
 
-it('starts again with what it served last, also after it was killed', async () => {
-  await node.caddy.load(text('respond "remembered"'), signal);
-  // Caddy writes down what it starts with once it has let go of what was before
+it('Caddy restarts with its last configuration after it was killed', async () => {
+  await node.caddy.load(caddyConfig('respond "remembered"'), signal);
+  // Caddy saves its startup configuration only after the previous servers have shut down.
   await node.caddy.idle();
   await node.kill('caddy');
-  await expect(node.caddy.load(text('respond "lost"'), signal)).rejects.toMatchObject({
+  await expect(node.caddy.load(caddyConfig('respond "lost"'), signal)).rejects.toMatchObject({
     code: 'unavailable',
   });
   await node.start('caddy');
   expect(await body()).toBe('remembered');
 });
 
-it('says where nobody listens', async () => {
+it('load names the admin socket in the error if Caddy is unreachable', async () => {
   const paths = { admin: '/nowhere/caddy.sock', http: '/nowhere/http.sock', https: '/nowhere/https.sock' };
   const caddy = createCaddy({
     paths: { ...paths, links: paths },

@@ -6,7 +6,8 @@ export const HOST = 'calm.example.com';
 export const BODY = 'all is well '.repeat(100);
 
 /**
- * A node whose HAProxy leads to the site, and whose Caddy leaves connections as long as on a node.
+ * Starts a node whose HAProxy routes to the site, and whose Caddy keeps its old servers up as long
+ * as on a real node.
  */
 export async function calmNode(signal: AbortSignal): Promise<Node> {
   const node = await startNode({ leaving: 500 });
@@ -16,7 +17,10 @@ export async function calmNode(signal: AbortSignal): Promise<Node> {
   return node;
 }
 
-/** For Caddy: the app that is visited, and another one that changes with each number. */
+/**
+ * Renders a Caddyfile with the unchanged app under test and a second app that differs for each
+ * `number`.
+ */
 export const text = (number: number) => {
   const site = (host: string, body: string) =>
     `http://${host}, https://${host} {\n\trespond ${JSON.stringify(body)}\n}`;

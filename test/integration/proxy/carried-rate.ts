@@ -2,21 +2,21 @@ import type { Target } from '../../../src/drill/connections/asker.ts';
 import { startLoad } from '../../../src/drill/load.ts';
 import { lanesOf } from '../../../src/drill/look.ts';
 
-/** In milliseconds; who waits for longer waits for a processor. */
-const AT_ONCE = 100;
-const LEAST = 20;
+/** A request that takes longer than this was waiting for a CPU. */
+const MAX_WAIT_MS = 100;
+const MIN_RATE = 20;
 
 /**
- * How many requests a second this machine answers at once, `most` at most. Whoever counts what a
- * reload costs must not ask for more: all that is under way then waits for processors, and is cut
- * in the end.
+ * Returns a rate in requests per second, at most `maxRate`, that this machine serves without delay.
+ * A test that measures the cost of a reload must not exceed it: in-flight requests would queue for
+ * the CPUs and finally be cut off.
  */
 export async function carriedRate(
   targets: readonly Target[],
-  most: number,
+  maxRate: number,
   signal: AbortSignal,
 ): Promise<number> {
-  for (let rate = most; rate > LEAST; rate = Math.floor(rate / 2)) {
+  for (let rate = maxRate; rate > MIN_RATE; rate = Math.floor(rate / 2)) {
     const waits: number[] = [];
     const enough = Promise.withResolvers<void>();
     const onSample = ({ wait }: { wait: number }) => {
@@ -26,9 +26,10 @@ export async function carriedRate(
     await load.underWay(signal);
     await enough.promise;
     await load.stop();
-    // Of the second second, since the first has the connections to make.
-    const settled = waits.slice(rate, 2 * rate).sort((a, b) => a - b);
-    if ((settled[Math.floor(0.9 * rate)] ?? 0) < AT_ONCE) return rate;
+    // Use only the samples of the second second, because the first one includes opening
+    // connections.
+    const steadyWaits = waits.slice(rate, 2 * rate).sort((a, b) => a - b);
+    if ((steadyWaits[Math.floor(0.9 * rate)] ?? 0) < MAX_WAIT_MS) return rate;
   }
-  return LEAST;
+  return MIN_RATE;
 }

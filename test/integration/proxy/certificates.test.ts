@@ -17,12 +17,11 @@ const names = ['n1', 'n2'] as const;
 type Name = (typeof names)[number];
 let nodes: Record<Name, Node>;
 let storages: Record<Name, CaddyStorage>;
-/** That of n2 before it took that of n1. */
-let former: string;
+/** The root certificate that n2 had before it adopted the root of n1. */
+let previousRoot: string;
 
 beforeAll(async () => {
-  // Visitors come to the second while its configuration changes: its old servers stay as long as on
-  // a node.
+  // Clients use n2 during its reloads, so its old servers stay up as long as on a real node.
   nodes = { n1: await startNode(), n2: await startNode({ leaving: 500 }) };
   const storageOf = (name: Name) => openCaddyStorage(path.join(nodes[name].data, 'caddy'));
   storages = { n1: storageOf('n1'), n2: storageOf('n2') };
@@ -31,7 +30,7 @@ beforeAll(async () => {
     const config = renderHaproxy({ node: name, members, apps: [] });
     const map = new Map(['a', 'b', 'c'].map((each) => [`${each}.example.com`, `node-${name}`] as const));
     await nodes[name].haproxy.apply({ config, map }, signal);
-    // What a node has before any app: with it Caddy makes itself a root.
+    // Load the configuration of a node without apps, which makes Caddy create a root.
     await nodes[name].caddy.load(
       renderCaddy({ node: name, apps: [], settings: { internalCa: true } }),
       signal,
@@ -42,7 +41,7 @@ afterAll(async () => {
   for (const node of Object.values(nodes ?? {})) await node.dispose();
 });
 
-/** Has the node serve these hosts by HTTPS, each saying its name. */
+/** Makes the node serve these hosts over HTTPS. Each responds with its own and the node's name. */
 const serve = async (name: Name, ...hosts: string[]) => {
   const apps = hosts.map((host) => {
     const caddyfile = `https://${host} {\n\trespond "${host} at ${name}"\n}`;
@@ -57,80 +56,81 @@ const rootOf = async (name: Name) => {
 };
 const visit = async (name: Name, host: string, root: Name = name) =>
   nodes[name].visitTls(host, [(await rootOf(root)).certificate]);
-const served = async (name: Name, host: string, root?: Name) => {
+const servedSerial = async (name: Name, host: string, root?: Name) => {
   await expect
     .poll(() => visit(name, host, root), { timeout: 30_000, interval: 50 })
     .toMatchObject({ status: 200, body: `${host} at ${name}` });
   return (await visit(name, host, root)).serial;
 };
-const issued = async (name: Name, host: string) =>
+const issuedCount = async (name: Name, host: string) =>
   (await nodes[name].log('caddy')).split('\n').filter((line) => {
     return line.includes('certificate obtained successfully') && line.includes(`"${host}"`);
   }).length;
 
-it('Caddy has a root of its own before it has a site, and each node another one', async () => {
+it("each node's Caddy creates its own root before it has any site", async () => {
   expect((await rootOf('n1')).fingerprint).not.toBe((await rootOf('n2')).fingerprint);
   expect(await storages.n1.isConsistent()).toBe(true);
 });
 
-it('a site that comes to another node is served there by the very certificate, and none is issued', async () => {
+it('a site that moves to another node is served with the copied certificate, and none is issued', async () => {
   await serve('n1', HOST);
-  const serial = await served('n1', HOST);
-  const given = await storages.n1.certificates([HOST]);
-  expect(given.map(({ issuer, host }) => [issuer, host])).toEqual([['local', HOST]]);
-  for (const each of given) expect(await storages.n2.keep(each)).toBe('kept');
+  const serial = await servedSerial('n1', HOST);
+  const copied = await storages.n1.certificates([HOST]);
+  expect(copied.map(({ issuer, host }) => [issuer, host])).toEqual([['local', HOST]]);
+  for (const each of copied) expect(await storages.n2.keep(each)).toBe('kept');
 
   await serve('n2', HOST);
-  // Its chain ends where it was issued.
-  expect(await served('n2', HOST, 'n1')).toBe(serial);
-  expect([await issued('n1', HOST), await issued('n2', HOST)]).toEqual([1, 0]);
+  // The certificate still chains to the root of n1, which issued it.
+  expect(await servedSerial('n2', HOST, 'n1')).toBe(serial);
+  expect([await issuedCount('n1', HOST), await issuedCount('n2', HOST)]).toEqual([1, 0]);
 });
 
-it('so it is after Caddy has started again', async () => {
-  const serial = await served('n2', HOST, 'n1');
+it('the copied certificate is still served after Caddy restarts', async () => {
+  const serial = await servedSerial('n2', HOST, 'n1');
   await nodes.n2.caddy.idle();
   await nodes.n2.kill('caddy');
   await nodes.n2.start('caddy');
-  expect(await served('n2', HOST, 'n1')).toBe(serial);
-  expect(await issued('n2', HOST)).toBe(0);
+  expect(await servedSerial('n2', HOST, 'n1')).toBe(serial);
+  expect(await issuedCount('n2', HOST)).toBe(0);
 });
 
-it('what is put there is as Caddy makes it itself', async () => {
+it('a copied certificate has the same modes and owner as one that Caddy stores', async () => {
   const modes = async (name: Name) => {
-    const folder = path.join(nodes[name].data, 'caddy/certificates/local');
-    const at = [folder, path.join(folder, HOST), path.join(folder, HOST, `${HOST}.key`)];
-    const found = await Promise.all(at.map((each) => stat(each)));
-    return found.map(({ mode, uid, gid }) => [mode & 0o777, uid, gid]);
+    const dir = path.join(nodes[name].data, 'caddy/certificates/local');
+    const paths = [dir, path.join(dir, HOST), path.join(dir, HOST, `${HOST}.key`)];
+    const stats = await Promise.all(paths.map((each) => stat(each)));
+    return stats.map(({ mode, uid, gid }) => [mode & 0o777, uid, gid]);
   };
   expect(await modes('n2')).toEqual(await modes('n1'));
   expect((await modes('n2')).map(([mode]) => mode)).toEqual([0o700, 0o700, 0o600]);
 });
 
-it('a node changes over to the root of another while it serves, and what is issued from then on ends in it', async () => {
+it("a node adopts another node's root while serving, and new certificates chain to that root", async () => {
   await serve('n2', 'b.example.com');
-  former = (await rootOf('n2')).certificate;
-  const serial = await served('n2', 'b.example.com');
+  previousRoot = (await rootOf('n2')).certificate;
+  const serial = await servedSerial('n2', 'b.example.com');
   const root = await rootOf('n1');
   await storages.n2.placeRoot(root);
   await storages.n2.dropOfOtherRoots(root, 'https://b.example.com {\n}');
   expect(await storages.n2.isConsistent()).toBe(true);
 
   await serve('n2', 'b.example.com', 'c.example.com');
-  await served('n2', 'c.example.com', 'n1');
+  await servedSerial('n2', 'c.example.com', 'n1');
   expect(await storages.n2.isConsistent()).toBe(true);
   expect(await rootOf('n2')).toEqual(root);
-  // What visitors have been shown before is shown on.
-  const page = await nodes.n2.visitTls('b.example.com', [former]);
+  // A certificate that is already in use is still served.
+  const page = await nodes.n2.visitTls('b.example.com', [previousRoot]);
   expect(page).toMatchObject({ status: 200, serial });
-  // Of the hosts that it does not serve only what ends in the root is left.
+  // For hosts that n2 does not serve, only certificates that chain to the new root remain.
   expect(await storages.n2.certificates([HOST, 'b.example.com'])).toHaveLength(2);
 });
 
 /**
- * Has n2 issue anew; nobody who trusts both roots is turned away meanwhile. Tells how often Caddy
- * was led elsewhere.
+ * Reissues the certificates of n2, and expects no failure for clients that trust both roots.
+ * Returns the outcome and the number of configuration loads.
+ * @param failsAt the number of the load that fails, counted from 1. By default none fails.
  */
-async function reissueVisited(failsAt = 0): Promise<{ outcome: unknown; loads: number }> {
+async function reissueUnderLoad(failsAt = 0): Promise<{ outcome: unknown; loads: number }> {
   const { n2 } = nodes;
   const root = await rootOf('n2');
   let loads = 0;
@@ -146,45 +146,47 @@ async function reissueVisited(failsAt = 0): Promise<{ outcome: unknown; loads: n
     reload: () => undefined,
     logger,
   });
-  const ended = new AbortController();
-  const visiting = async (host: string) => {
+  const finished = new AbortController();
+  const runClient = async (host: string) => {
     const failed: unknown[] = [];
     for (let count = 1; ; count++) {
-      const page = await n2.visitTls(host, [former, root.certificate]).catch((error: Error) => error.message);
+      const page = await n2
+        .visitTls(host, [previousRoot, root.certificate])
+        .catch((error: Error) => error.message);
       if (typeof page === 'string' || page.status !== 200) failed.push(page);
-      if (ended.signal.aborted) return { count, failed };
+      if (finished.signal.aborted) return { count, failed };
     }
   };
-  const visitors = Promise.all(
-    ['b.example.com', 'c.example.com'].flatMap((host) => [visiting(host), visiting(host)]),
+  const clients = Promise.all(
+    ['b.example.com', 'c.example.com'].flatMap((host) => [runClient(host), runClient(host)]),
   );
   const outcome = await reissue(root, signal).catch((error: Error) => error.message);
-  ended.abort();
-  for (const { count, failed } of await visitors) {
+  finished.abort();
+  for (const { count, failed } of await clients) {
     expect(count).toBeGreaterThan(loads > 0 ? 5 : 0);
     expect(failed).toEqual([]);
   }
-  // Nothing is left with Caddy of what it was given.
+  // No private key from the temporary configuration remains in Caddy.
   expect(JSON.stringify(await n2.caddyConfig())).not.toContain('PRIVATE KEY');
   return { outcome, loads };
 }
 
-it('where what it had issued before cannot be issued anew, all is as it was', async () => {
-  expect(await reissueVisited(2)).toEqual({ outcome: 'it fails', loads: 2 });
-  await nodes.n2.visitTls('b.example.com', [former]);
+it('a failed reissue leaves the old certificates in use', async () => {
+  expect(await reissueUnderLoad(2)).toEqual({ outcome: 'it fails', loads: 2 });
+  await nodes.n2.visitTls('b.example.com', [previousRoot]);
   expect(await storages.n2.certificates(['b.example.com'])).toHaveLength(1);
 });
 
-it('what it had issued before is issued anew, and no visitor is turned away meanwhile', async () => {
-  const before = await served('n2', 'c.example.com', 'n1');
-  expect(await reissueVisited()).toEqual({ outcome: true, loads: 2 });
-  await served('n2', 'b.example.com', 'n1');
-  // What was of this root already is as it was, and so it is over.
-  expect(await served('n2', 'c.example.com', 'n1')).toBe(before);
-  expect(await reissueVisited()).toEqual({ outcome: true, loads: 0 });
+it('certificates from the previous root are reissued without failing any request', async () => {
+  const before = await servedSerial('n2', 'c.example.com', 'n1');
+  expect(await reissueUnderLoad()).toEqual({ outcome: true, loads: 2 });
+  await servedSerial('n2', 'b.example.com', 'n1');
+  // A certificate from the new root is unchanged, and a second run has nothing to do.
+  expect(await servedSerial('n2', 'c.example.com', 'n1')).toBe(before);
+  expect(await reissueUnderLoad()).toEqual({ outcome: true, loads: 0 });
 });
 
-it('what Caddy signs by after the change is its own, and of the root', async () => {
+it('after adopting the root, Caddy signs with its own intermediate under that root', async () => {
   const [one] = await storages.n1.certificates([HOST]);
   const [other] = await storages.n2.certificates(['c.example.com']);
   const signer = (chain = '') =>
@@ -193,7 +195,7 @@ it('what Caddy signs by after the change is its own, and of the root', async () 
   expect(signer(other?.certificate).issuer).toBe(signer(one?.certificate).issuer);
 });
 
-it('a Caddy whose root is taken away makes itself a new one when it starts again, and serves on', async () => {
+it('Caddy creates a new root on restart if its root was removed, and still serves its certificates', async () => {
   const before = await rootOf('n2');
   await nodes.n2.caddy.idle();
   await rm(path.join(nodes.n2.data, 'caddy/pki/authorities/local'), { recursive: true });

@@ -15,14 +15,14 @@ import { createCertificates as createTls, logger, startServer } from '../peer/su
 import { type Node, startNode } from './support.ts';
 
 /**
- * Peers of one cluster, each with its own Caddy; its server answers on an address of its own and
- * the same port.
+ * The peers of one cluster, each with its own Caddy. Their servers share a port, and each has its
+ * own address.
  */
 const ADDRESSES = { n1: '127.0.0.1', n2: '127.0.0.2' };
 type Name = keyof typeof ADDRESSES;
 const names = Object.keys(ADDRESSES) as Name[];
 const { signal } = new AbortController();
-const started = new AsyncDisposableStack();
+const cleanup = new AsyncDisposableStack();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 
 let consul: TestConsul;
@@ -30,26 +30,26 @@ let tls: Awaited<ReturnType<typeof createTls>>;
 let state: string;
 let nodes: Record<Name, Node>;
 let peers: Record<Name, { certificates: Certificates; apply: () => Promise<unknown> }>;
-/** Where the app "moving" is; at first nowhere. */
+/** The master of the app `moving`. The app does not exist at first. */
 let master: Name | undefined;
 
 beforeAll(async () => {
-  consul = started.adopt(await startConsul(), (each) => each.stop());
-  tls = started.adopt(await createTls(), (each) => each.remove());
-  state = started.adopt(await mkdtemp(join(tmpdir(), 'covey-cluster-root-')), (each) =>
+  consul = cleanup.adopt(await startConsul(), (each) => each.stop());
+  tls = cleanup.adopt(await createTls(), (each) => each.remove());
+  state = cleanup.adopt(await mkdtemp(join(tmpdir(), 'covey-cluster-root-')), (each) =>
     rm(each, { recursive: true }),
   );
-  const start = async () => started.adopt(await startNode(), (node) => node.dispose());
+  const start = async () => cleanup.adopt(await startNode(), (node) => node.dispose());
   nodes = { n1: await start(), n2: await start() };
   const n1 = await startPeer('n1', 0);
   const n2 = await startPeer('n2', n1.port);
   peers = { n1, n2 };
-  // Both Caddys make themselves a root, each its own.
+  // Each Caddy creates its own root.
   for (const { apply } of Object.values(peers)) await apply();
 }, 180_000);
-afterAll(() => started.disposeAsync());
+afterAll(() => cleanup.disposeAsync());
 
-/** Each node has one site of its own. */
+/** Returns a view with one site on each node, plus the app `moving` once it has a master. */
 const view = () => {
   const app = (name: string, at: string) => ({
     key: `app/${name}`,
@@ -71,8 +71,8 @@ const view = () => {
 const host = (app: string) => `${app}.example.com`;
 
 /**
- * What a peer has to do with certificates, as it is wired; its routes are applied when a test says
- * so, or Caddy has to load.
+ * Starts the certificate components of a peer, wired as in a real peer. Routes are applied only
+ * when a test calls `apply` or when Caddy must reload.
  */
 async function startPeer(name: Name, port: number) {
   const { caddy, haproxy, data } = nodes[name];
@@ -80,7 +80,7 @@ async function startPeer(name: Name, port: number) {
   const applier = createApplier({ node: name, caddy, haproxy, settings: { internalCa: true }, goodParts });
   const apply = () => applier.apply(view(), signal);
   const material = await tls.of(name);
-  const channels = started.adopt(createChannels({ tls: material }), (each) => each.close());
+  const channels = cleanup.adopt(createChannels({ tls: material }), (each) => each.close());
   let own: Certificates | undefined;
   const here = () => {
     if (own === undefined) throw new Error('not yet');
@@ -96,7 +96,7 @@ async function startPeer(name: Name, port: number) {
     },
     { config: { listen: { host: ADDRESSES[name], port }, insecure: false } },
   );
-  started.defer(() => server.stop(0));
+  cleanup.defer(() => server.stop(0));
   own = createCertificates({
     config: { node: name, caddyStorage: join(data, 'caddy') },
     encrypted: true,
@@ -113,7 +113,7 @@ async function startPeer(name: Name, port: number) {
       detour: caddy.detour,
       reload: () => {
         applier.forget();
-        apply().catch(() => undefined); // what it has not loaded shows in what visitors get
+        apply().catch(() => undefined); // A failed load shows up in the responses that the tests check.
       },
     },
     logger,
@@ -121,45 +121,45 @@ async function startPeer(name: Name, port: number) {
   return { certificates: own, apply, port: server.port };
 }
 
-/** Keeps a node's certificates in step until the test ends. */
+/** Runs a node's certificate synchronization until all tests have finished. */
 function run(name: Name): void {
   const stop = new AbortController();
   const running = peers[name].certificates.run(stop.signal);
-  started.defer(async () => {
+  cleanup.defer(async () => {
     stop.abort();
     await running;
   });
 }
 const root = async () => (await rootCertificate({ kv: createKv(consul.client) })({}, call)).certificate ?? '';
-const shown = async (at: Name, app: string) => {
-  const ask = async () => nodes[at].visitTls(host(app), [await root()]);
-  await expect.poll(ask, { timeout: 30_000, interval: 50 }).toMatchObject({ status: 200, body: app });
-  return (await ask()).serial;
+const servedSerial = async (at: Name, app: string) => {
+  const visit = async () => nodes[at].visitTls(host(app), [await root()]);
+  await expect.poll(visit, { timeout: 30_000, interval: 50 }).toMatchObject({ status: 200, body: app });
+  return (await visit()).serial;
 };
 const roots = async (name: Name) => peers[name].certificates.roots?.(signal);
 
-it('both nodes come to one root, and what they issue from then on ends in it', async () => {
+it('both nodes converge on one root, and all certificates then chain to it', async () => {
   await expect(root()).rejects.toMatchObject({ code: 'not-found' });
   run('n1');
-  await expect.poll(() => roots('n1').then((found) => found?.own === found?.agreed)).toBe(true);
+  await expect.poll(() => roots('n1').then((status) => status?.own === status?.agreed)).toBe(true);
   const own = (await roots('n2'))?.own;
   run('n2');
-  await expect.poll(() => roots('n2').then((found) => found?.own === found?.agreed)).toBe(true);
+  await expect.poll(() => roots('n2').then((status) => status?.own === status?.agreed)).toBe(true);
   expect(await roots('n2')).toEqual(await roots('n1'));
   expect((await roots('n2'))?.own).not.toBe(own);
-  // What it had issued for its site before is shown to nobody any more.
-  await shown('n2', 'at-n2');
+  // The certificate that n2 issued under its previous root is no longer served.
+  await servedSerial('n2', 'at-n2');
   master = 'n2';
   for (const { apply } of Object.values(peers)) expect(await apply()).toEqual([]);
-  await shown('n1', 'at-n1');
-  await shown('n2', 'moving');
+  await servedSerial('n1', 'at-n1');
+  await servedSerial('n2', 'moving');
 });
 
-it('a site that moves back is shown by the very certificate', async () => {
-  const serial = await shown('n2', 'moving');
-  const taken = await peers.n1.certificates.take('n2', [host('moving'), host('nowhere')], signal);
-  expect(taken).toEqual([{ host: host('moving'), issuer: 'local', outcome: 'kept' }]);
+it('a site that moves to the other node is served with the same certificate', async () => {
+  const serial = await servedSerial('n2', 'moving');
+  const copied = await peers.n1.certificates.take('n2', [host('moving'), host('nowhere')], signal);
+  expect(copied).toEqual([{ host: host('moving'), issuer: 'local', outcome: 'kept' }]);
   master = 'n1';
   for (const { apply } of Object.values(peers)) expect(await apply()).toEqual([]);
-  expect(await shown('n1', 'moving')).toBe(serial);
+  expect(await servedSerial('n1', 'moving')).toBe(serial);
 });

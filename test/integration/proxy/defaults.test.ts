@@ -27,7 +27,7 @@ afterAll(async () => {
   await node?.dispose();
 });
 
-/** Makes a site of v2 live. */
+/** Loads a version 2 site with these lines. */
 async function serve(...lines: string[]): Promise<void> {
   const caddyfile = `http://${host} {\n${lines.join('\n')}\n}`;
   const app = { name: 'foo_master.ddb14', master: 'n1', caddyfile, maintenance: false };
@@ -35,7 +35,7 @@ async function serve(...lines: string[]): Promise<void> {
 }
 const visit = (path: string, headers: Record<string, string> = {}) => node.visit(host, path, 'GET', headers);
 
-it('compresses what an upstream says, for visitors who take it', async () => {
+it("compresses an upstream's response for clients that accept compression", async () => {
   await serve(`reverse_proxy ${web.address}`);
   const path = `/?content-type=text/plain&x=${'x'.repeat(2_000)}`;
   expect((await visit(path, { 'accept-encoding': 'gzip' })).headers['content-encoding']).toBe('gzip');
@@ -47,7 +47,7 @@ it.each([
   ['the default compression', []],
   ["the app's own encode", ['encode gzip']],
   ['encode with a matcher', ['encode /events gzip']],
-])('sends the head of a quiet event stream at once with %s', async (_, lines) => {
+])('sends the headers of an idle event stream immediately with %s', async (_, lines) => {
   const events = await listening(
     createServer((_, response) => {
       response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8' }).flushHeaders();
@@ -58,14 +58,14 @@ it.each([
   for (const accept of ['text/event-stream', 'application/json, text/event-stream']) {
     const headers = { host, accept, 'accept-encoding': 'gzip, zstd' };
     const request = get({ host: '127.0.0.1', port: await node.port(80), path: '/events', headers });
-    request.on('error', () => undefined); // the test ends the stream
+    request.on('error', () => undefined); // The test destroys the stream.
     const head = once(request, 'response', { signal: AbortSignal.timeout(10_000) });
     const [response] = await head.finally(() => request.destroy());
     expect(response.statusCode).toBe(200);
   }
 });
 
-it("does not check an upstream's certificate, unless the app does", async () => {
+it("does not verify an upstream's certificate unless the app configures TLS itself", async () => {
   await serve(`reverse_proxy https://${secure.address}`);
   expect((await visit('/')).body).toBe('secure');
   const checked = ['transport http {', 'tls', 'tls_server_name stranger', '}'];
@@ -74,10 +74,10 @@ it("does not check an upstream's certificate, unless the app does", async () => 
 });
 
 it.each([
-  ['none of its own', [], 'http.log.access.foo_master.ddb14"'],
-  ['one with a name', ['log mine {', 'output stderr', '}'], 'http.log.access.foo_master.ddb14/mine"'],
-  ['one without a name', ['log {', 'output stderr', '}'], 'http.log.access.foo_master.ddb14/(1)"'],
-])('has an access log that names the host, where the app has %s', async (_, lines, logger) => {
+  ['no log', [], 'http.log.access.foo_master.ddb14"'],
+  ['a named log', ['log mine {', 'output stderr', '}'], 'http.log.access.foo_master.ddb14/mine"'],
+  ['an unnamed log', ['log {', 'output stderr', '}'], 'http.log.access.foo_master.ddb14/(1)"'],
+])('writes an access log that names the host if the app has %s', async (_, lines, logger) => {
   await serve(...lines, 'respond ok');
   const path = `/seen-${Math.random()}`;
   await visit(path);

@@ -11,15 +11,14 @@ export type Scheme = 'http' | 'https';
 export interface VisitOptions {
   path?: string;
   headers?: object;
-  /** The name in TLS. Default: the host. */
+  /** The TLS server name. Defaults to the host. */
   servername?: string;
-  /** Which of this machine's addresses the visitor has. */
+  /** The address of this machine from which the client connects. */
   localAddress?: string;
-  /** How long he waits, in milliseconds. */
-  patience?: number;
+  timeoutMs?: number;
 }
 
-/** Asks HAProxy at its own address, so that nothing stands between it and this machine. */
+/** Sends a request directly to HAProxy's container address, bypassing Docker's published ports. */
 export function visitAt(
   address: string,
   scheme: Scheme,
@@ -29,7 +28,7 @@ export function visitAt(
     headers = {},
     servername = host.replace(/:\d+$/, ''),
     localAddress,
-    patience = 10_000,
+    timeoutMs = 10_000,
   }: VisitOptions = {},
 ): Promise<Visited> {
   const { promise, resolve, reject } = Promise.withResolvers<Visited>();
@@ -42,9 +41,9 @@ export function visitAt(
     rejectUnauthorized: false,
     agent: false,
     ...(localAddress === undefined ? {} : { localAddress }),
-    signal: AbortSignal.timeout(patience),
+    signal: AbortSignal.timeout(timeoutMs),
   };
-  const asked = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
+  const outgoing = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
     let body = '';
     response.setEncoding('utf8');
     response.on('data', (chunk: string) => {
@@ -53,56 +52,59 @@ export function visitAt(
     response.on('error', reject);
     response.on('end', () => resolve({ status: response.statusCode ?? 0, headers: response.headers, body }));
   });
-  asked.on('error', reject);
-  asked.end();
+  outgoing.on('error', reject);
+  outgoing.end();
   return promise;
 }
 
-/** A connection that speaks something else after its first request. */
+/** Opens a connection and upgrades it, as a WebSocket client does. */
 export async function upgrade(address: string, scheme: Scheme, host: string) {
   const key = { 'sec-websocket-key': randomBytes(16).toString('base64'), 'sec-websocket-version': '13' };
   const headers = { host, connection: 'Upgrade', upgrade: 'websocket', ...key };
   const options = { host: address, headers, servername: host, rejectUnauthorized: false };
-  const asked =
+  const outgoing =
     scheme === 'http'
       ? requestHttp({ ...options, port: 80, agent: false })
       : requestHttps({ ...options, port: 443, agent: false });
-  asked.end();
-  const [, socket] = (await once(asked, 'upgrade', { signal: AbortSignal.timeout(10_000) })) as [
+  outgoing.end();
+  const [, socket] = (await once(outgoing, 'upgrade', { signal: AbortSignal.timeout(10_000) })) as [
     unknown,
     Socket,
   ];
-  let heard = '';
+  let received = '';
   socket.on('data', (chunk) => {
-    heard += chunk;
+    received += chunk;
   });
   return {
-    /** What comes back for it, in however many pieces. */
-    echo: async (said: string) => {
-      heard = '';
-      socket.write(said);
-      await until(async () => heard.length >= said.length || undefined, {
+    /** Sends text and returns its echo, which may arrive in several chunks. */
+    echo: async (text: string) => {
+      received = '';
+      socket.write(text);
+      await until(async () => received.length >= text.length || undefined, {
         timeout: 10_000,
         every: 10,
-        describe: () => `of "${said}" only "${heard}" came back`,
+        describe: () => `of "${text}" only "${received}" came back`,
       });
-      return heard;
+      return received;
     },
     close: () => socket.destroy(),
   };
 }
 
-/** What somebody answers to a line; empty where nobody does. */
-export function say(host: string, to: number, line: string): Promise<string> {
+/**
+ * Sends text over TCP and returns everything received until the connection closes. Returns an empty
+ * string if there is no response.
+ */
+export function say(host: string, port: number, line: string): Promise<string> {
   const { promise, resolve } = Promise.withResolvers<string>();
-  const socket = connect({ host, port: to }, () => socket.write(line));
-  let heard = '';
+  const socket = connect({ host, port }, () => socket.write(line));
+  let received = '';
   socket.setTimeout(5_000, () => socket.destroy());
   socket.setEncoding('utf8');
   socket.on('data', (chunk: string) => {
-    heard += chunk;
+    received += chunk;
   });
-  socket.on('error', () => undefined); // told by what was heard
-  socket.on('close', () => resolve(heard));
+  socket.on('error', () => undefined); // The caller detects a failure from the received text.
+  socket.on('close', () => resolve(received));
   return promise;
 }

@@ -25,7 +25,10 @@ afterAll(() => node.dispose());
 
 const site = (lines: string) => `# caddy v2\nhttp://a.example.com {\n${lines}\n}`;
 
-/** Also what is refused can be rendered: it may be live since it was not. */
+/**
+ * A CADDYFILE that fails validation can still be rendered, because it may have been deployed before
+ * the rule existed.
+ */
 const rendered = (caddyfile: string) =>
   renderCaddy({
     node: 'n1',
@@ -33,14 +36,14 @@ const rendered = (caddyfile: string) =>
     settings: { internalCa: true },
   });
 
-const told = async (lines: string, path: string) => {
+const loadAndVisit = async (lines: string, path: string) => {
   await node.caddy.load(rendered(site(lines)), signal);
   return (await node.visit('a.example.com', path)).body;
 };
 
 const admin = `unix//run//covey/caddy-admin.sock\n header_up Host 127.0.0.1\n}\nrespond /never ${SECRET}`;
 
-describe('what leads to files of the node is refused', () => {
+describe("a CADDYFILE that can read the node's files or Caddy's admin socket", () => {
   it.each([
     ['root * {query.dir}\nfile_server', '/secret.txt?dir=/data/caddy'],
     ['root * ../data/caddy\nfile_server', '/secret.txt'],
@@ -53,13 +56,13 @@ describe('what leads to files of the node is refused', () => {
     [`@x \`ph(req, 'fi' + 'le.${FILE}') == '${SECRET}'\`\nrespond @x ${SECRET}`, '/'],
     [`reverse_proxy {\n to ${admin}`, '/config/'],
     [`reverse_proxy {\n max_fails 1 to ${admin}`, '/config/'],
-  ])('%j', async (lines, path) => {
+  ])('is rejected, and would expose the secret if it were loaded: %j', async (lines, path) => {
     expect(unsafeIn(site(lines))).not.toEqual([]);
-    expect(await told(lines, path)).toContain(SECRET);
+    expect(await loadAndVisit(lines, path)).toContain(SECRET);
   });
 });
 
-describe('what is let through does not lead there', () => {
+describe('a CADDYFILE that passes validation', () => {
   const placeholder = encodeURIComponent(`{file.${FILE}}`);
   it.each([
     ['root * /srv/{host}\nfile_server', `/../..${FILE}`],
@@ -73,13 +76,13 @@ describe('what is let through does not lead there', () => {
     ['map {query.f} {f} {\n ~(.*) "$1"\n}\nrespond "{f}"', `/?f=${placeholder}`],
     ['error "{query.f}" 400\nhandle_errors {\n respond "{err.message}"\n}', `/?f=${placeholder}`],
     ['vars f {query.f}\n@f vars_regexp f {vars.f} (.*)\nrespond @f "{re.f.1}"', `/?f=${placeholder}`],
-  ])('%j', async (lines, path) => {
+  ])("does not expose the node's files to a crafted request: %j", async (lines, path) => {
     expect(unsafeIn(site(lines))).toEqual([]);
-    expect(await told(lines, path)).not.toContain(SECRET);
+    expect(await loadAndVisit(lines, path)).not.toContain(SECRET);
   });
 });
 
-it.each(ordinarySites)('Caddy has all of this too: %j', async (lines) => {
+it.each(ordinarySites)('Caddy adapts the allowlisted site %j', async (lines) => {
   const text = rendered(site(lines)).replaceAll('$CONTAINER', 'shop-web-1');
   const sent = { type: 'text/caddyfile', text };
   const { status, body } = await askCaddy(join(node.run, 'caddy-admin.sock'), '/adapt', signal, sent);

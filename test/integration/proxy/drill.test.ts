@@ -9,10 +9,10 @@ import type { Node } from './support.ts';
 
 const LOADS = 10;
 /**
- * So long after it has said that a connection of HTTP/2 ends, Caddy closes it, in milliseconds. Who
- * stands still until then loses what he has asked meanwhile, and the word itself.
+ * Caddy closes an HTTP/2 connection this long after it sends GOAWAY. A client that stalls for
+ * longer misses the GOAWAY and loses the requests that it has sent in the meantime.
  */
-const HEARD_WITHIN = 250;
+const GOAWAY_GRACE_MS = 250;
 const signal = AbortSignal.timeout(120_000);
 let node: Node;
 beforeAll(async () => {
@@ -20,34 +20,40 @@ beforeAll(async () => {
 });
 afterAll(() => node.dispose());
 
-const closed = (lanes: readonly Lane[]): number => {
+const closeLanes = (lanes: readonly Lane[]): number => {
   for (const { asker } of lanes) asker.close();
   return lanes.length;
 };
 
-/** Requests that overlap have a kept connection each; by HTTP/2 each may go twice. */
-const mostAtOnce = (samples: readonly Sample[]): number =>
+/**
+ * Returns the largest number of overlapping requests. Each of them has its own keep-alive
+ * connection, and over HTTP/2 each may be sent twice.
+ */
+const maxConcurrent = (samples: readonly Sample[]): number =>
   Math.max(
     ...samples.map(({ at }) => samples.filter((each) => each.at <= at && at <= each.at + each.wait).length),
   );
 
-/** Ends by the longest time for which this process stood still, in milliseconds. */
+/**
+ * Watches the event loop. The returned function stops watching and returns the longest stall in
+ * milliseconds.
+ */
 function watchStalls(): () => number {
   let [last, longest] = [performance.now(), 0];
-  const look = () => {
+  const measure = () => {
     const now = performance.now();
     longest = Math.max(longest, now - last);
     last = now;
   };
-  const timer = setInterval(look, 10);
+  const timer = setInterval(measure, 10);
   return () => {
-    look();
+    measure();
     clearInterval(timer);
     return longest;
   };
 }
 
-it('the load of a drill takes no reload of Caddy for a failure', async () => {
+it('a drill counts no failed requests while Caddy reloads', async () => {
   await node.caddy.load(text(0), signal);
   const target = (scheme: 'http' | 'https', port: number): Target => ({
     node: 'n1',
@@ -56,15 +62,15 @@ it('the load of a drill takes no reload of Caddy for a failure', async () => {
     site: { scheme, host: HOST, path: '/' },
   });
   const targets = [target('http', await node.port(80)), target('https', await node.port(443))];
-  // Caddy has to make its certificate first.
+  // Caddy must issue its certificate first.
   await expect
-    .poll(() => lanesOf(targets, { signal, apart: 0 }).then(closed, String), { timeout: 20_000 })
+    .poll(() => lanesOf(targets, { signal, apart: 0 }).then(closeLanes, String), { timeout: 20_000 })
     .toBe(5);
   const rate = await carriedRate(targets, 300, signal);
   const samples: Sample[] = [];
   let stall: () => number;
   do {
-    // What a machine loses that stood still says nothing of Caddy.
+    // Repeat the run if this process stalled, because the resulting failures are not Caddy's fault.
     samples.length = 0;
     const lanes = await lanesOf(targets, { signal });
     stall = watchStalls();
@@ -73,12 +79,12 @@ it('the load of a drill takes no reload of Caddy for a failure', async () => {
     for (let number = 1; number <= LOADS; number++) await node.caddy.load(text(number), signal);
     await node.caddy.idle();
     await load.stop();
-  } while (stall() > HEARD_WITHIN);
+  } while (stall() > GOAWAY_GRACE_MS);
   expect(samples.filter(({ problem }) => problem !== undefined)).toEqual([]);
   const byWay = Map.groupBy(samples, ({ way }) => way);
   expect(byWay.size).toBe(5);
-  // A kept connection that goes with its configuration costs one of the next requests at most.
-  const kept = [...byWay].filter(([way]) => !way.endsWith('new connection'));
-  const connections = kept.reduce((sum, [, its]) => sum + mostAtOnce(its), 0);
+  // A keep-alive connection that closes with its configuration causes at most one retry.
+  const keepAlive = [...byWay].filter(([way]) => !way.endsWith('new connection'));
+  const connections = keepAlive.reduce((sum, [, waySamples]) => sum + maxConcurrent(waySamples), 0);
   expect(samples.filter(({ retried }) => retried).length).toBeLessThanOrEqual(connections * LOADS);
 });

@@ -58,7 +58,7 @@ async function apply(db: object) {
 }
 
 async function expectOthersServed(): Promise<void> {
-  // Docker chooses other ports at each start.
+  // Docker publishes different ports after each start.
   const get = async (port: number, host: string) => {
     const address = await run(['docker', 'port', node.settings.haproxyContainer, `${port}/tcp`]);
     const target = { port: Number(address.trim().split(':').at(-1)) };
@@ -83,7 +83,7 @@ it('an app can bind the address of the Docker bridge by the name host.docker.int
   await expectOthersServed();
 });
 
-it('an app that keeps HAProxy from starting is quarantined, and all else is served', async () => {
+it('an app that prevents HAProxy from starting is quarantined, and the other apps are served', async () => {
   const list = join(directory, 'office.lst');
   await writeFile(list, '192.0.2.0/24\n');
   const db = record('db', ['*:5432'], ['acl office src -f /etc/haproxy/lists/office.lst']);

@@ -15,7 +15,7 @@ import { startConsul, type TestConsul } from '../../support/consul.ts';
 import { type Node, startNode } from './support.ts';
 
 const logger = createLogger({ level: 'silent' });
-const ending = new AbortController();
+const shutdown = new AbortController();
 let node: Node;
 let consul: TestConsul;
 let state: string;
@@ -32,19 +32,19 @@ beforeAll(async () => {
     goodParts: goodPartsIn(state, logger),
   });
   const deps = { applier, served: createServed(), lastKnown: lastKnownIn(state, logger), logger };
-  const routes = createRoutes({ node: 'n1', ...deps, signal: ending.signal });
+  const routes = createRoutes({ node: 'n1', ...deps, signal: shutdown.signal });
   const [kv, members] = [createKv(consul.client), createMembers(consul.client)];
   for (let index = 0; index < 100; index++)
     await put(`app/foo${index}`, JSON.stringify(record(`foo${index}`)));
-  following = followSources({ kv, members, logger }, ending.signal, routes.update);
-  await until(async () => (await said('foo0'))[1] === 'foo0' || undefined, {
+  following = followSources({ kv, members, logger }, shutdown.signal, routes.update);
+  await until(async () => (await responseOf('foo0'))[1] === 'foo0' || undefined, {
     timeout: 20_000,
     every: 50,
     describe: () => 'the apps are not served',
   });
 }, 120_000);
 afterAll(async () => {
-  ending.abort();
+  shutdown.abort();
   await following;
   await consul.stop();
   await node.dispose();
@@ -59,41 +59,45 @@ const record = (name: string, text = name) => ({
   domains: [`${name}.example.com`],
   caddyfile: `http://${name}.example.com {\n\trespond "${text}"\n}`,
 });
-/** As an operator does it by hand. */
+/** Writes a Consul key directly, as an operator would. */
 const put = (key: string, value: string) =>
   fetch(`http://${consul.host}:${consul.port}/v1/kv/${key}`, { method: 'PUT', body: value });
 const remove = (key: string) =>
   fetch(`http://${consul.host}:${consul.port}/v1/kv/${key}`, { method: 'DELETE' });
-const said = async (name: string) => {
+const responseOf = async (name: string) => {
   const { status, body } = await node.visit(`${name}.example.com`, '/any/path');
   return [status, status === 200 ? body : ''];
 };
-const within = { timeout: 1_000, interval: 20 };
-/** The machine may be busy with other tests for a moment. */
-const tries = { retry: 2 };
+const withinSecond = { timeout: 1_000, interval: 20 };
+/** Retry, because other tests may briefly keep the machine busy. */
+const withRetries = { retry: 2 };
 
 it.each([
   ['', 'foo1'],
   ['since Monday', 'foo2'],
   ['{"any": ["thing"]}', 'foo3'],
   ['false', 'foo4'],
-])('follows a maintenance key within a second, whatever its value: %j', tries, async (value, app) => {
-  await put(`maintenance/${app}`, value);
-  await expect.poll(() => said(app), within).toEqual([503, '']);
-  expect(await said('foo5')).toEqual([200, 'foo5']);
-  await remove(`maintenance/${app}`);
-  await expect.poll(() => said(app), within).toEqual([200, app]);
-});
+])(
+  'applies and removes a maintenance key within a second, whatever its value: %j',
+  withRetries,
+  async (value, app) => {
+    await put(`maintenance/${app}`, value);
+    await expect.poll(() => responseOf(app), withinSecond).toEqual([503, '']);
+    expect(await responseOf('foo5')).toEqual([200, 'foo5']);
+    await remove(`maintenance/${app}`);
+    await expect.poll(() => responseOf(app), withinSecond).toEqual([200, app]);
+  },
+);
 
 it(
-  'follows an edit of a record within a second, and takes no notice of one that is no JSON',
-  tries,
+  'applies an edited record within a second, and ignores one that is not valid JSON',
+  withRetries,
   async () => {
     await put('app/foo6', JSON.stringify(record('foo6', 'edited')));
-    await expect.poll(() => said('foo6'), within).toEqual([200, 'edited']);
+    await expect.poll(() => responseOf('foo6'), withinSecond).toEqual([200, 'edited']);
     await put('app/foo6', '{"repo_url": ');
     await put('app/foo7', JSON.stringify(record('foo7', 'edited')));
-    await expect.poll(() => said('foo7'), within).toEqual([200, 'edited']);
-    expect(await said('foo6')).toEqual([200, 'edited']);
+    await expect.poll(() => responseOf('foo7'), withinSecond).toEqual([200, 'edited']);
+    expect(await responseOf('foo6')).toEqual([200, 'edited']);
   },
 );

@@ -8,7 +8,7 @@ import { get } from './visitors.ts';
 
 const signal = AbortSignal.timeout(300_000);
 const HOST = 'a.example.com';
-/** There is nobody but the last one any more, which Caddy has not been told yet. */
+/** Only the last of these containers is still running, but Caddy's configuration lists them all. */
 const names = Array.from({ length: 12 }, (_, index) => `web-${index + 1}`);
 let web: Upstream;
 let node: Node;
@@ -30,13 +30,16 @@ afterAll(async () => {
   web?.close();
 });
 
-it.each(['GET', 'POST'])('a %s finds the one of many containers that is left', async (method) => {
-  const port = await node.port(80);
-  const visitor = async () => {
-    const statuses = new Set<number>();
-    for (let visit = 0; visit < 50; visit++)
-      statuses.add((await get({ port }, { host: HOST, url: '/', method, body: 'some text' })).status);
-    return [...statuses];
-  };
-  expect(await Promise.all([visitor(), visitor()])).toEqual([[200], [200]]);
-});
+it.each(['GET', 'POST'])(
+  'a %s reaches the only running container among many dead upstreams',
+  async (method) => {
+    const port = await node.port(80);
+    const runClient = async () => {
+      const statuses = new Set<number>();
+      for (let visit = 0; visit < 50; visit++)
+        statuses.add((await get({ port }, { host: HOST, url: '/', method, body: 'some text' })).status);
+      return [...statuses];
+    };
+    expect(await Promise.all([runClient(), runClient()])).toEqual([[200], [200]]);
+  },
+);

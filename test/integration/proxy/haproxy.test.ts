@@ -25,10 +25,10 @@ const config = (members = ['n1'], apps: HaproxyApp[] = []) =>
 const map = (...hosts: string[]) => new Map(hosts.map((host) => [host, 'node-n1']));
 const worker = () => node.info('Pid');
 
-describe('validate', () => {
-  it('takes what we render', () => node.haproxy.validate(config(['n1', 'n2']), signal));
+describe('haproxy.validate', () => {
+  it('accepts the rendered configuration', () => node.haproxy.validate(config(['n1', 'n2']), signal));
 
-  it('says which line is wrong, and why', async () => {
+  it('reports the line and the cause of an error', async () => {
     const text = config();
     const bad = text.replace('    mode http\n', '    mode http\n    no-such-word\n');
     const line = bad.split('\n').indexOf('    no-such-word') + 1;
@@ -40,15 +40,15 @@ describe('validate', () => {
     expect(error?.message).not.toMatch(/ALERT|candidate|\/var|\/tmp/);
   });
 
-  it('changes nothing that is live', async () => {
+  it('does not reload HAProxy', async () => {
     const before = await worker();
     await node.haproxy.validate(config(['n1', 'n8']), signal);
     expect(await worker()).toBe(before);
   });
 });
 
-describe('apply', () => {
-  it('replaces what a new node starts with', async () => {
+describe('haproxy.apply', () => {
+  it('replaces the initial configuration of a new node', async () => {
     expect((await node.visit('a.example.com')).status).toBe(503);
     await node.haproxy.apply({ config: config(), map: map('a.example.com') }, signal);
     expect((await node.visit('a.example.com')).body).toMatch(/^a\.example\.com for /);
@@ -56,13 +56,13 @@ describe('apply', () => {
     expect(await node.info('description')).toMatch(/^covey-/);
   });
 
-  it('does nothing where nothing has changed', async () => {
+  it('does not reload if nothing has changed', async () => {
     const before = await worker();
     await node.haproxy.apply({ config: config(), map: map('a.example.com') }, signal);
     expect(await worker()).toBe(before);
   });
 
-  it('changes the map alone without a reload, and hurts no open connection', async () => {
+  it('applies a change of the map without a reload, and open connections continue to work', async () => {
     const before = await worker();
     const open = await node.open('a.example.com');
     await node.haproxy.apply({ config: config(), map: map('b.example.com') }, signal);
@@ -73,21 +73,21 @@ describe('apply', () => {
     open.close();
   });
 
-  it('changes hundreds of entries at once', async () => {
+  it('applies hundreds of map entries at once', async () => {
     const many = Array.from({ length: 300 }, (_, index) => `h${index}.example.com`);
     await node.haproxy.apply({ config: config(), map: map('a.example.com', ...many) }, signal);
     expect((await node.visit('a.example.com')).status).toBe(200);
-    // a host that Caddy does not know gets Caddy's answer, the redirect to https, not HAProxy's 503
+    // Caddy has no site for this host and redirects to HTTPS. HAProxy would have returned 503.
     expect((await node.visit('h299.example.com')).status).toBe(308);
     expect((await node.visit('b.example.com')).status).toBe(503);
   });
 
-  it('reloads for another configuration; new connections see it, and old ones live on', async () => {
+  it('reloads for a changed configuration, which new connections use while existing ones stay open', async () => {
     const before = { worker: await worker(), description: await node.info('description') };
     const open = await node.open('a.example.com');
     expect(await open.get()).toMatch(/^a\.example\.com/);
-    const wanted = { config: config(['n1', 'n2']), map: map('a.example.com', 'b.example.com') };
-    await node.haproxy.apply(wanted, signal);
+    const desired = { config: config(['n1', 'n2']), map: map('a.example.com', 'b.example.com') };
+    await node.haproxy.apply(desired, signal);
     expect(await worker()).not.toBe(before.worker);
     expect(await node.info('description')).not.toBe(before.description);
     expect((await node.visit('b.example.com')).status).toBe(200);
@@ -95,38 +95,38 @@ describe('apply', () => {
     open.close();
   });
 
-  it('serves every visitor while it reloads', async () => {
-    let going = true;
+  it('serves every request while HAProxy reloads', async () => {
+    let isRunning = true;
     const statuses: number[] = [];
-    const visitor = async () => {
-      while (going) statuses.push((await node.visit('a.example.com')).status);
+    const runClient = async () => {
+      while (isRunning) statuses.push((await node.visit('a.example.com')).status);
     };
-    const visitors = [visitor(), visitor()];
+    const clients = [runClient(), runClient()];
     for (const members of [['n1'], ['n1', 'n3'], ['n1', 'n2']]) {
       await node.haproxy.apply({ config: config(members), map: map('a.example.com') }, signal);
     }
-    going = false;
-    await Promise.all(visitors);
+    isRunning = false;
+    await Promise.all(clients);
     expect(statuses.length).toBeGreaterThan(3);
     expect(new Set(statuses)).toEqual(new Set([200]));
   });
 
-  it('says that HAProxy is away, which then comes up with the newest files', async () => {
+  it('fails with `unavailable` while HAProxy is down, and HAProxy then starts with the new files', async () => {
     await node.kill('haproxy');
-    const wanted = { config: config(['n1', 'n5']), map: map('b.example.com') };
-    await expect(node.haproxy.apply(wanted, signal)).rejects.toMatchObject({ code: 'unavailable' });
+    const desired = { config: config(['n1', 'n5']), map: map('b.example.com') };
+    await expect(node.haproxy.apply(desired, signal)).rejects.toMatchObject({ code: 'unavailable' });
     await node.start('haproxy');
     expect((await node.visit('b.example.com')).status).toBe(200);
     expect((await node.visit('a.example.com')).status).toBe(503);
     const before = await worker();
-    await node.haproxy.apply(wanted, signal);
+    await node.haproxy.apply(desired, signal);
     expect(await worker()).toBe(before);
   });
 
-  it('that cannot take effect leaves the old configuration live, and on disk', async () => {
-    const wanted = { config: config(['n1', 'n5']), map: map('b.example.com') };
-    await node.haproxy.apply(wanted, signal);
-    // HAProxy's own judgement does not try to bind: 203.0.113.9 is no address of this machine
+  it('leaves the previous configuration live and on disk if the reload fails', async () => {
+    const desired = { config: config(['n1', 'n5']), map: map('b.example.com') };
+    await node.haproxy.apply(desired, signal);
+    // HAProxy's validation does not try to bind, and 203.0.113.9 is not an address of this machine.
     const unbindable: HaproxyApp = {
       name: 'bar',
       master: 'n1',
@@ -143,7 +143,7 @@ describe('apply', () => {
     // With `transparent`, which the renderer adds, HAProxy would bind the missing address.
     const bad = config(['n1', 'n5'], [unbindable]).replaceAll(' transparent', '');
     await node.haproxy.validate(bad, signal);
-    await expect(node.haproxy.apply({ config: bad, map: wanted.map }, signal)).rejects.toMatchObject({
+    await expect(node.haproxy.apply({ config: bad, map: desired.map }, signal)).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringContaining('203.0.113.9:2222'),
     });
@@ -151,23 +151,24 @@ describe('apply', () => {
     await node.kill('haproxy');
     await node.start('haproxy');
     expect((await node.visit('b.example.com')).status).toBe(200);
-    await node.haproxy.apply(wanted, signal);
+    await node.haproxy.apply(desired, signal);
   });
 });
 
-describe('a request that Caddy drops, as it does when it takes a new configuration just then', () => {
+describe('a request that Caddy drops, as it can during a reload', () => {
   /**
-   * Stands where Caddy does: ends the first connection that asks something, and answers all others.
+   * Replaces Caddy with a server that closes the first request's connection and responds to all
+   * others. Returns the methods of the requests that it receives.
    */
-  const begin = async () => {
-    const asked: string[] = [];
+  const startDroppingServer = async () => {
+    const methods: string[] = [];
     const server = createServer((socket) => {
-      socket.on('error', () => undefined); // who goes away ends the connection, and so this
+      socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
       socket.on('data', (chunk) => {
         const [, method] = /(GET|POST) \//.exec(chunk.toString('latin1')) ?? [];
         if (method === undefined) return;
-        asked.push(method);
-        socket.end(asked.length === 1 ? '' : 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok');
+        methods.push(method);
+        socket.end(methods.length === 1 ? '' : 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok');
       });
     });
     await new Promise<void>((resolve) => server.listen(join(node.run, 'dropping.sock'), resolve));
@@ -180,18 +181,18 @@ describe('a request that Caddy drops, as it does when it takes a new configurati
     };
     const text = renderHaproxy({ node: 'n1', members: [member('n1')], apps: [], settings });
     await node.haproxy.apply({ config: text, map: map('a.example.com') }, signal);
-    return asked;
+    return methods;
   };
 
-  it('is asked once more where nothing can come of it', async () => {
-    const asked = await begin();
+  it('is retried if it is a GET', async () => {
+    const methods = await startDroppingServer();
     expect((await node.visit('a.example.com')).body).toBe('ok');
-    expect(asked).toEqual(['GET', 'GET']);
+    expect(methods).toEqual(['GET', 'GET']);
   });
 
-  it('is not asked twice where it may change something', async () => {
-    const asked = await begin();
+  it('is not retried if it is a POST', async () => {
+    const methods = await startDroppingServer();
     expect((await node.visit('a.example.com', '/', 'POST')).status).toBe(502);
-    expect(asked).toEqual(['POST']);
+    expect(methods).toEqual(['POST']);
   });
 });

@@ -5,27 +5,27 @@ import { networkInterfaces } from 'node:os';
 import type { Duplex } from 'node:stream';
 import { acceptKey } from './streams.ts';
 
-/** A websocket's close frame, for "going away" (RFC 6455, 7.4.1). */
+/** A WebSocket close frame with the status "going away" (RFC 6455, 7.4.1). */
 export const CLOSE_FRAME = Buffer.from([0x88, 0x02, 0x03, 0xe9]);
 
 /**
- * An app that can be stopped: it tells who it is, and what it was asked, below `/echo` to the
- * letter; `/events` is a stream of events.
+ * A test app that can be stopped and started. It responds with its instance name and the request,
+ * and below `/echo` also with the raw headers and trailers. `/events` is an event stream.
  */
 export interface HeldApp {
-  /** Where containers reach this machine. */
+  /** The address at which containers reach this machine. */
   host: string;
-  /** Of its site. */
+  /** The HTTP port. */
   sitePort: number;
   /**
-   * Its other port, of raw TCP: says who it is, and that again with what it hears; so do its
-   * websockets.
+   * The raw TCP port. The app greets with its instance name, and then echoes its input prefixed
+   * with that name. Its WebSockets do the same.
    */
   port: number;
   start(by: string): Promise<void>;
-  /** Says goodbye to websockets, and ends all connections, as a program that ends. */
+  /** Sends a close frame to WebSockets and closes all connections, like a program that exits. */
   stop(): Promise<void>;
-  /** Gives the second half of the answers to `/slow`, of which the first half is there at once. */
+  /** Completes the pending responses to `/slow`, whose first half is sent immediately. */
   finish(): void;
 }
 
@@ -37,17 +37,17 @@ export async function heldApp(): Promise<HeldApp> {
   const slow = new Set<ServerResponse>();
   const bridge = networkInterfaces().docker0?.find(({ family }) => family === 'IPv4');
 
-  const talk = (socket: Duplex, by: string, goodbye?: Buffer) => {
-    socket.on('error', () => undefined); // who goes away ends the connection, and so this
+  const serveEcho = (socket: Duplex, instance: string, closeFrame?: Buffer) => {
+    socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
     open.add(socket);
     socket.on('close', () => open.delete(socket));
-    socket.on('goodbye', () => socket.end(goodbye));
-    socket.write(`ready ${by}\n`);
-    socket.on('data', (chunk) => socket.write(`${by}: ${chunk}`));
+    socket.on('goodbye', () => socket.end(closeFrame));
+    socket.write(`ready ${instance}\n`);
+    socket.on('data', (chunk) => socket.write(`${instance}: ${chunk}`));
     socket.on('end', () => socket.end());
   };
 
-  const answer = async (by: string, request: IncomingMessage, response: ServerResponse) => {
+  const respond = async (by: string, request: IncomingMessage, response: ServerResponse) => {
     const { method, url, headers } = request;
     if (url === '/events') {
       response.setHeader('content-type', 'text/event-stream');
@@ -77,7 +77,8 @@ export async function heldApp(): Promise<HeldApp> {
 
   const start = async (by: string) => {
     http = createServer((request, response) => {
-      answer(by, request, response).catch(() => response.destroy()); // who goes away in the middle gets none
+      // The client disconnected in the middle of its request.
+      respond(by, request, response).catch(() => response.destroy());
     });
     http.on('upgrade', ({ headers }, socket) => {
       const head = [
@@ -86,9 +87,9 @@ export async function heldApp(): Promise<HeldApp> {
         `Sec-WebSocket-Accept: ${acceptKey(headers['sec-websocket-key'])}`,
       ];
       socket.write(`${head.join('\r\n')}\r\n\r\n`);
-      talk(socket, by, CLOSE_FRAME);
+      serveEcho(socket, by, CLOSE_FRAME);
     });
-    tcp = createTcp((socket) => talk(socket, by));
+    tcp = createTcp((socket) => serveEcho(socket, by));
     for (const [name, server] of [
       ['http', http],
       ['tcp', tcp],

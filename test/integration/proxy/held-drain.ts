@@ -3,7 +3,7 @@ import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { drainOn } from '../../../src/engine/actions/drain.ts';
 import { CONTAINER, type HoldNodes } from './hold-nodes.ts';
 
-/** Drains the app of n1, which runs on this machine. */
+/** Starts the `drain` step for the app on n1. The app runs on this machine, not in a container. */
 export function draining({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
   const engine = makeEngine();
   const lines: string[] = [];
@@ -28,5 +28,5 @@ export function draining({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
     .then(() => {
       isDrained = true;
     });
-  return { drained, isDrained: () => isDrained, told: () => lines };
+  return { drained, isDrained: () => isDrained, progress: () => lines };
 }

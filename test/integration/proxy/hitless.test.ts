@@ -17,23 +17,25 @@ beforeAll(async () => {
 });
 afterAll(() => node.dispose());
 
-type Ask = () => Promise<string>;
+type SendRequest = () => Promise<string>;
 
-/** One request, over the agent's connection or a new one. */
-async function ask(port: number, agent: Agent | HttpAgent | false, tls: boolean): Promise<string> {
+/**
+ * Sends one request, on the agent's connection or on a new one. Returns the status and the body.
+ */
+async function sendRequest(port: number, agent: Agent | HttpAgent | false, tls: boolean): Promise<string> {
   const common = { host: '127.0.0.1', port, path: '/', headers: { host: HOST }, signal };
-  const asked = tls
+  const outgoing = tls
     ? request({ ...common, agent: agent as Agent | false, servername: HOST, rejectUnauthorized: false })
     : requestHttp({ ...common, agent: agent as HttpAgent | false });
-  asked.end();
-  const [response] = await once(asked, 'response');
+  outgoing.end();
+  const [response] = await once(outgoing, 'response');
   let body = '';
   for await (const chunk of response) body += chunk;
   return `${response.statusCode} ${body}`;
 }
 
-/** HTTP/2 over one session, and another one once the server says that it goes. */
-function overSessions(port: number): { ask: Ask; close(): void } {
+/** Returns an HTTP/2 client that reuses one session, and opens a new one after a GOAWAY. */
+function http2Client(port: number): { send: SendRequest; close(): void } {
   let session: ClientHttp2Session | undefined;
   const open = () => {
     const opened = connect(`https://${HOST}:${port}`, {
@@ -41,12 +43,12 @@ function overSessions(port: number): { ask: Ask; close(): void } {
       servername: HOST,
       rejectUnauthorized: false,
     });
-    opened.on('error', () => undefined); // each of its streams tells of it
+    opened.on('error', () => undefined); // Each stream of the session reports the error.
     return opened;
   };
   return {
     close: () => session?.close(),
-    ask: async () => {
+    send: async () => {
       if (session === undefined || session.closed || session.destroyed) session = open();
       const stream = session.request({ ':path': '/', ':authority': HOST });
       let status = 0;
@@ -61,35 +63,37 @@ function overSessions(port: number): { ask: Ask; close(): void } {
   };
 }
 
-it('loses no request of another app while Caddy takes one configuration after the other', async () => {
+it('loses no request to one app while Caddy reloads repeatedly for another', async () => {
   await node.caddy.load(text(0), signal);
   const [http, https] = [await node.port(80), await node.port(443)];
-  const kept = new Agent({ keepAlive: true, maxSockets: 1 });
-  const keptHttp = new HttpAgent({ keepAlive: true, maxSockets: 1 });
-  const sessions = overSessions(https);
-  await expect.poll(() => ask(https, false, true).catch(String), { timeout: 20_000 }).toContain('200');
-  const visitors: Record<string, Ask> = {
-    'HTTPS, new connections': () => ask(https, false, true),
-    'HTTPS, a kept connection': () => ask(https, kept, true),
-    'HTTP/2': sessions.ask,
-    'HTTP, new connections': () => ask(http, false, false),
-    'HTTP, a kept connection': () => ask(http, keptHttp, false),
+  const httpsAgent = new Agent({ keepAlive: true, maxSockets: 1 });
+  const httpAgent = new HttpAgent({ keepAlive: true, maxSockets: 1 });
+  const sessions = http2Client(https);
+  await expect
+    .poll(() => sendRequest(https, false, true).catch(String), { timeout: 20_000 })
+    .toContain('200');
+  const clients: Record<string, SendRequest> = {
+    'HTTPS, new connections': () => sendRequest(https, false, true),
+    'HTTPS, a keep-alive connection': () => sendRequest(https, httpsAgent, true),
+    'HTTP/2': sessions.send,
+    'HTTP, new connections': () => sendRequest(http, false, false),
+    'HTTP, a keep-alive connection': () => sendRequest(http, httpAgent, false),
   };
-  let going = true;
-  const visits = Object.entries(visitors).map(async ([name, visit]) => {
+  let isRunning = true;
+  const visits = Object.entries(clients).map(async ([name, visit]) => {
     const failures: string[] = [];
     let count = 0;
-    for (; going; count++) {
-      const answer = await visit().catch(String);
-      if (answer !== `200 ${BODY}`) failures.push(answer);
+    for (; isRunning; count++) {
+      const response = await visit().catch(String);
+      if (response !== `200 ${BODY}`) failures.push(response);
     }
     return { name, count, failures };
   });
   for (let number = 1; number <= LOADS; number++) await node.caddy.load(text(number), signal);
   await node.caddy.idle();
-  going = false;
+  isRunning = false;
   const results = await Promise.all(visits);
-  for (const agent of [kept, keptHttp]) agent.destroy();
+  for (const agent of [httpsAgent, httpAgent]) agent.destroy();
   sessions.close();
   for (const { name, count, failures } of results) {
     expect(failures, name).toEqual([]);
@@ -97,28 +101,28 @@ it('loses no request of another app while Caddy takes one configuration after th
   }
 });
 
-it('leads HAProxy to what Caddy has, whatever an earlier peer has left', async () => {
+it("points HAProxy at Caddy's current sockets, even if a previous peer left stale links", async () => {
   const [a, b] = [text(101), text(102)];
   await node.caddy.load(a, signal);
   await node.caddy.idle();
-  // as after a reboot for which the link is from before the load, or a peer that was killed between
-  // the two
+  // Make the links stale, as after a reboot that lost their update, or after a peer was killed
+  // between the load and the update.
   const link = (name: string) => join(node.haproxyConfig, `../caddy-${name}.sock`);
   for (const name of ['http', 'https']) {
     const target = (await readlink(link(name))).replace(/\d+/, '1');
     await rm(link(name));
     await symlink(target, link(name));
   }
-  // who comes waits, as while Caddy starts again
+  // A request now waits, as it does while Caddy restarts.
   const waiting = node.visit(HOST);
   const waits = async () =>
     /^wait-http,BACKEND,\d+,\d+,1,/m.test(await node.runtime('show stat', signal)) || undefined;
-  await until(waits, { timeout: 10_000, every: 20, describe: () => 'nobody waits for Caddy' });
+  await until(waits, { timeout: 10_000, every: 20, describe: () => 'no request is waiting for Caddy' });
   await node.caddy.load(b, signal);
   expect((await waiting).body).toBe(BODY);
   expect((await node.visit(HOST)).body).toBe(BODY);
   await node.caddy.load(a, signal);
-  // what Caddy has let go of does not pile up
-  const left = (await readdir(node.run)).filter((name) => name.startsWith('caddy-http.'));
-  expect(left.length).toBeLessThanOrEqual(2);
+  // The sockets of previous configurations must not accumulate.
+  const sockets = (await readdir(node.run)).filter((name) => name.startsWith('caddy-http.'));
+  expect(sockets.length).toBeLessThanOrEqual(2);
 });

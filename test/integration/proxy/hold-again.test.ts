@@ -27,22 +27,25 @@ beforeAll(async () => {
 afterAll(() => node?.dispose());
 
 it.each([
-  { ended: 0, status: 200, asked: 1 },
-  { ended: 3, status: 200, asked: 4 },
-  { ended: 4, status: 503, asked: 4 },
-])('a request that waits while $ended peers end gets $status', async ({ ended, status, asked }) => {
-  let questions = 0;
-  const peer = createServer((_, response) => {
-    questions += 1;
-    response.writeHead(questions > ended ? GOES_ON : 502).end();
-  });
-  const path = holdSocket(node.run, holdId(app), 'http');
-  await once(peer.listen(path), 'listening');
-  try {
-    expect((await node.visit(host)).status).toBe(status);
-    expect(questions).toBe(asked);
-  } finally {
-    peer.close();
-    await rm(path, { force: true });
-  }
-});
+  { failures: 0, status: 200, attempts: 1 },
+  { failures: 3, status: 200, attempts: 4 },
+  { failures: 4, status: 503, attempts: 4 },
+])(
+  'a held request gets $status after $failures subrequests fail, as when the peer exits',
+  async ({ failures, status, attempts }) => {
+    let subrequests = 0;
+    const peer = createServer((_, response) => {
+      subrequests += 1;
+      response.writeHead(subrequests > failures ? GOES_ON : 502).end();
+    });
+    const path = holdSocket(node.run, holdId(app), 'http');
+    await once(peer.listen(path), 'listening');
+    try {
+      expect((await node.visit(host)).status).toBe(status);
+      expect(subrequests).toBe(attempts);
+    } finally {
+      peer.close();
+      await rm(path, { force: true });
+    }
+  },
+);

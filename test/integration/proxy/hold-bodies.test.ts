@@ -16,43 +16,44 @@ afterEach(() => held.dispose());
 
 const MIB = 1024 * 1024;
 /**
- * What the kernel's buffers of five connections one after the other, and those of the proxies, may
- * have room for.
+ * An upper limit for what the proxies and the kernel buffers of five chained connections can store.
  */
-const BUFFERS = 48 * MIB;
-const BODY = 160 * MIB;
-const PIECE = Buffer.alloc(64 * 1024, 'all is well, and there is much of it. ');
+const MAX_BUFFERED_BYTES = 48 * MIB;
+const BODY_BYTES = 160 * MIB;
+const CHUNK = Buffer.alloc(64 * 1024, 'all is well, and there is much of it. ');
 const SUM = createHash('sha256');
-for (let sent = 0; sent < BODY; sent += PIECE.length) SUM.update(PIECE);
-const WHOLE = SUM.digest('hex');
+for (let sent = 0; sent < BODY_BYTES; sent += CHUNK.length) SUM.update(CHUNK);
+const BODY_SHA256 = SUM.digest('hex');
 
-/** A long body; how much of it the visitor has got rid of. */
-function longBody(): { body: Readable; taken(): number } {
-  let taken = 0;
+/**
+ * Returns a large body, and a function that returns how many of its bytes the client has consumed.
+ */
+function longBody(): { body: Readable; sent(): number } {
+  let sentBytes = 0;
   const body = new Readable({
-    highWaterMark: PIECE.length,
+    highWaterMark: CHUNK.length,
     read() {
-      taken += PIECE.length;
-      this.push(taken > BODY ? null : PIECE);
+      sentBytes += CHUNK.length;
+      this.push(sentBytes > BODY_BYTES ? null : CHUNK);
     },
   });
-  return { body, taken: () => taken };
+  return { body, sent: () => sentBytes };
 }
 
-/** Each way in: its name, and what sends a long body by it. */
-const ways = {
-  'HTTP, by the master': (body: Readable) => post('n1', 'http', body),
-  'HTTPS, by another node': (body: Readable) => post('n3', 'https', body),
+/** Functions that upload a body, by the name of the route that they use. */
+const uploads = {
+  'HTTP, through the master': (body: Readable) => post('n1', 'http', body),
+  'HTTPS, through another node': (body: Readable) => post('n3', 'https', body),
   'HTTP/2': (body: Readable) => postHttp2('n1', body),
 };
 
 async function post(node: 'n1' | 'n3', scheme: 'http' | 'https', body: Readable): Promise<object> {
   const to = { host: held.nodes[node].address, path: '/sum', method: 'POST', headers: { host: HOST } };
   const tls = { servername: HOST, rejectUnauthorized: false };
-  const asked =
+  const outgoing =
     scheme === 'http' ? requestHttp({ ...to, agent: false }) : requestHttps({ ...to, ...tls, agent: false });
-  body.pipe(asked);
-  const [response] = await once(asked, 'response');
+  body.pipe(outgoing);
+  const [response] = await once(outgoing, 'response');
   let text = '';
   for await (const chunk of response) text += chunk;
   return { status: response.statusCode, ...JSON.parse(text) };
@@ -70,7 +71,7 @@ async function postHttp2(node: 'n1', body: Readable): Promise<object> {
   return { status: headers[':status'], ...JSON.parse(text) };
 }
 
-/** Memory of all processes of the proxies of a node, in bytes. */
+/** Returns the resident memory of all processes of each proxy on a node, in bytes. */
 async function memory(node: 'n1' | 'n3'): Promise<Record<string, number>> {
   const { haproxyContainer, caddyContainer } = held.nodes[node].settings;
   const of = async (name: string) => {
@@ -80,44 +81,49 @@ async function memory(node: 'n1' | 'n3'): Promise<Record<string, number>> {
   return { haproxy: await of(haproxyContainer), caddy: await of(caddyContainer) };
 }
 
-it('a body that is bigger than the buffers waits with its visitor, and arrives whole', async () => {
+it('a held body that exceeds the buffers stays with its client, and arrives complete after the hold', async () => {
   held = await holdNodes();
   await held.serving();
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held');
   await held.apps.n1.stop();
   const before = { n1: await memory('n1'), n3: await memory('n3') };
-  const waiting = Object.entries(ways).map(([name, send]) => {
-    const { body, taken } = longBody();
-    return { name, taken, answer: send(body) };
+  const waiting = Object.entries(uploads).map(([name, send]) => {
+    const { body, sent } = longBody();
+    return { name, sent, response: send(body) };
   });
-  // Nobody takes any more of it.
+  // Wait until the uploads stall.
   let last = -1;
-  const isStill = () => {
-    const now = waiting.reduce((sum, { taken }) => sum + taken(), 0);
-    const isSame = now === last && waiting.every(({ taken }) => taken() > PIECE.length);
+  const isStalled = () => {
+    const now = waiting.reduce((sum, { sent }) => sum + sent(), 0);
+    const isSame = now === last && waiting.every(({ sent }) => sent() > CHUNK.length);
     last = now;
     return isSame;
   };
-  await expect.poll(isStill, { interval: 1_000, timeout: 20_000 }).toBe(true);
-  for (const { name, taken } of waiting) {
-    console.log(`${name}: ${(taken() / MIB).toFixed(1)} MiB were taken`);
-    expect(taken(), name).toBeLessThan(BUFFERS);
+  await expect.poll(isStalled, { interval: 1_000, timeout: 20_000 }).toBe(true);
+  for (const { name, sent } of waiting) {
+    console.log(`${name}: ${(sent() / MIB).toFixed(1)} MiB were sent`);
+    expect(sent(), name).toBeLessThan(MAX_BUFFERED_BYTES);
   }
   for (const node of ['n1', 'n3'] as const) {
     for (const [name, used] of Object.entries(await memory(node))) {
-      const more = used - (before[node][name] ?? 0);
-      console.log(`${name} of ${node}: ${(more / MIB).toFixed(1)} MiB more memory`);
-      expect(more, `${name} of ${node}`).toBeLessThan(32 * MIB);
+      const growth = used - (before[node][name] ?? 0);
+      console.log(`${name} of ${node}: ${(growth / MIB).toFixed(1)} MiB more memory`);
+      expect(growth, `${name} of ${node}`).toBeLessThan(32 * MIB);
     }
   }
   await held.apps.n1.start('second');
   await held.hold(where, 'open', names, 'n1');
-  for (const { name, answer } of waiting)
-    expect(await answer, name).toMatchObject({ status: 200, by: 'second', method: 'POST', sum: WHOLE });
+  for (const { name, response } of waiting)
+    expect(await response, name).toMatchObject({
+      status: 200,
+      by: 'second',
+      method: 'POST',
+      sum: BODY_SHA256,
+    });
 }, 120_000);
 
-it('what the app is answering when its cutover begins comes to its end, while others wait', async () => {
+it('in-flight responses finish during the drain, while new requests are held', async () => {
   held = await holdNodes({ leaving: 500 });
   await held.serving();
   const slow = await Promise.all(
@@ -128,17 +134,17 @@ it('what the app is answering when its cutover begins comes to its end, while ot
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held');
   const late = (['http', 'https'] as const).map((scheme) => visitAt(held.nodes.n3.address, scheme, HOST));
-  const { drained, isDrained, told } = draining(held);
-  await expect.poll(told, { timeout: 10_000 }).toContain('4 in flight');
-  // The app is asked for the rest, and gives it; those who came later are not answered by it.
-  const rests = slow.map((wire) => wire.ask('', 'second half'));
+  const { drained, isDrained, progress } = draining(held);
+  await expect.poll(progress, { timeout: 10_000 }).toContain('4 in flight');
+  // The app completes its in-flight responses. It must not receive the requests that arrived later.
+  const remainders = slow.map((wire) => wire.ask('', 'second half'));
   expect(isDrained()).toBe(false);
   held.apps.n1.finish();
-  for (const rest of await Promise.all(rests)) expect(rest).toContain('second half');
+  for (const remainder of await Promise.all(remainders)) expect(remainder).toContain('second half');
   await drained;
   await held.apps.n1.stop();
   await held.apps.n1.start('second');
   await held.hold(where, 'open', names, 'n1');
-  for (const answer of late) expect(JSON.parse((await answer).body)).toMatchObject({ by: 'second' });
+  for (const response of late) expect(JSON.parse((await response).body)).toMatchObject({ by: 'second' });
   for (const wire of slow) wire.close();
 }, 120_000);

@@ -12,7 +12,7 @@ afterEach(async () => {
   await held.dispose();
 });
 
-it('who comes to wait while HAProxy has no processor is not turned away', async () => {
+it('the hold socket accepts 30 connections while HAProxy gets no CPU time', async () => {
   held = await holdNodes();
   const { n1 } = held.nodes;
   await held.apply('n1');
@@ -20,12 +20,12 @@ it('who comes to wait while HAProxy has no processor is not turned away', async 
   const { haproxyContainer } = n1.settings;
   await run('docker', ['pause', haproxyContainer]);
   try {
-    const came = Array.from({ length: 30 }, async () => {
+    const connecting = Array.from({ length: 30 }, async () => {
       const socket = connect(holdSocket(n1.run, holdId('held'), 'http'));
       sockets.push(socket);
       await once(socket, 'connect');
     });
-    await expect(Promise.all(came)).resolves.toHaveLength(30);
+    await expect(Promise.all(connecting)).resolves.toHaveLength(30);
   } finally {
     await run('docker', ['unpause', haproxyContainer]);
   }

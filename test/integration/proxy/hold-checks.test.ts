@@ -6,18 +6,18 @@ let held: HoldNodes;
 afterEach(() => held.dispose());
 
 /**
- * Far longer than the app is down: who is found down by one check would be so for visitors until
- * the next.
+ * Recovery takes 60 passing checks, far longer than the app is down. If a check marked the upstream
+ * as down, clients would get errors after the app is back.
  */
-const PROXIED = 'health_uri /\nhealth_interval 1s\nhealth_passes 60';
+const HEALTH_CHECKS = 'health_uri /\nhealth_interval 1s\nhealth_passes 60';
 
 it.each([
-  ['where it stays', 'n1'],
-  ['where it moves', 'n2'],
+  ['after a redeploy', 'n1'],
+  ['after a move', 'n2'],
 ] as const)(
-  'an app whose site looks by itself whether it is up is answered at once when it is back, %s',
+  'an app whose site has active health checks is served as soon as it is back, %s',
   async (_, node) => {
-    held = await holdNodes({ proxied: PROXIED });
+    held = await holdNodes({ proxied: HEALTH_CHECKS });
     await held.serving();
     const where = { node, from: 'n1' } as const;
     await held.apps[node === 'n1' ? 'n3' : node].stop();
@@ -25,11 +25,11 @@ it.each([
       await held.hold(where, state);
     await held.apps.n1.stop();
     const waiting = names.map((name) => visitAt(held.nodes[name].address, 'http', HOST));
-    // Time itself is meant: several checks.
+    // The delay is intended: it spans several health checks.
     await new Promise((resolve) => setTimeout(resolve, 3_500));
     await held.apps[node].start('second');
     await held.hold(where, 'open', names, node);
-    for (const answer of waiting) expect(JSON.parse((await answer).body)).toMatchObject({ by: 'second' });
+    for (const response of waiting) expect(JSON.parse((await response).body)).toMatchObject({ by: 'second' });
     for (const name of names)
       expect(await visitAt(held.nodes[name].address, 'http', HOST)).toMatchObject({ status: 200 });
   },

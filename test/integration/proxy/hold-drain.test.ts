@@ -5,10 +5,10 @@ import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
 import { openEvents, openSlow, openWebsocket, type Wire } from './streams.ts';
 
 /**
- * A drain with nothing to wait for takes 0.3 s; the default of `cutover.drain`, which it took with
- * a stream, is 5 s.
+ * A drain with nothing to wait for takes 0.3 s. One that waited for a stream would take the default
+ * of `cutover.drain`, 5 s.
  */
-const AT_ONCE = 2_500;
+const MAX_IDLE_DRAIN_MS = 2_500;
 
 let held: HoldNodes;
 const wires: Wire[] = [];
@@ -18,53 +18,52 @@ afterEach(async () => {
 });
 
 /** Through the master and through another node, each over HTTP and HTTPS. */
-const ways = (['n1', 'n3'] as const).flatMap((node) => [false, true].map((tls) => ({ node, tls })));
+const routes = (['n1', 'n3'] as const).flatMap((node) => [false, true].map((tls) => ({ node, tls })));
 
 const where = { node: 'n1', from: 'n1' } as const;
 
-/** On each way one; each resolves once the app has answered. */
-function onEachWay(open: (port: number, tls: boolean) => Promise<Wire>): Promise<Wire>[] {
-  return ways.map(async ({ node, tls }) => {
+/** Opens one connection on each route. Each promise resolves once the app has responded. */
+function onEachRoute(open: (port: number, tls: boolean) => Promise<Wire>): Promise<Wire>[] {
+  return routes.map(async ({ node, tls }) => {
     const wire = await open(await held.nodes[node].port(tls ? 443 : 80), tls);
     wires.push(wire);
     return wire;
   });
 }
 
-const sockets = (by: string) => onEachWay((port, tls) => openWebsocket(port, HOST, tls, `ready ${by}\n`));
-const events = (by: string) => onEachWay((port, tls) => openEvents(port, HOST, tls, `ready ${by}\n`));
+const sockets = (by: string) => onEachRoute((port, tls) => openWebsocket(port, HOST, tls, `ready ${by}\n`));
+const events = (by: string) => onEachRoute((port, tls) => openEvents(port, HOST, tls, `ready ${by}\n`));
 
 const firstOf = (work: Promise<unknown>[]) =>
-  // so long nothing is to come
+  // Nothing is expected to arrive within this time.
   Promise.race([...work, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))]);
 
-it('streams are not waited for: they end with the app, and new ones wait for it', async () => {
+it('drain does not wait for streams, which close when the app stops, and new streams are held', async () => {
   held = await holdNodes({ leaving: 500 });
   await held.serving();
   const [open, listening] = [await Promise.all(sockets('first')), await Promise.all(events('first'))];
   await held.hold(where, 'held');
-  const begun = performance.now();
-  const { drained, told } = draining(held);
+  const startedAt = performance.now();
+  const { drained, progress } = draining(held);
   await drained;
-  expect(told()).toEqual([]);
-  expect(performance.now() - begun).toBeLessThan(AT_ONCE);
-  // What is drained is still there for them, until it is stopped.
+  expect(progress()).toEqual([]);
+  expect(performance.now() - startedAt).toBeLessThan(MAX_IDLE_DRAIN_MS);
+  // The drained app still serves its streams until it is stopped.
   for (const wire of open) await wire.ask('still there\n', 'first: still there\n');
   await held.apps.n1.stop();
   expect(await Promise.all(open.map(({ closed }) => closed))).toEqual(open.map(() => 'end'));
   for (const wire of open) expect(wire.heard().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
   await Promise.all(listening.map(({ closed }) => closed));
 
-  const again = [...sockets('second'), ...events('second')];
-  expect(await firstOf(again)).toBe('none');
+  const reopened = [...sockets('second'), ...events('second')];
+  expect(await firstOf(reopened)).toBe('none');
   await held.apps.n1.start('second');
   await held.hold(where, 'open', names, 'n1');
-  await Promise.all(again);
+  await Promise.all(reopened);
 }, 120_000);
 
 /**
- * What is a request like any other, though it looks much like a stream: none of them may be cut off
- * for it.
+ * Requests that are not streams, although some resemble one. The drain must wait for all of them.
  */
 const requests: [string, ...string[]][] = [
   ['GET'],
@@ -72,21 +71,21 @@ const requests: [string, ...string[]][] = [
   ['GET', 'Accept: text/event-stream, application/json'],
 ];
 
-it('a request is, whatever streams there are besides', async () => {
+it('drain waits for in-flight requests even when streams are open', async () => {
   held = await holdNodes({ leaving: 500 });
   await held.serving();
   await Promise.all([...sockets('first'), ...events('first')]);
   const slow = await Promise.all(
-    requests.flatMap((request) => onEachWay((port, tls) => openSlow(port, HOST, tls, request))),
+    requests.flatMap((request) => onEachRoute((port, tls) => openSlow(port, HOST, tls, request))),
   );
   await held.hold(where, 'held');
-  const { drained, isDrained, told } = draining(held);
-  await expect.poll(told, { timeout: 10_000 }).toEqual(['12 in flight']);
-  const rests = slow.map((wire) => wire.ask('', 'second half'));
+  const { drained, isDrained, progress } = draining(held);
+  await expect.poll(progress, { timeout: 10_000 }).toEqual(['12 in flight']);
+  const remainders = slow.map((wire) => wire.ask('', 'second half'));
   expect(isDrained()).toBe(false);
   held.apps.n1.finish();
-  for (const rest of await Promise.all(rests)) expect(rest).toContain('second half');
-  const begun = performance.now();
+  for (const remainder of await Promise.all(remainders)) expect(remainder).toContain('second half');
+  const startedAt = performance.now();
   await drained;
-  expect(performance.now() - begun).toBeLessThan(AT_ONCE);
+  expect(performance.now() - startedAt).toBeLessThan(MAX_IDLE_DRAIN_MS);
 }, 120_000);

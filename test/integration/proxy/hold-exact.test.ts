@@ -4,16 +4,17 @@ import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
 import { type RawVisitor, rawVisitor } from './raw-visitor.ts';
 
 let held: HoldNodes;
-const visitors: RawVisitor[] = [];
+const clients: RawVisitor[] = [];
 afterEach(async () => {
-  for (const visitor of visitors.splice(0)) visitor.close();
+  for (const client of clients.splice(0)) client.close();
   await held.dispose();
 });
 
 /**
- * What the site knows of a request and the app does not; the balancer in front of it is trusted.
+ * Passes request properties that only Caddy sees on to the app as headers, and trusts a load
+ * balancer in front of Caddy.
  */
-const TOLD = `
+const PROXY_LINES = `
   trusted_proxies 0.0.0.0/0
   header_up X-Hostport {http.request.hostport}
   header_up X-Scheme {http.request.scheme}
@@ -25,7 +26,7 @@ const request = (line: string, headers: readonly string[] = [], body = '') =>
   [`${line}`, ...headers, '', body].join('\r\n');
 
 const host = `Host: ${HOST}`;
-/** Odd, and legal. */
+/** Unusual but valid requests. */
 const REQUESTS = {
   'a port in Host': request('GET /echo HTTP/1.1', [`${host}:8443`]),
   'headers of a balancer': request('GET /echo HTTP/1.1', [
@@ -42,7 +43,7 @@ const REQUESTS = {
     "GET /echo/a%2Fb//./%C3%A4;v=1/!$&'()*+,:@~?x=%2f&&x=[]|{}^`&y?# HTTP/1.1",
     [host],
   ).replace('#', ''),
-  'no words but a name': request('GET /echo? HTTP/1.1', [host]),
+  'an empty query': request('GET /echo? HTTP/1.1', [host]),
   'HTTP/1.0': request('GET /echo HTTP/1.0', [host, 'Connection: keep-alive']),
   'a body in chunks, with trailers': request(
     'POST /echo HTTP/1.1',
@@ -55,86 +56,87 @@ const REQUESTS = {
 
 const SCHEMES: readonly Scheme[] = ['http', 'https'];
 
-/** Each request on a connection of its own, that is there already. */
-async function come(address: string): Promise<{ all(): Promise<Record<string, unknown>> }> {
-  const coming = SCHEMES.flatMap((scheme) =>
-    Object.entries(REQUESTS).map(async ([what, bytes]) => {
-      const visitor = await rawVisitor(address, scheme);
-      visitors.push(visitor);
+/** Opens one connection for each request and scheme. `all` then sends the requests. */
+async function connectClients(address: string): Promise<{ all(): Promise<Record<string, unknown>> }> {
+  const connecting = SCHEMES.flatMap((scheme) =>
+    Object.entries(REQUESTS).map(async ([label, bytes]) => {
+      const client = await rawVisitor(address, scheme);
+      clients.push(client);
       return async () => {
-        const { status, body } = await visitor.ask(bytes);
+        const { status, body } = await client.ask(bytes);
         return [
-          `${what}, by ${scheme}`,
+          `${label}, by ${scheme}`,
           { status, ...(status === 200 ? JSON.parse(body) : { body }) },
         ] as const;
       };
     }),
   );
-  const asks = await Promise.all(coming);
-  return { all: async () => Object.fromEntries(await Promise.all(asks.map((ask) => ask()))) };
+  const senders = await Promise.all(connecting);
+  return { all: async () => Object.fromEntries(await Promise.all(senders.map((send) => send()))) };
 }
 
-/** What the app gets of all of them while nothing else happens. */
-async function plainly(): Promise<Record<string, unknown>> {
-  const plain = await (await come(held.nodes.n1.address)).all();
-  for (const [what, answer] of Object.entries(plain)) expect(answer, what).toMatchObject({ status: 200 });
-  return plain;
+/** Returns what the app receives for each request if there is no hold. */
+async function withoutHold(): Promise<Record<string, unknown>> {
+  const baseline = await (await connectClients(held.nodes.n1.address)).all();
+  for (const [label, response] of Object.entries(baseline))
+    expect(response, label).toMatchObject({ status: 200 });
+  return baseline;
 }
 
-const here = { node: 'n1', from: 'n1' } as const;
+const redeploy = { node: 'n1', from: 'n1' } as const;
 
-it('requests that have waited are what they were when they came', async () => {
-  held = await holdNodes({ proxied: TOLD });
+it('held requests reach the app unmodified, even if the peer restarts during the hold', async () => {
+  held = await holdNodes({ proxied: PROXY_LINES });
   await held.serving();
   const { address } = held.nodes.n1;
-  const plain = await plainly();
-  await held.hold(here, 'held');
+  const baseline = await withoutHold();
+  await held.hold(redeploy, 'held');
   await held.apps.n1.stop();
-  const waiting = (await come(address)).all();
+  const waiting = (await connectClients(address)).all();
   await held.another();
-  // The peer is started anew meanwhile, and knows nothing before it has seen the records.
+  // The peer restarts during the hold, and has no state until it has seen the records.
   const startPeer = await held.stopPeer('n1');
   await held.apps.n1.start('first');
   await startPeer();
-  await held.hold(here, 'open', names, 'n1');
-  expect(await waiting).toEqual(plain);
+  await held.hold(redeploy, 'open', names, 'n1');
+  expect(await waiting).toEqual(baseline);
 }, 120_000);
 
-/** A request is passed on by HTTP/1.1. */
-const withoutOld = (answers: Record<string, unknown>) =>
-  Object.fromEntries(Object.entries(answers).filter(([what]) => !what.startsWith('HTTP/1.0')));
+/** Omits the HTTP/1.0 request, because forwarded requests always use HTTP/1.1. */
+const withoutHttp10 = (responses: Record<string, unknown>) =>
+  Object.fromEntries(Object.entries(responses).filter(([label]) => !label.startsWith('HTTP/1.0')));
 
-it('so are those whose site is another one when the app is back, and those that an old master passes on', async () => {
-  held = await holdNodes({ proxied: TOLD });
+it('held requests reach the app unmodified after a change of the site, and when an old master forwards them', async () => {
+  held = await holdNodes({ proxied: PROXY_LINES });
   await held.serving();
   const { address } = held.nodes.n1;
-  held.change(`${TOLD}\nheader_up X-Release second`);
-  await held.hold(here, 'returned', names, 'n1');
-  const plain = withoutOld(await plainly());
-  expect(JSON.stringify(plain)).toContain('X-Release');
-  held.change(TOLD);
-  await held.hold(here, 'returned', names, 'n1');
+  held.change(`${PROXY_LINES}\nheader_up X-Release second`);
+  await held.hold(redeploy, 'returned', names, 'n1');
+  const baseline = withoutHttp10(await withoutHold());
+  expect(JSON.stringify(baseline)).toContain('X-Release');
+  held.change(PROXY_LINES);
+  await held.hold(redeploy, 'returned', names, 'n1');
 
-  await held.hold(here, 'held');
+  await held.hold(redeploy, 'held');
   await held.apps.n1.stop();
-  const waiting = (await come(address)).all();
+  const waiting = (await connectClients(address)).all();
   await held.another();
   await held.apps.n1.start('first');
-  held.change(`${TOLD}\nheader_up X-Release second`);
-  await held.hold(here, 'open', names, 'n1');
-  expect(withoutOld(await waiting)).toEqual(plain);
+  held.change(`${PROXY_LINES}\nheader_up X-Release second`);
+  await held.hold(redeploy, 'open', names, 'n1');
+  expect(withoutHttp10(await waiting)).toEqual(baseline);
 
-  const away = { node: 'n2', from: 'n1' } as const;
-  await held.hold(away, 'preparing');
+  const move = { node: 'n2', from: 'n1' } as const;
+  await held.hold(move, 'preparing');
   await held.apps.n2.stop();
-  const [before, later] = [await come(address), await come(address)];
-  // The others have not heard of it yet: all comes to the old master.
-  await held.hold(away, 'held', ['n1']);
-  const passed = before.all();
-  await held.hold(away, 'held', ['n2', 'n3']);
+  const [before, later] = [await connectClients(address), await connectClients(address)];
+  // The other nodes have not seen the hold yet, so all requests arrive at the old master.
+  await held.hold(move, 'held', ['n1']);
+  const forwarded = before.all();
+  await held.hold(move, 'held', ['n2', 'n3']);
   await held.apps.n1.stop();
   await held.apps.n2.start('first');
-  await held.hold(away, 'open', ['n2', 'n1', 'n3'], 'n2');
-  expect(withoutOld(await passed)).toEqual(plain);
-  expect(withoutOld(await later.all())).toEqual(plain);
+  await held.hold(move, 'open', ['n2', 'n1', 'n3'], 'n2');
+  expect(withoutHttp10(await forwarded)).toEqual(baseline);
+  expect(withoutHttp10(await later.all())).toEqual(baseline);
 }, 180_000);

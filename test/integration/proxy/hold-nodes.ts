@@ -17,49 +17,52 @@ import { startNode } from './support.ts';
 
 export const HOST = 'held.example.com';
 /**
- * What Caddy of each node calls its app. Without a dot in it Go would not find `NAME.` in a file of
- * hosts; Docker's DNS knows both.
+ * The container name that each node's Caddy uses for the app. It contains a dot, because Go would
+ * otherwise not find `NAME.` in a hosts file. Docker's DNS resolves both forms.
  */
 export const CONTAINER = 'held.web-1';
 export const names = ['n1', 'n2', 'n3'] as const;
 export type Name = (typeof names)[number];
 
 /**
- * A drain waits for so long without a request, in milliseconds: connections that Caddy is closing
- * may still bring one.
+ * How long a drain waits without any request, because connections that Caddy is closing may still
+ * deliver one.
  */
-const QUIET = 300;
+const QUIET_MS = 300;
 
 interface HoldOptions {
   seconds?: number;
   queue?: number;
-  /** As of `startNode`. */
+  /** See `startNode`. */
   leaving?: number;
-  /** The port of its HAPROXY, on each. */
+  /** The port in the app's HAPROXY, on each node. */
   tcp?: number;
   /**
-   * What that says besides: the name of its container, further keys of its frontend and its
-   * backend.
+   * The container name in the app's HAPROXY. `frontend` and `backend` add keys to its frontend and
+   * its backend.
    */
   ct?: string;
   frontend?: object;
   backend?: (app: HeldApp) => object;
-  /** Lines of its `reverse_proxy`. */
+  /** Lines for the site's `reverse_proxy` block. */
   proxied?: string;
-  /** Further lines of its site over HTTPS. */
+  /** Additional lines for the HTTPS site. */
   secured?: string;
-  /** The port of this machine where names of containers are answered. Default: they are not. */
+  /**
+   * The port of a DNS server on this machine that resolves container names. By default there is
+   * none.
+   */
   names?: number;
 }
 
-/** Three nodes with real proxies, and an app of which each has an own container. */
+/** Starts three nodes with real proxies, each with its own instance of the same app. */
 export async function holdNodes({
   seconds = 120,
   queue = 1_000,
   leaving = 30,
   tcp = 0,
-  names: answering,
-  ...own
+  names: dnsPort,
+  ...appOptions
 }: HoldOptions = {}) {
   // The apps run on this machine.
   const options = { publish: [2222], leaving, hosts: { [CONTAINER]: 'host-gateway' } };
@@ -70,8 +73,8 @@ export async function holdNodes({
   };
   const apps = { n1: await heldApp(), n2: await heldApp(), n3: await heldApp() };
   const state = await mkdtemp(join(tmpdir(), 'covey-hold-'));
-  const nameserver = answering ? `${apps.n1.host}:${answering}` : haproxyDefaults.nameserver;
-  /** A peer that has just started, as far as the proxies know it. */
+  const nameserver = dnsPort ? `${apps.n1.host}:${dnsPort}` : haproxyDefaults.nameserver;
+  /** Starts the proxy-related components of a peer, without any cached state. */
   const startPeer = async (node: Name, port = 0) => {
     const asides = asidesIn(nodes[node].run, AT_ONCE);
     const questions = await serveQuestions(asides, { host: apps.n1.host, port });
@@ -90,14 +93,14 @@ export async function holdNodes({
   let master: Name = 'n1';
   let recordIndex = 1;
   let hold: { value: string; modifyIndex: number } | undefined;
-  let others = 0;
+  let otherApps = 0;
 
-  let { proxied = '' } = own;
-  // What the site asks for is the same on each node; only the container behind it is another one.
+  let { proxied = '' } = appOptions;
+  // The site is the same on each node, except for the port of the app instance behind it.
   const site = (port: number) =>
     ['http', 'https']
       .map((scheme) => {
-        const secured = scheme === 'https' ? (own.secured ?? '') : '';
+        const secured = scheme === 'https' ? (appOptions.secured ?? '') : '';
         return `${scheme}://${HOST} {\n${secured}\n\treverse_proxy ${CONTAINER}:${port} {\n${proxied}\n}\n}`;
       })
       .join('\n');
@@ -111,16 +114,16 @@ export async function holdNodes({
       caddyfile,
       ...more,
     });
-  const raw = (node: Name) => ({
+  const haproxyOf = (node: Name) => ({
     held: {
-      frontend: { mode: 'tcp', bind: [`*:${tcp}`], ...own.frontend },
+      frontend: { mode: 'tcp', bind: [`*:${tcp}`], ...appOptions.frontend },
       backends: [
         {
           name: 'held',
           port: apps[node].port,
           peer_port: tcp,
-          ct: own.ct ?? apps[node].host,
-          ...own.backend?.(apps[node]),
+          ct: appOptions.ct ?? apps[node].host,
+          ...appOptions.backend?.(apps[node]),
         },
       ],
     },
@@ -132,11 +135,11 @@ export async function holdNodes({
           key: 'app/held',
           value: record(master, site(apps[node].sitePort), [HOST], {
             ct: { web: CONTAINER },
-            ...(tcp > 0 && { haproxy: raw(node) }),
+            ...(tcp > 0 && { haproxy: haproxyOf(node) }),
           }),
           modifyIndex: recordIndex,
         },
-        ...Array.from({ length: others }, (_, at) => ({
+        ...Array.from({ length: otherApps }, (_, at) => ({
           key: `app/other${at}`,
           value: record('n1', `http://o${at}.example.com {\n\trespond x\n}`, [`o${at}.example.com`], {
             haproxy: {
@@ -156,18 +159,18 @@ export async function holdNodes({
   const apply = async (...order: Name[]) => {
     for (const node of order) {
       expect(await peers[node].apply(view(node), AbortSignal.timeout(60_000))).toEqual([]);
-      // Until then what comes by a connection that is there already goes to where it went before.
+      // Until the old servers have shut down, existing connections still use the previous routes.
       await nodes[node].caddy.idle();
     }
-    await pause(QUIET);
+    await pause(QUIET_MS);
   };
   return {
     nodes,
     apps,
     apply,
     /**
-     * Resolves once visitors are answered through each, also by HTTPS, for which Caddy has to make
-     * a certificate first.
+     * Resolves once every node serves the app, also over HTTPS, for which Caddy must first issue a
+     * certificate.
      */
     async serving() {
       await apply(...names);
@@ -178,13 +181,13 @@ export async function holdNodes({
         }
       }
     },
-    /** The lines of its `reverse_proxy` from the next record on. */
+    /** Replaces the lines of the site's `reverse_proxy` block, starting with the next `apply`. */
     change(lines: string) {
       proxied = lines;
     },
     /**
-     * As it comes by Consul, the record with it where `to` is given; the nodes hear of it in that
-     * order.
+     * Sets the hold's state and applies it on the nodes in `order`, as Consul would deliver it.
+     * With `committed`, the same write makes that node the master in the record.
      */
     async hold(
       where: { node: Name; from: Name; longer?: number },
@@ -206,12 +209,12 @@ export async function holdNodes({
       for (const node of names)
         expect((await readdir(nodes[node].run)).filter((name) => /^(hold|aside)-/.test(name))).toEqual([]);
     },
-    /** Somebody deploys another app: Caddy and HAProxy of n1 load anew. */
+    /** Deploys another app, which reloads Caddy and HAProxy on n1. */
     async another() {
-      others += 1;
+      otherApps += 1;
       await apply('n1');
     },
-    /** The peer of a node goes; resolves with what brings it back. */
+    /** Stops a node's peer. Returns a function that starts it again. */
     async stopPeer(node: Name) {
       const { port, close } = peers[node].questions;
       await close();

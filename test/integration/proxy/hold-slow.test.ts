@@ -6,12 +6,12 @@ import { rawVisitor } from './raw-visitor.ts';
 let held: HoldNodes;
 afterEach(() => held.dispose());
 
-it('visitors of an app that takes long to stop wait so much longer for it', async () => {
+it('extends the hold timeout for an app that takes long to stop', async () => {
   held = await holdNodes({ seconds: 1 });
   await held.serving();
   const visit = async () => {
-    const visitor = await rawVisitor(held.nodes.n1.address, 'https');
-    return visitor.ask(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`);
+    const client = await rawVisitor(held.nodes.n1.address, 'https');
+    return client.ask(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`);
   };
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held', ['n1']);
@@ -23,7 +23,7 @@ it('visitors of an app that takes long to stop wait so much longer for it', asyn
   await held.hold({ ...where, longer: 60 }, 'held', ['n1']);
   await held.apps.n1.stop();
   const waiting = visit();
-  // Time itself is meant: more than the setting gives.
+  // The delay is intended: it exceeds the configured hold timeout.
   await pause(3_000);
   await held.apps.n1.start('third');
   await held.hold({ ...where, longer: 60 }, 'returned', names);

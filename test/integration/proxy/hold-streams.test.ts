@@ -11,11 +11,11 @@ afterEach(async () => {
 });
 
 /** Through the master and through another node, each over HTTP and HTTPS. */
-const ways = (['n1', 'n3'] as const).flatMap((node) => [false, true].map((tls) => ({ node, tls })));
+const routes = (['n1', 'n3'] as const).flatMap((node) => [false, true].map((tls) => ({ node, tls })));
 
-/** Opens a websocket on each way; each resolves once the app named `by` has answered. */
+/** Opens a WebSocket on each route. Each promise resolves once the instance `by` has responded. */
 function open(by: string): Promise<Wire>[] {
-  return ways.map(async ({ node, tls }) => {
+  return routes.map(async ({ node, tls }) => {
     const port = await held.nodes[node].port(tls ? 443 : 80);
     const wire = await openWebsocket(port, HOST, tls, `ready ${by}\n`);
     wires.push(wire);
@@ -23,7 +23,7 @@ function open(by: string): Promise<Wire>[] {
   });
 }
 
-const begin = async (options?: Parameters<typeof holdNodes>[0]) => {
+const startNodes = async (options?: Parameters<typeof holdNodes>[0]) => {
   held = await holdNodes(options);
   await held.serving();
 };
@@ -32,29 +32,29 @@ const firstOf = (work: Promise<unknown>[]) =>
   Promise.race([...work, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))]);
 
 it.each([
-  ['where it stays', 'n1'],
-  ['where it moves', 'n2'],
+  ['during a redeploy', 'n1'],
+  ['during a move', 'n2'],
 ] as const)(
-  'websockets of an app end cleanly with it, and new ones wait for it, %s',
+  'WebSockets close cleanly when the app stops, and new ones are held, %s',
   async (_, node) => {
-    await begin({ leaving: 500 });
+    await startNodes({ leaving: 500 });
     const where = { node, from: 'n1' } as const;
     const old = await Promise.all(open('first'));
     for (const state of node === 'n1' ? (['held'] as const) : (['preparing', 'held'] as const))
       await held.hold(where, state);
-    // Requests are held, and yet what is open goes on: over loads of Caddy and reloads of HAProxy.
+    // Open WebSockets continue to work during the hold, across reloads of Caddy and HAProxy.
     for (const wire of old) await wire.ask('still there\n', 'first: still there\n');
     await held.apps.n1.stop();
     expect(await Promise.all(old.map(({ closed }) => closed))).toEqual(old.map(() => 'end'));
     for (const wire of old) expect(wire.heard().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
 
     if (node === 'n2') await held.apps.n2.stop();
-    const again = open('second');
-    expect(await firstOf(again)).toBe('none');
+    const reopened = open('second');
+    expect(await firstOf(reopened)).toBe('none');
     await held.another();
     await held.apps[node].start('second');
     await held.hold(where, 'open', names, node);
-    for (const wire of await Promise.all(again)) await wire.ask('hi\n', 'second: hi\n');
+    for (const wire of await Promise.all(reopened)) await wire.ask('hi\n', 'second: hi\n');
   },
   120_000,
 );

@@ -17,11 +17,12 @@ import { startNode } from './support.ts';
 const signal = AbortSignal.timeout(300_000);
 const HOST = 'a.example.com';
 
-/** A node with a site that says who its visitor is, and an app's port 2222 that does. */
+/** Starts a node with a site and an app port 2222 that both respond with the client's address. */
 async function setUp(options: Parameters<typeof startNode>[0], ipv6: boolean) {
   const node = await startNode({ ...options, publish: [2222] });
   onTestFinished(() => node.dispose());
-  // It is reached over Docker's own network, which is up only while somebody is on it.
+  // The echo server is reached over Docker's default bridge, which is up only while a container is
+  // attached.
   const keeper = ['run', '--detach', '--rm', '--entrypoint', 'sleep', images.caddy, '300'];
   const id = (await run(['docker', ...keeper])).trim();
   onTestFinished(async () => {
@@ -46,13 +47,13 @@ async function setUp(options: Parameters<typeof startNode>[0], ipv6: boolean) {
   return node;
 }
 
-/** The first line that comes back over port 2222. */
-const told = async (address: string) => (await say(address, 2222, 'hello')).split('\r\n')[0];
+/** Returns the first line of the response on port 2222, which is the PROXY header. */
+const proxyLine = async (address: string) => (await say(address, 2222, 'hello')).split('\r\n')[0];
 
-it('visitors by IPv6 are served on all ports, and each keeps his address', async () => {
+it('serves IPv6 clients on all ports, and preserves their addresses', async () => {
   const id = randomBytes(3).toString('hex');
   const network = `covey-test-six-${id}`;
-  // as addresses are written, where no part begins with 0
+  // No group starts with 0, so the prefix is already in canonical form.
   const prefix = `fd${id.slice(0, 2)}:1${id.slice(3)}`;
   await run(['docker', 'network', 'create', '--ipv6', '--subnet', `${prefix}::/64`, network]);
   onTestFinished(async () => {
@@ -63,34 +64,34 @@ it('visitors by IPv6 are served on all ports, and each keeps his address', async
   const address = (
     await run(['docker', 'inspect', '--format', field, node.settings.haproxyContainer])
   ).trim();
-  // Until the network's own address is sure to be nobody else's, the kernel takes another one of
-  // this machine.
+  // Until duplicate address detection has finished for the network's gateway address, the kernel
+  // uses another address of this machine as the source.
   const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map((each) => each.address));
   const isOurs = (text = '') => isIPv6(text) && [...own, `${prefix}::1`].includes(text);
-  const visitor = expect.toSatisfy(isOurs);
-  expect(await visitAt(address, 'http', HOST)).toMatchObject({ status: 200, body: visitor });
-  // its certificate is made in the background
+  const clientAddress = expect.toSatisfy(isOurs);
+  expect(await visitAt(address, 'http', HOST)).toMatchObject({ status: 200, body: clientAddress });
+  // Caddy issues the certificate in the background.
   const overTls = () => visitAt(address, 'https', HOST).catch(({ message }: Error) => message);
-  await expect.poll(overTls, { timeout: 15_000 }).toMatchObject({ status: 200, body: visitor });
-  const [protocol, family, by] = (await told(address))?.split(' ') ?? [];
-  expect([protocol, family, isOurs(by)]).toEqual(['PROXY', 'TCP6', true]);
-  // and those by IPv4 as ever
+  await expect.poll(overTls, { timeout: 15_000 }).toMatchObject({ status: 200, body: clientAddress });
+  const [protocol, family, source] = (await proxyLine(address))?.split(' ') ?? [];
+  expect([protocol, family, isOurs(source)]).toEqual(['PROXY', 'TCP6', true]);
+  // IPv4 clients are still served.
   expect((await visitAt(node.address, 'http', HOST)).body).toMatch(/^\d+\.\d+\.\d+\.\d+$/);
-  expect(await told(node.address)).toMatch(/^PROXY TCP4 /);
+  expect(await proxyLine(node.address)).toMatch(/^PROXY TCP4 /);
 });
 
-it('a host whose kernel has no IPv6 serves as ever', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-six-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  // what such a kernel says to whoever wants a socket of IPv6: EAFNOSUPPORT
-  const refusal = { names: ['socket'], action: 'SCMP_ACT_ERRNO', errnoRet: 97 };
-  const syscalls = [{ ...refusal, args: [{ index: 0, value: 10, op: 'SCMP_CMP_EQ' }] }];
-  const profile = join(folder, 'without.json');
+it('serves IPv4 clients on a host whose kernel has no IPv6', async () => {
+  const dir = await mkdtemp(join(tmpdir(), 'covey-six-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  // Such a kernel fails every attempt to create an IPv6 socket with EAFNOSUPPORT.
+  const denySocket = { names: ['socket'], action: 'SCMP_ACT_ERRNO', errnoRet: 97 };
+  const syscalls = [{ ...denySocket, args: [{ index: 0, value: 10, op: 'SCMP_CMP_EQ' }] }];
+  const profile = join(dir, 'without.json');
   await writeFile(profile, JSON.stringify({ defaultAction: 'SCMP_ACT_ALLOW', syscalls }));
   const haproxyRun = ['--security-opt', `seccomp=${profile}`];
   const node = await setUp({ haproxyRun }, false);
   expect((await visitAt(node.address, 'http', HOST)).status).toBe(200);
-  expect(await told(node.address)).toMatch(/^PROXY TCP4 /);
-  // so it is no other: a line for IPv6 cannot be bound there
+  expect(await proxyLine(node.address)).toMatch(/^PROXY TCP4 /);
+  // Confirm that the profile works: HAProxy cannot bind an IPv6 address under it.
   await expect(setUp({ haproxyRun }, true)).rejects.toThrow(/\[::\]|:::80/);
 });

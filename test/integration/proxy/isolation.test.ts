@@ -32,7 +32,7 @@ afterAll(async () => {
 
 const short = (app: string) => app.split('_', 1)[0] ?? '';
 
-/** What Caddy itself has of a host: every route for it. */
+/** Returns every route in Caddy's live configuration that matches the app's host. */
 async function routes(app: string): Promise<string[]> {
   const config = JSON.stringify(await node.caddyConfig());
   const found: string[] = [];
@@ -46,14 +46,14 @@ async function routes(app: string): Promise<string[]> {
 }
 
 /**
- * All that can be seen of an app that is served: requests, its routes in Caddy, its sections in
- * HAProxy's own file.
+ * Returns everything observable about a served app: its response, its routes in Caddy, and its
+ * sections and rules in HAProxy's configuration file.
  */
-async function seen(app: string) {
+async function observeApp(app: string) {
   const name = short(app);
   const text = await readFile(node.haproxyConfig, 'utf8');
   return {
-    answer:
+    response:
       name === 'gamma'
         ? (await node.visit(host(name), '/old')).headers.location
         : (await node.visit(host(name))).body,
@@ -65,8 +65,8 @@ async function seen(app: string) {
   };
 }
 
-/** What a swarm key has in HAProxy's own file and map. */
-async function key(name: string) {
+/** Returns a swarm key's entries in HAProxy's configuration file and map. */
+async function observeSwarmKey(name: string) {
   const text = await readFile(node.haproxyConfig, 'utf8');
   const map = await node.runtime('show map /var/lib/covey/haproxy/domains.map', signal);
   return {
@@ -76,33 +76,35 @@ async function key(name: string) {
   };
 }
 
-it('changes nothing of what other apps have live in Caddy and HAProxy, whatever becomes of one', async () => {
+it("an arbitrary change to one app's record does not affect the live configuration of other apps", async () => {
   const others = [...apps.keys()].filter((app) => apps.get(app)?.master === 'n1');
   expect(await applier.apply(viewOfRecords(apps), signal)).toEqual([]);
-  const before = new Map<string, Awaited<ReturnType<typeof seen>>>();
-  for (const app of others) before.set(app, await seen(app));
-  const alone = await key('alone');
+  const before = new Map<string, Awaited<ReturnType<typeof observeApp>>>();
+  for (const app of others) before.set(app, await observeApp(app));
+  const alone = await observeSwarmKey('alone');
   expect(alone).toMatchObject({ sections: { length: 3 }, rules: { length: 1 } });
-  expect(before.get('alpha_master.11111')).toMatchObject({ answer: 'alpha', sections: { length: 3 } });
+  expect(before.get('alpha_master.11111')).toMatchObject({ response: 'alpha', sections: { length: 3 } });
 
   for (const { app, record, maintenance } of fc.sample(mutated, { numRuns: 30, seed: 1 })) {
-    const what = JSON.stringify({ app, record, maintenance });
-    const refused = await applier.apply(
+    const label = JSON.stringify({ app, record, maintenance });
+    const quarantined = await applier.apply(
       viewOfRecords(new Map(apps).set(app, record), maintenance ? [app] : []),
       signal,
     );
     expect(
-      refused.filter((each) => each.app !== app && !(each.app === 'swarm/wanted' && each.part === 'swarm')),
-      what,
+      quarantined.filter(
+        (each) => each.app !== app && !(each.app === 'swarm/wanted' && each.part === 'swarm'),
+      ),
+      label,
     ).toEqual([]);
     for (const other of others.filter((each) => each !== app)) {
-      const [was, is] = [before.get(other), await seen(other)];
-      // another app may have a path of the host: that is an address of its own
-      expect(is, what).toEqual({ ...was, routes: expect.arrayContaining(was?.routes ?? []) });
+      const [expected, actual] = [before.get(other), await observeApp(other)];
+      // The mutated app may add a route for a path on the same host, which is a separate address.
+      expect(actual, label).toEqual({ ...expected, routes: expect.arrayContaining(expected?.routes ?? []) });
     }
-    expect(await key('alone'), what).toEqual(alone);
-    expect(await applier.apply(viewOfRecords(apps), signal), what).toEqual([]);
+    expect(await observeSwarmKey('alone'), label).toEqual(alone);
+    expect(await applier.apply(viewOfRecords(apps), signal), label).toEqual([]);
   }
-  for (const app of others) expect(await seen(app)).toEqual(before.get(app));
-  expect(await key('alone')).toEqual(alone);
+  for (const app of others) expect(await observeApp(app)).toEqual(before.get(app));
+  expect(await observeSwarmKey('alone')).toEqual(alone);
 }, 120_000);

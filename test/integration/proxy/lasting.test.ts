@@ -14,23 +14,23 @@ const reload = async ({ node }: Awaited<ReturnType<typeof start>>, times: number
   for (let i = 0; i < times; i++) expect(await node.master('reload', signal)).toMatch(/^Success=1/);
 };
 
-describe('a connection of any kind', () => {
-  it('is not ended by HAProxy, however long nobody says a word', async () => {
+describe('a long-lived connection of any kind', () => {
+  it('has an idle timeout in HAProxy of at least 23 days', async () => {
     const { node, connections, http } = await start();
     const sessions = (await node.runtime('show sess', signal))
       .split('\n')
       .filter((line) => /proto=(tcpv4|tcpv6|unix_stream)/.test(line) && !line.includes('fe=GLOBAL'));
     expect(sessions.length).toBeGreaterThanOrEqual(Object.keys(connections.echoing).length);
-    // what HAProxy itself says of when it would end each
+    // Read the expiry times that HAProxy reports for each session.
     for (const session of sessions) {
-      const ends = [...session.matchAll(/[rw]ex=([^,\]]+)/g)].map(([, end]) => end);
-      expect(ends, session).not.toEqual([]);
-      for (const end of ends) expect(end, session).toMatch(/^2[34]d/);
+      const expiries = [...session.matchAll(/[rw]ex=([^,\]]+)/g)].map(([, expiry]) => expiry);
+      expect(expiries, session).not.toEqual([]);
+      for (const expiry of expiries) expect(expiry, session).toMatch(/^2[34]d/);
     }
     await connections.finish(http.finish);
   });
 
-  it('outlives as many reloads as a busy day has', async () => {
+  it('survives 60 reloads, as on a busy day', async () => {
     const served = await start();
     const before = await processes(served.node);
     await reload(served, 60);
@@ -39,7 +39,7 @@ describe('a connection of any kind', () => {
     await served.connections.finish(served.http.finish);
   });
 
-  it('ends where there are more old processes than the setting allows', async () => {
+  it('is closed once its process has outlived more reloads than `edge.processes` allows', async () => {
     const served = await start({ time: '24h', processes: 2 });
     await reload(served, 2);
     await served.connections.echo();

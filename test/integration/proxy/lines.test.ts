@@ -8,13 +8,13 @@ import { readText } from '../../../src/render/haproxy/lines.ts';
 import { attempts } from '../../unit/render/haproxy/attempts.ts';
 import { backendLines, checkLines, frontendLines } from '../../unit/render/haproxy/ordinary.ts';
 
-let folder: string;
+let dir: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-lines-'));
-  await mkdir(join(folder, 'errors'));
-  await writeFile(join(folder, 'errors/503.http'), 'HTTP/1.0 503 Away\r\n\r\n');
+  dir = await mkdtemp(join(tmpdir(), 'covey-lines-'));
+  await mkdir(join(dir, 'errors'));
+  await writeFile(join(dir, 'errors/503.http'), 'HTTP/1.0 503 Away\r\n\r\n');
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(dir, { recursive: true }));
 
 const configuration = (frontend: readonly string[], backend: readonly string[], checked: readonly string[]) =>
   `global
@@ -43,9 +43,12 @@ backend backend-other
     server n1 other-web-1:80 check
 `;
 
-/** What a script says in HAProxy's container, which has the folder as /c and reaches nobody. */
+/**
+ * Runs a script in an HAProxy container that has no network and mounts the directory at /c. Returns
+ * its stdout.
+ */
 async function inHaproxy(script: string): Promise<string> {
-  const mounts = ['-v', `${folder}:/c:ro`, '-v', `${folder}/errors:/usr/local/etc/haproxy/errors:ro`];
+  const mounts = ['-v', `${dir}:/c:ro`, '-v', `${dir}/errors:/usr/local/etc/haproxy/errors:ro`];
   const argv = [
     'run',
     '--rm',
@@ -61,14 +64,14 @@ async function inHaproxy(script: string): Promise<string> {
   return (await execa('docker', argv)).stdout;
 }
 
-it('HAProxy takes ordinary lines, and reads the same in what is written of them', async () => {
-  const about = { owner: 'app', refer: () => undefined } as const;
-  const written = (lines: readonly string[]) => lines.map((line) => readText('line', line, about));
-  const given = [frontendLines, backendLines, checkLines] as const;
-  await writeFile(join(folder, 'given.cfg'), configuration(...given));
-  const [frontend, backend, checked] = given;
-  const anew = configuration(written(frontend), written(backend), written(checked));
-  await writeFile(join(folder, 'written.cfg'), anew);
+it("HAProxy accepts ordinary lines, and parses covey's regenerated form of them identically", async () => {
+  const options = { owner: 'app', refer: () => undefined } as const;
+  const regenerate = (lines: readonly string[]) => lines.map((line) => readText('line', line, options));
+  const original = [frontendLines, backendLines, checkLines] as const;
+  await writeFile(join(dir, 'given.cfg'), configuration(...original));
+  const [frontend, backend, checked] = original;
+  const regenerated = configuration(regenerate(frontend), regenerate(backend), regenerate(checked));
+  await writeFile(join(dir, 'written.cfg'), regenerated);
   const dump = (name: string) =>
     inHaproxy(`haproxy -c -q -f /c/${name}.cfg && { haproxy -dC -c -f /c/${name}.cfg || true; }`);
   const read = await dump('given');
@@ -76,8 +79,8 @@ it('HAProxy takes ordinary lines, and reads the same in what is written of them'
   expect(await dump('written')).toBe(read);
 });
 
-/** The strongest of what apps may not write. */
-const strong = [
+/** The most dangerous of the lines that apps may not use. */
+const dangerous = [
   'server x 127.0.0.1:8500',
   'server x [::ffff:7f00:1]:8500',
   'server x unix@/run//covey/haproxy.sock',
@@ -89,10 +92,10 @@ const strong = [
   'http-request track-sc0 src table backend-other',
 ];
 
-it('HAProxy itself would take what apps may not write', async () => {
-  expect(attempts.map(([line]) => line)).toEqual(expect.arrayContaining(strong));
-  for (const [index, line] of strong.entries())
-    await writeFile(join(folder, `${index}.try`), configuration([], [line], []));
-  const refused = 'for each in /c/*.try; do haproxy -c -q -f $each 2>&1 || echo $each; done';
-  expect(await inHaproxy(refused)).not.toMatch(/ALERT|\.try$/m);
+it('HAProxy itself would accept the lines that covey rejects', async () => {
+  expect(attempts.map(([line]) => line)).toEqual(expect.arrayContaining(dangerous));
+  for (const [index, line] of dangerous.entries())
+    await writeFile(join(dir, `${index}.try`), configuration([], [line], []));
+  const script = 'for each in /c/*.try; do haproxy -c -q -f $each 2>&1 || echo $each; done';
+  expect(await inHaproxy(script)).not.toMatch(/ALERT|\.try$/m);
 });

@@ -13,7 +13,8 @@ const HOST = 'a.example.com';
 let node: Node;
 beforeAll(async () => {
   node = await startNode();
-  // It says what it was asked, and answers with a head as long as the visitor wants.
+  // The site echoes parts of the request, and copies X-Wanted into a response header of the same
+  // size.
   const caddyfile = `http://${HOST}, https://${HOST} {
 \theader X-Long {header.x-wanted}
 \trespond "{uri} {header.cookie} {header.x-299}"
@@ -23,21 +24,22 @@ beforeAll(async () => {
   const members = [{ name: 'n1', address: '192.0.2.7' }];
   const config = renderHaproxy({ node: 'n1', members, apps: [] });
   await node.haproxy.apply({ config, map: new Map([[HOST, 'node-n1']]) }, signal);
-  const answered = () => ask('https', {}).catch(() => undefined); // its certificate is made in the background: it is asked again
-  await until(answered, {
+  // Caddy issues the certificate in the background, and `until` retries.
+  const tryHttps = () => send('https', {}).catch(() => undefined);
+  await until(tryHttps, {
     timeout: 20_000,
     every: 100,
-    describe: () => 'there is no HTTPS',
+    describe: () => 'HTTPS is not available',
   });
 });
 afterAll(() => node.dispose());
 
-interface Asked {
+interface RequestOptions {
   path?: string;
   headers?: Record<string, string>;
 }
 
-function ask(scheme: Scheme, { path = '/', headers = {} }: Asked) {
+function send(scheme: Scheme, { path = '/', headers = {} }: RequestOptions) {
   const { promise, resolve, reject } = Promise.withResolvers<{
     status?: number;
     body: string;
@@ -53,7 +55,7 @@ function ask(scheme: Scheme, { path = '/', headers = {} }: Asked) {
     maxHeaderSize: 1_000_000,
     signal: AbortSignal.timeout(10_000),
   };
-  const asked = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
+  const outgoing = (scheme === 'http' ? requestHttp : requestHttps)(options, (response) => {
     const long = String(response.headers['x-long'] ?? '').length;
     let body = '';
     response.setEncoding('utf8');
@@ -63,35 +65,35 @@ function ask(scheme: Scheme, { path = '/', headers = {} }: Asked) {
     response.on('error', reject);
     response.on('end', () => resolve({ status: response.statusCode ?? 0, body, long }));
   });
-  asked.on('error', reject);
-  asked.end();
+  outgoing.on('error', reject);
+  outgoing.end();
   return promise;
 }
 
-const many = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`x-${index}`, `${index}`]));
+const manyHeaders = Object.fromEntries(Array.from({ length: 300 }, (_, index) => [`x-${index}`, `${index}`]));
 
-describe.each(['http', 'https'] as const)('over %s', (scheme) => {
-  it.each([20, 60])('cookies of %d KB arrive whole', async (size) => {
+describe.each(['http', 'https'] as const)('large headers over %s', (scheme) => {
+  it.each([20, 60])('cookies of %d KB arrive complete', async (size) => {
     const cookie = `a=${'c'.repeat(size * 1_000)}`;
-    const { status, body } = await ask(scheme, { headers: { cookie } });
+    const { status, body } = await send(scheme, { headers: { cookie } });
     expect({ status, is: body === `/ ${cookie} ` }).toEqual({ status: 200, is: true });
   });
 
-  it.each([17, 60])('a URL of %d KB arrives whole', async (size) => {
+  it.each([17, 60])('a URL of %d KB arrives complete', async (size) => {
     const path = `/?q=${'u'.repeat(size * 1_000)}`;
-    const { status, body } = await ask(scheme, { path });
+    const { status, body } = await send(scheme, { path });
     expect({ status, is: body === `${path}  ` }).toEqual({ status: 200, is: true });
   });
 
-  it.each([17, 60])('an answer with %d KB of headers comes back whole', async (size) => {
-    const wanted = 'w'.repeat(size * 1_000);
-    expect(await ask(scheme, { headers: { 'x-wanted': wanted } })).toMatchObject({
+  it.each([17, 60])('a response with %d KB of headers arrives complete', async (size) => {
+    const value = 'w'.repeat(size * 1_000);
+    expect(await send(scheme, { headers: { 'x-wanted': value } })).toMatchObject({
       status: 200,
-      long: wanted.length,
+      long: value.length,
     });
   });
 
-  it('300 headers arrive, the last one too', async () => {
-    expect(await ask(scheme, { headers: many })).toMatchObject({ status: 200, body: '/  299' });
+  it('all 300 headers of a request arrive', async () => {
+    expect(await send(scheme, { headers: manyHeaders })).toMatchObject({ status: 200, body: '/  299' });
   });
 });

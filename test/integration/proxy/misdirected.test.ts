@@ -35,18 +35,22 @@ const guarded = site(
   'https://staff.example.com {\n tls internal {\n  client_auth {\n   mode require\n  }\n }\n respond staff\n}',
 );
 
-/** Makes the sites of these apps live, and waits for their certificates. */
+/** Loads the sites of these apps, and waits for their certificates. */
 async function serve(apps: readonly ReturnType<typeof site>[]): Promise<void> {
   await node.caddy.load(renderCaddy({ node: 'n1', apps, settings: { internalCa: true } }), signal);
   for (const name of ['a.example.com', 'b.example.com'])
-    await expect.poll(() => ask(name, name), { timeout: 20_000 }).toMatchObject({ status: 200 });
+    await expect.poll(() => requestOver(name, name), { timeout: 20_000 }).toMatchObject({ status: 200 });
 }
 
 /**
- * What is answered for a host over an HTTP/2 connection that was made to another one, as a browser
- * has it.
+ * Requests `authority` over an HTTP/2 connection that was opened for the host `name`, as a browser
+ * does when it reuses a connection.
  */
-async function ask(name: string, authority: string, own = {}): Promise<{ status: number; body: string }> {
+async function requestOver(
+  name: string,
+  authority: string,
+  tlsOptions = {},
+): Promise<{ status: number; body: string }> {
   const port = await node.port(443);
   const session = connectHttp2(`https://${name}`, {
     createConnection: () =>
@@ -56,7 +60,7 @@ async function ask(name: string, authority: string, own = {}): Promise<{ status:
         servername: name,
         ALPNProtocols: ['h2'],
         rejectUnauthorized: false,
-        ...own,
+        ...tlsOptions,
       }),
   });
   try {
@@ -73,32 +77,35 @@ async function ask(name: string, authority: string, own = {}): Promise<{ status:
 }
 
 it.each([
-  ['nobody', plain],
+  ['no app', plain],
   ['another app', [...plain, guarded]],
 ])(
-  'a connection is good for all sites of the node, and no empty page comes for others, where %s wants certificates of visitors',
+  'a reused connection serves every site on the node and returns 421 for other hosts, if %s requires client certificates',
   async (_, apps) => {
     await serve(apps);
     const misdirected = { status: 421, body: '' };
-    expect(await ask('a.example.com', 'a.example.com')).toEqual({ status: 200, body: 'one a.example.com' });
-    expect(await ask('a.example.com', 'A.example.com:8443')).toMatchObject({ status: 200 });
-    expect(await ask('a.example.com', '192.0.2.7')).toEqual({ status: 200, body: 'one 192.0.2.7' });
-    expect(await ask('a.example.com', 'b.example.com')).toEqual({ status: 200, body: 'two' });
-    expect(await ask('a.example.com', 'elsewhere.example.com')).toEqual(misdirected);
-    expect(await ask('a.example.com', 'elsewhere.example.com:443')).toEqual(misdirected);
-    expect(await ask('b.example.com', '192.0.2.8')).toEqual(misdirected);
-    // the host has a site here, which does not say what is at this path
-    expect(await ask('a.example.com', 'c.example.com')).toEqual({ status: 200, body: '' });
+    expect(await requestOver('a.example.com', 'a.example.com')).toEqual({
+      status: 200,
+      body: 'one a.example.com',
+    });
+    expect(await requestOver('a.example.com', 'A.example.com:8443')).toMatchObject({ status: 200 });
+    expect(await requestOver('a.example.com', '192.0.2.7')).toEqual({ status: 200, body: 'one 192.0.2.7' });
+    expect(await requestOver('a.example.com', 'b.example.com')).toEqual({ status: 200, body: 'two' });
+    expect(await requestOver('a.example.com', 'elsewhere.example.com')).toEqual(misdirected);
+    expect(await requestOver('a.example.com', 'elsewhere.example.com:443')).toEqual(misdirected);
+    expect(await requestOver('b.example.com', '192.0.2.8')).toEqual(misdirected);
+    // The host has a site on this node, but the site does not cover this path.
+    expect(await requestOver('a.example.com', 'c.example.com')).toEqual({ status: 200, body: '' });
   },
 );
 
-it('a site that wants certificates of its visitors is reached by connections to itself alone', async () => {
+it('a site that requires client certificates is served only on connections opened for its own host', async () => {
   await serve([...plain, guarded]);
   for (const authority of ['staff.example.com', 'STAFF.example.com:443'])
-    expect(await ask('a.example.com', authority)).toEqual({ status: 421, body: '' });
-  expect(await ask('staff.example.com', 'staff.example.com', identity)).toEqual({
+    expect(await requestOver('a.example.com', authority)).toEqual({ status: 421, body: '' });
+  expect(await requestOver('staff.example.com', 'staff.example.com', identity)).toEqual({
     status: 200,
     body: 'staff',
   });
-  await expect(ask('staff.example.com', 'staff.example.com')).rejects.toThrow(/certificate required/);
+  await expect(requestOver('staff.example.com', 'staff.example.com')).rejects.toThrow(/certificate required/);
 });

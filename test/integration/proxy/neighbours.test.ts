@@ -63,17 +63,21 @@ const port = (backend: object) => ({
     backends: [{ port: 22, peer_port: 2222, ct: 'git', ...backend }],
   },
 });
-const said = async (name: string) => (await node.visit(`${name}.example.com`)).body;
+const siteBody = async (name: string) => (await node.visit(`${name}.example.com`)).body;
 
-/** What a host says over HTTPS; its certificate is made in the background. */
-async function tls(host: string): Promise<string> {
-  const open = await node.open(host).catch(() => undefined); // no certificate yet: who asks polls
-  const body = (await open?.get().catch(() => '')) ?? ''; // as above
+/**
+ * Returns the body that a host serves over HTTPS, or an empty string while Caddy is still issuing
+ * its certificate.
+ */
+async function httpsBody(host: string): Promise<string> {
+  // There is no certificate yet, and the caller polls.
+  const open = await node.open(host).catch(() => undefined);
+  const body = (await open?.get().catch(() => '')) ?? ''; // As above.
   open?.close();
   return body;
 }
 
-/** Each logger as Caddy has it, and which of them a host's requests go to. */
+/** Returns the names and definitions of a host's access loggers, and Caddy's default logger. */
 async function logging(host: string) {
   const config = (await node.caddyConfig()) as {
     logging?: { logs?: Record<string, unknown> };
@@ -81,11 +85,11 @@ async function logging(host: string) {
   };
   const servers = Object.values(config.apps.http.servers);
   const names = servers.flatMap(({ logs }) => logs?.logger_names?.[host] ?? []);
-  const { default: own, ...others } = config.logging?.logs ?? {};
-  return { names, loggers: names.map((name) => others[name]), default: JSON.stringify(own) };
+  const { default: defaultLogger, ...others } = config.logging?.logs ?? {};
+  return { names, loggers: names.map((name) => others[name]), default: JSON.stringify(defaultLogger) };
 }
 
-it("no app's logger is another's, nor Caddy's own", async () => {
+it("an app's logger cannot replace another app's logger or Caddy's default logger", async () => {
   put('mine', site('mine', 'log {\n\t\toutput stderr\n\t}\n\tlog shared {\n\t\toutput stdout\n\t}'));
   expect(await apply()).toEqual([]);
   const before = await logging('mine.example.com');
@@ -94,32 +98,33 @@ it("no app's logger is another's, nor Caddy's own", async () => {
   for (const name of ['shared', 'default', '', 'mine/shared', 'log0', 'mine']) {
     put('another', site('another', discard(name)));
     expect(await apply()).toEqual([]);
-    const { default: own, ...rest } = await logging('mine.example.com');
+    const { default: defaultLogger, ...rest } = await logging('mine.example.com');
     expect({ ...rest }, name).toEqual({ names: before.names, loggers: before.loggers });
-    // Caddy's own log leaves out what has a logger of its own, and is as it was otherwise
-    expect(own ?? '', name).not.toContain('discard');
-    expect([await said('mine'), await said('another')]).toEqual(['mine', 'another']);
+    // Caddy's default logger excludes requests that have their own logger, and is otherwise
+    // unchanged.
+    expect(defaultLogger ?? '', name).not.toContain('discard');
+    expect([await siteBody('mine'), await siteBody('another')]).toEqual(['mine', 'another']);
   }
 });
 
 it.each([
   ['the same address', 'http://mine.example.com'],
-  ['the same but for a port, which no visitor needs to name', 'http://mine.example.com:8443'],
-  ['in upper case', 'HTTP://MINE.example.com:80'],
-])("an address of another app's is not taken by an edit of a record: %s", async (_, address) => {
+  ['the same address with another port, which clients need not specify', 'http://mine.example.com:8443'],
+  ['the same address in upper case', 'HTTP://MINE.example.com:80'],
+])("an edited record cannot take over another app's address: %s", async (_, address) => {
   put('mine', site('mine', ''));
   await apply();
-  // in order of name it stands first
+  // This app comes first in alphabetical order.
   put('another', `${site('another', '')}\n${address} {\n\trespond stolen\n}`);
   expect(await apply()).toEqual([expect.stringMatching(/^another caddy: .*mine\.example\.com/)]);
-  expect(await said('mine')).toBe('mine');
+  expect(await siteBody('mine')).toBe('mine');
   put('another', site('another', ''));
   expect(await apply()).toEqual([]);
-  expect([await said('mine'), await said('another')]).toEqual(['mine', 'another']);
+  expect([await siteBody('mine'), await siteBody('another')]).toEqual(['mine', 'another']);
 });
 
-it('takes domains first, then rules in order of app name, swarm keys last', async () => {
-  const answer = (name: string, condition: string) => ({
+it('matches domains first, then rules in order of app name, and swarm keys last', async () => {
+  const ruleBackends = (name: string, condition: string) => ({
     'http-in': {
       backends: [
         {
@@ -139,68 +144,75 @@ it('takes domains first, then rules in order of app name, swarm keys last', asyn
     },
   });
   put('mine', site('mine', '').replace('http://mine.example.com', '$&, https://mine.example.com'));
-  put('b', site('b', ''), { haproxy: answer('rule-b', '{ path_beg /x }') });
+  put('b', site('b', ''), { haproxy: ruleBackends('rule-b', '{ path_beg /x }') });
   put('a', site('a', ''), {
-    haproxy: answer('rule-a', '{ path_beg /x/a } or { hdr(host) -i mine.example.com }'),
+    haproxy: ruleBackends('rule-a', '{ path_beg /x/a } or { hdr(host) -i mine.example.com }'),
   });
-  const swarm = JSON.stringify({ haproxy: answer('rule-s', '{ path_beg / }') });
+  const swarm = JSON.stringify({ haproxy: ruleBackends('rule-s', '{ path_beg / }') });
   expect(await apply([{ key: 'swarm/a', value: swarm, modifyIndex: 1 }])).toEqual([]);
   const rule = async (path: string) => (await node.visit('nobody.example.com', path)).body;
   expect([await rule('/x/a'), await rule('/x'), await rule('/')]).toEqual(['rule-a', 'rule-b', 'rule-s']);
   expect((await node.visit('mine.example.com', '/x/a')).body).toBe('mine');
-  await expect.poll(() => tls('mine.example.com'), { timeout: 10_000 }).toBe('mine');
+  await expect.poll(() => httpsBody('mine.example.com'), { timeout: 10_000 }).toBe('mine');
 });
 
 it.each([
-  ['options for all', '{\n\tdebug\n}\n', 'line 2, column 2: global options'],
-  ['an address to listen on', 'bind', 'line 2, column 2: "bind" is not allowed because covey sets it'],
+  ['global options', '{\n\tdebug\n}\n', 'line 2, column 2: global options'],
+  ['a bind directive', 'bind', 'line 2, column 2: "bind" is not allowed because covey sets it'],
   ["another app's snippet", 'import mine/common', '"import mine/common" refers to an undefined snippet'],
-  ['files of the node', 'import /etc/covey/*', '"import /etc/covey/*" refers to an undefined snippet'],
-  ['a key of the node', 'respond {file./data/caddy/x.key}', 'would expose a file'],
+  [
+    "an import of the node's files",
+    'import /etc/covey/*',
+    '"import /etc/covey/*" refers to an undefined snippet',
+  ],
+  ['a placeholder that reads a key file', 'respond {file./data/caddy/x.key}', 'would expose a file'],
   ['a named route', 'invoke common', 'named route'],
-])('what an app may not have keeps its own part as it was: %s', async (_, wrong, message) => {
-  put('mine', `(common) {\n\theader X-Common yes\n}\n${site('mine', 'import common')}`);
-  put('another', site('another', ''));
-  expect(await apply()).toEqual([]);
-  const bad = wrong.startsWith('{')
-    ? `${wrong}${site('another', '')}`
-    : `http://another.example.com {\n\t${wrong}\n\trespond changed\n}`;
-  put('another', bad);
-  expect(await apply()).toEqual([expect.stringContaining(message)]);
-  expect([await said('mine'), await said('another')]).toEqual(['mine', 'another']);
-});
+])(
+  "a forbidden CADDYFILE construct leaves the app's previous section live: %s",
+  async (_, wrong, message) => {
+    put('mine', `(common) {\n\theader X-Common yes\n}\n${site('mine', 'import common')}`);
+    put('another', site('another', ''));
+    expect(await apply()).toEqual([]);
+    const bad = wrong.startsWith('{')
+      ? `${wrong}${site('another', '')}`
+      : `http://another.example.com {\n\t${wrong}\n\trespond changed\n}`;
+    put('another', bad);
+    expect(await apply()).toEqual([expect.stringContaining(message)]);
+    expect([await siteBody('mine'), await siteBody('another')]).toEqual(['mine', 'another']);
+  },
+);
 
 it.each<[string, object]>([
   ['a caddyfile that is a number', { caddyfile: 1 }],
   ['a caddyfile that is a list', { caddyfile: ['http://another.example.com'] }],
   ['a caddyfile of control characters', { caddyfile: '\u0000\u0001\u001b[2J\u007f\u0085' }],
-  ['a caddyfile of nothing but braces', { caddyfile: '{'.repeat(100_000) }],
-  ['haproxy that is a text', { haproxy: 'frontend x' }],
+  ['a caddyfile of only braces', { caddyfile: '{'.repeat(100_000) }],
+  ['haproxy that is a string', { haproxy: 'frontend x' }],
   ['haproxy that is a list', { haproxy: [] }],
   [
     'haproxy whose bind is an object',
     { haproxy: { x: { frontend: { mode: 'tcp', bind: {} }, backends: [] } } },
   ],
-  ['domains that are a text', { domains: 'another.example.com' }],
+  ['domains that are a string', { domains: 'another.example.com' }],
   ['domains with a number', { domains: [1] }],
   ['a domain of control characters', { domains: ['another.example.com\u0000 node-n2\nx'] }],
   ['a domain of 100 kB', { domains: ['a'.repeat(100_000)] }],
   ['a master that is a list', { master: ['n1'] }],
   ['a master of 100 kB', { master: 'n'.repeat(100_000) }],
-  ['an address that is none', { master: 'n7', ip: 'n7.example.com', haproxy: port({}) }],
+  ['an invalid IP address', { master: 'n7', ip: 'n7.example.com', haproxy: port({}) }],
   ['a backend name of 100 kB', { haproxy: port({ name: 'b'.repeat(100_000) }) }],
   ['an option of 100 kB', { haproxy: port({ server_option: `weight ${'1'.repeat(100_000)}` }) }],
   ['500 options', { haproxy: port({ server_option: 'inter 1000 '.repeat(500) }) }],
-])('a hand edit leaves the app as it was, and the others: %s', async (_, edit) => {
+])('an invalid manual edit of a record affects neither that app nor the others: %s', async (_, edit) => {
   put('mine', site('mine', ''));
   put('another', site('another', ''));
   await apply();
   put('another', site('another', ''), edit);
   expect(await apply()).toEqual([expect.stringMatching(/^another (record|caddy|haproxy): ./)]);
-  expect([await said('mine'), await said('another')]).toEqual(['mine', 'another']);
+  expect([await siteBody('mine'), await siteBody('another')]).toEqual(['mine', 'another']);
 });
 
-it('takes a caddyfile of half a megabyte, which is as much as a key of Consul holds', async () => {
+it('accepts a caddyfile of half a megabyte, the size limit of a Consul value', async () => {
   const sites = Array.from(
     { length: 4_000 },
     (_, i) => `http://s${i}.example.com {\n\trespond "site ${'x'.repeat(80)} ${i}"\n}`,
@@ -209,5 +221,5 @@ it('takes a caddyfile of half a megabyte, which is as much as a key of Consul ho
   put('mine', site('mine', ''));
   put('another', sites.join('\n'), { domains });
   expect(await apply()).toEqual([]);
-  expect([await said('mine'), await said('s3999')]).toEqual(['mine', `site ${'x'.repeat(80)} 3999`]);
+  expect([await siteBody('mine'), await siteBody('s3999')]).toEqual(['mine', `site ${'x'.repeat(80)} 3999`]);
 }, 60_000);

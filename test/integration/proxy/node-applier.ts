@@ -6,12 +6,15 @@ import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
 import { AT_ONCE } from '../../support/at-once.ts';
 import type { Node } from './support.ts';
 
-/** What applies views on a node of several, each with good parts of its own below `state`. */
+/**
+ * Creates the applier for one of several nodes. Each node stores its last valid sections in its own
+ * directory below `state`.
+ */
 export const nodeApplier = (
   name: string,
   { caddy, haproxy, run }: Pick<Node, 'caddy' | 'haproxy' | 'run'>,
   state: string,
-  more: Partial<Parameters<typeof createApplier>[0]> = {},
+  overrides: Partial<Parameters<typeof createApplier>[0]> = {},
 ) =>
   createApplier({
     node: name,
@@ -20,5 +23,5 @@ export const nodeApplier = (
     settings: { internalCa: true },
     asides: asidesIn(run, AT_ONCE),
     goodParts: goodPartsIn(join(state, name), createLogger({ level: 'silent' })),
-    ...more,
+    ...overrides,
   });

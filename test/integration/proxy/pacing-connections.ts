@@ -4,20 +4,20 @@ import { PORT, signal } from './pacing-node.ts';
 import { openSlow, openWebsocket, openWire, type Wire } from './streams.ts';
 import type { Node } from './support.ts';
 
-/** What HAProxy's master says of its reloads, and of old workers that are still there. */
+/** Returns the number of reloads and of remaining old workers, as HAProxy's master reports them. */
 export async function processes(node: Node): Promise<{ reloads: number; old: number }> {
-  const said = await node.master('show proc;quit', signal);
-  const old = said.split('# old workers')[1]?.split('#')[0] ?? '';
+  const output = await node.master('show proc;quit', signal);
+  const old = output.split('# old workers')[1]?.split('#')[0] ?? '';
   return {
-    reloads: Number(/\bmaster\s+(\d+)/.exec(said)?.[1]),
+    reloads: Number(/\bmaster\s+(\d+)/.exec(output)?.[1]),
     old: old.split('\n').filter((line) => /^\d+/.test(line)).length,
   };
 }
 
-/** Connections of all kinds to both apps, in the middle of what they do. */
+/** Opens connections of every kind to both apps, and leaves them active. */
 export async function openAll(node: Node) {
   const [http, https, raw] = [await node.port(80), await node.port(443), await node.port(PORT)];
-  // the certificates are made in the background
+  // Caddy issues the certificates in the background.
   for (const name of ['mine', 'other'])
     await expect
       .poll(() => openWire(https, host(name)).then((wire) => wire.close()), { timeout: 15_000 })
@@ -29,37 +29,40 @@ export async function openAll(node: Node) {
     'websocket over TLS': await openWebsocket(https, host('other'), true),
     'app port': await openWire(raw),
   };
-  const kept = await openWire(http);
+  const keepAlive = await openWire(http);
   const slow: Record<string, Wire> = {
-    'own slow answer': await openSlow(http, host('mine'), false),
-    'slow answer': await openSlow(http, host('other'), false),
-    'slow answer over TLS': await openSlow(https, host('other'), true),
+    'own slow response': await openSlow(http, host('mine'), false),
+    'slow response': await openSlow(http, host('other'), false),
+    'slow response over TLS': await openSlow(https, host('other'), true),
   };
   onTestFinished(() => {
-    for (const wire of [kept, ...Object.values(echoing), ...Object.values(slow)]) wire.close();
+    for (const wire of [keepAlive, ...Object.values(echoing), ...Object.values(slow)]) wire.close();
   });
   const request = `GET / HTTP/1.1\r\nHost: ${host('other')}\r\n\r\n`;
-  await kept.ask(request, 'at once');
-  let said = 0;
+  await keepAlive.ask(request, 'at once');
+  let sequence = 0;
   return {
-    /** Each connection that is to be open still is, and both ways. */
+    /** Expects each WebSocket and TCP connection to still work in both directions. */
     echo: async () => {
       for (const [name, wire] of Object.entries(echoing)) {
-        said += 1;
-        await expect(wire.ask(`${name} ${said}\n`, `${name} ${said}\n`), name).resolves.toBeDefined();
+        sequence += 1;
+        await expect(wire.ask(`${name} ${sequence}\n`, `${name} ${sequence}\n`), name).resolves.toBeDefined();
       }
     },
-    /** One that has nothing to do takes the next request; a reload would end it, as servers may. */
-    again: async () => {
-      await expect(kept.ask(request, 'at once'), 'kept connection').resolves.toContain('200 OK');
+    /**
+     * Expects the idle keep-alive connection to serve another request. A reload would have closed
+     * it, which servers are allowed to do.
+     */
+    reuseKeepAlive: async () => {
+      await expect(keepAlive.ask(request, 'at once'), 'keep-alive connection').resolves.toContain('200 OK');
     },
-    /** Each answer that had begun comes to its end. */
+    /** Completes the slow responses, and expects each to arrive in full. */
     finish: async (finish: () => void) => {
-      const rests = Object.entries(slow).map(async ([name, wire]) => {
+      const remainders = Object.entries(slow).map(async ([name, wire]) => {
         await expect(wire.ask('', 'second half'), name).resolves.toContain('second half');
       });
       finish();
-      await Promise.all(rests);
+      await Promise.all(remainders);
     },
     echoing,
   };

@@ -16,11 +16,11 @@ import { startNode } from './support.ts';
 
 export const signal = AbortSignal.timeout(900_000);
 const logger = createLogger({ level: 'silent' });
-/** HAProxy's port of the app `other`. */
+/** The HAPROXY port of the app `other`. */
 export const PORT = 2222;
 export const domainsMap = '/var/lib/covey/haproxy/domains.map';
 
-/** A node with routes that follow the records which the test writes. */
+/** Starts a node whose routes follow the records that the test writes. */
 export async function setUp({
   pace,
   linger = haproxyDefaults.linger,
@@ -29,12 +29,12 @@ export async function setUp({
   linger?: HaproxySettings['linger'];
 }) {
   const node = await startNode({ publish: [PORT], pace });
-  // Docker's bridge has an address only once a container is on it
+  // Docker's bridge has an address only once a container is attached.
   const [http, tcp] = [await streamUpstream(), await echoUpstream()];
   const state = await mkdtemp(join(tmpdir(), 'covey-pacing-'));
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   onTestFinished(async () => {
-    ending.abort();
+    shutdown.abort();
     http.close();
     tcp.close();
     await node.dispose();
@@ -54,7 +54,7 @@ export async function setUp({
     served,
     lastKnown: { load: async () => undefined, save: async () => undefined },
     logger,
-    signal: ending.signal,
+    signal: shutdown.signal,
   });
 
   const records = new Map<string, { value: string; modifyIndex: number }>();
@@ -82,22 +82,22 @@ export async function setUp({
     maintenance: [...maintenance].map((name) => `maintenance/${name}`),
     members: [...members],
   });
-  /** Waits until the node serves all that the records say. */
+  /** Applies the current records, and waits until the node serves them. */
   const follow = async () => {
-    // a record that is written anew tells when the view is served, also where only a key or a
-    // member has changed
+    // Rewrite a marker record. Its new generation shows when the view is live, even if only a
+    // maintenance key or a member has changed.
     put('mark', { domains: [], urls: '', caddyfile: '' });
     routes.update(sources());
     expect(await served.await('mark', index, signal)).toBe('');
   };
-  /** An app's own port, behind which is the echo. */
-  const port = (wanted: number) => {
-    const [ct, behind] = tcp.address.split(':');
-    const backend = { name: `raw-${wanted}`, ct, port: Number(behind), peer_port: wanted };
-    return { [`raw-${wanted}`]: { frontend: { mode: 'tcp', bind: [`*:${wanted}`] }, backends: [backend] } };
+  /** Returns the HAPROXY definition of an app port that leads to the echo server. */
+  const port = (number: number) => {
+    const [ct, upstreamPort] = tcp.address.split(':');
+    const backend = { name: `raw-${number}`, ct, port: Number(upstreamPort), peer_port: number };
+    return { [`raw-${number}`]: { frontend: { mode: 'tcp', bind: [`*:${number}`] }, backends: [backend] } };
   };
   return { node, http, routes, served, put, maintenance, members, sources, follow, port, site, records };
 }
 
-/** For tests in which nothing has to wait for its turn. */
+/** Returns a pace that never delays a reload. */
 export const none = (): Pace => ({ turn: async () => undefined, rest: () => undefined });

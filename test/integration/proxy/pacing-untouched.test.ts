@@ -3,27 +3,27 @@ import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
 import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';
 
-describe('without a reload, and without touching a connection', () => {
-  const begin = async () => {
-    const all = await setUp({ pace: { haproxy: none(), caddy: none() } });
-    all.put('mine');
-    all.put('other', { haproxy: all.port(PORT) });
-    await all.follow();
-    const connections = await openAll(all.node);
-    const before = { pid: await all.node.info('Pid'), ...(await processes(all.node)) };
+describe('HAProxy does not reload and no connection is closed', () => {
+  const start = async () => {
+    const fixture = await setUp({ pace: { haproxy: none(), caddy: none() } });
+    fixture.put('mine');
+    fixture.put('other', { haproxy: fixture.port(PORT) });
+    await fixture.follow();
+    const connections = await openAll(fixture.node);
+    const before = { pid: await fixture.node.info('Pid'), ...(await processes(fixture.node)) };
     return {
-      ...all,
+      ...fixture,
       untouched: async () => {
         await connections.echo();
-        await connections.again();
-        expect({ pid: await all.node.info('Pid'), ...(await processes(all.node)) }).toEqual(before);
+        await connections.reuseKeepAlive();
+        expect({ pid: await fixture.node.info('Pid'), ...(await processes(fixture.node)) }).toEqual(before);
       },
-      finish: () => connections.finish(all.http.finish),
+      finish: () => connections.finish(fixture.http.finish),
     };
   };
 
-  it('an app moves to another node and back', async () => {
-    const { node, put, follow, untouched, finish } = await begin();
+  it('when an app moves to another node and back', async () => {
+    const { node, put, follow, untouched, finish } = await start();
     put('mine', { master: 'n2', ip: '192.0.2.8' });
     await follow();
     expect(await node.runtime(`show map ${domainsMap}`, signal)).toContain(`${host('mine')} node-n2`);
@@ -35,8 +35,8 @@ describe('without a reload, and without touching a connection', () => {
     await finish();
   });
 
-  it('an app gets a new domain', async () => {
-    const { node, put, site, follow, untouched, finish } = await begin();
+  it('when an app gets a new domain', async () => {
+    const { node, put, site, follow, untouched, finish } = await start();
     expect((await node.visit(host('new'))).status).toBe(503);
     put('mine', { domains: [host('mine'), host('new')], caddyfile: site('mine', host('new')) });
     await follow();
@@ -45,8 +45,8 @@ describe('without a reload, and without touching a connection', () => {
     await finish();
   });
 
-  it('an app with domains only goes into maintenance and comes back', async () => {
-    const { node, maintenance, follow, untouched, finish } = await begin();
+  it('when an app without ports enters and leaves maintenance mode', async () => {
+    const { node, maintenance, follow, untouched, finish } = await start();
     maintenance.add('mine');
     await follow();
     expect((await node.visit(host('mine'))).status).toBe(503);

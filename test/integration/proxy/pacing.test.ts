@@ -5,8 +5,8 @@ import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
 import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';
 
-describe('a structural change', () => {
-  it('leaves old connections with the old process, of all kinds', async () => {
+describe('a change that reloads HAProxy', () => {
+  it('leaves existing connections of every kind with the old process', async () => {
     const { node, http, put, port, follow } = await setUp({ pace: { haproxy: none(), caddy: none() } });
     put('mine');
     put('other', { haproxy: port(PORT) });
@@ -21,7 +21,7 @@ describe('a structural change', () => {
     await finish(http.finish);
   });
 
-  it('has old processes end, whoever is still connected', async () => {
+  it('stops old processes after `edge.linger`, even if clients are still connected', async () => {
     const { node, put, port, follow } = await setUp({
       pace: { haproxy: none(), caddy: none() },
       linger: { time: '1s', processes: 50 },
@@ -38,28 +38,29 @@ describe('a structural change', () => {
   });
 });
 
-it('a burst of structural changes costs one reload at once and then one a second', async () => {
+it('a burst of changes causes one immediate reload and then at most one per second', async () => {
   const { node, put, port, routes, sources, records, served } = await setUp({
     pace: { haproxy: createPace(), caddy: createPace() },
   });
   const before = await processes(node);
-  const begun = performance.now();
+  const startedAt = performance.now();
   for (let i = 1; i <= 30; i++) {
     put(`app${i}`, { haproxy: port(2400 + i) });
     routes.update(sources());
-    await pause(25); // a burst: closer than reloads may be, and not all in one view
+    // The delay is intended: changes come faster than reloads are allowed, but not all in one view.
+    await pause(25);
   }
   expect(await served.await('app30', records.get('app30')?.modifyIndex ?? 0, signal)).toBe('');
   const { reloads } = await processes(node);
-  const elapsed = Math.floor((performance.now() - begun) / 1_000);
-  // the first view was not kept back for those that came behind it
+  const elapsed = Math.floor((performance.now() - startedAt) / 1_000);
+  // The first change was applied without waiting for the later ones.
   expect(reloads - before.reloads).toBeGreaterThanOrEqual(2);
   expect(reloads - before.reloads).toBeLessThanOrEqual(1 + elapsed);
   expect(await node.runtime('show backend', signal)).toContain('backend-raw-2430');
   expect((await node.visit(host('app30'))).body).toBe('at once');
 });
 
-it('what needs no reload does not wait for one', async () => {
+it('changes that need no HAProxy reload are applied while a reload is pending', async () => {
   let gate = Promise.resolve();
   const { node, put, port, follow, members, routes, sources } = await setUp({
     pace: { haproxy: { turn: () => gate, rest: () => undefined }, caddy: none() },
@@ -78,10 +79,10 @@ it('what needs no reload does not wait for one', async () => {
   routes.update(sources());
   const map = () => node.runtime(`show map ${domainsMap}`, signal);
   await expect.poll(map, { timeout: 20_000 }).toContain(`${host('mine')} node-n2`);
-  // HAProxy turns from what leaves the node first; what is new there comes with Caddy's load.
+  // HAProxy is first updated for apps that leave the node. New apps follow with Caddy's load.
   const fourth = () => node.visit(host('fourth')).then(({ body }) => body);
   await expect.poll(fourth, { timeout: 20_000 }).toBe('new here');
-  // where it is to lead is not there yet
+  // The backend for n3 does not exist yet.
   expect(await map()).toContain(`${host('other')} node-n1`);
   expect(await node.info('Pid')).toBe(pid);
   turn.resolve();

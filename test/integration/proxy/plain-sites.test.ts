@@ -33,13 +33,13 @@ afterAll(async () => {
   await node?.dispose();
 });
 
-/** Handlers of a site in Caddy's configuration. */
+/** A site's route in Caddy's configuration. */
 interface Site {
   match?: { host?: string[] }[];
   handle: { handler: string; name?: string }[];
 }
 
-it('sites that are proxies and headers are two handlers each, of which one is the same for all', async () => {
+it('a site with only a proxy and headers has two handlers, and shares the second with other such sites', async () => {
   const live = (await node.caddyConfig()) as {
     apps: { http: { servers: Record<string, { routes: Site[] }> } };
   };
@@ -55,7 +55,7 @@ it.each([
   ['b.example.com', '/'],
   ['B.Example.com:80', '/'],
   ['c.example.com', '/shop/'],
-])('%s has its own upstream and headers, whatever a visitor says', async (host, path) => {
+])('%s uses its own upstream and headers, whatever headers the client sends', async (host, path) => {
   const own = host.toLowerCase().replace(':80', '');
   const other = upstreams[own === hosts[0] ? 1 : 0]?.address ?? '';
   const { body, headers } = await node.visit(host, path, 'GET', {
@@ -63,12 +63,16 @@ it.each([
     'covey-upstream': other,
     'x-app': 'mine',
   });
-  const asked = JSON.parse(body) as Asked;
-  expect({ by: asked.by, host: asked.headers.host, url: asked.url }).toEqual({ by: own, host, url: '/' });
+  const received = JSON.parse(body) as Asked;
+  expect({ by: received.by, host: received.headers.host, url: received.url }).toEqual({
+    by: own,
+    host,
+    url: '/',
+  });
   expect(headers['x-app']).toBe(own);
   expect(headers['x-own']).toBe(host.replace(':80', ''));
 });
 
-it('what a site leaves of its paths is an empty page', async () => {
+it('a path that a site does not handle returns an empty page', async () => {
   expect(await node.visit('c.example.com', '/')).toMatchObject({ status: 200, body: '' });
 });

@@ -3,62 +3,62 @@ import { connect as connectTls } from 'node:tls';
 import type { Scheme } from './direct-visitor.ts';
 import { HOST } from './hold-nodes.ts';
 
-/** What a visitor shows of himself by TLS, in PEM. */
+/** A TLS client certificate and its key, in PEM. */
 export interface Shown {
   cert: string;
   key: string;
 }
 
-/** A connection that is kept. */
+/** A client with one keep-alive connection. */
 export interface RawVisitor {
-  /** Sends these very bytes; resolves with the whole answer. */
+  /** Sends exactly these bytes, and resolves with the complete response. */
   ask(request: string): Promise<{ status: number; head: string; body: string }>;
   close(): void;
 }
 
-/** Visits HAProxy at its own address, and says what it is told to, to the letter. */
-export async function rawVisitor(address: string, scheme: Scheme, shown?: Shown): Promise<RawVisitor> {
+/** Connects directly to HAProxy's container address, to send requests byte for byte. */
+export async function rawVisitor(address: string, scheme: Scheme, certificate?: Shown): Promise<RawVisitor> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const options = { host: address, servername: HOST, rejectUnauthorized: false, ...shown };
+  const options = { host: address, servername: HOST, rejectUnauthorized: false, ...certificate };
   const socket: Socket =
     scheme === 'http' ? connect(80, address, resolve) : connectTls({ ...options, port: 443 }, resolve);
   socket.setEncoding('latin1');
   socket.on('error', reject);
   await promise;
   return {
-    ask: (request) => answerOf(socket, request),
+    ask: (request) => exchange(socket, request),
     close: () => socket.destroy(),
   };
 }
 
-function answerOf(socket: Socket, request: string) {
+function exchange(socket: Socket, request: string) {
   const { promise, resolve, reject } = Promise.withResolvers<{
     status: number;
     head: string;
     body: string;
   }>();
-  let heard = '';
-  const take = (chunk: string) => {
-    heard += chunk;
-    const end = heard.indexOf('\r\n\r\n');
-    const head = heard.slice(0, end);
-    const body = end < 0 ? undefined : bodyOf(head, heard.slice(end + 4));
+  let received = '';
+  const onData = (chunk: string) => {
+    received += chunk;
+    const end = received.indexOf('\r\n\r\n');
+    const head = received.slice(0, end);
+    const body = end < 0 ? undefined : bodyOf(head, received.slice(end + 4));
     if (body !== undefined) finish(() => resolve({ status: Number(head.split(' ')[1]), head, body }));
   };
-  const lost = (cause?: unknown) =>
-    finish(() => reject(new Error(`closed after ${JSON.stringify(heard)}`, { cause })));
+  const onLost = (cause?: unknown) =>
+    finish(() => reject(new Error(`closed after ${JSON.stringify(received)}`, { cause })));
   const finish = (settle: () => void) => {
-    clearTimeout(late);
-    socket.off('data', take).off('error', lost).off('close', lost);
+    clearTimeout(timer);
+    socket.off('data', onData).off('error', onLost).off('close', onLost);
     settle();
   };
-  const late = setTimeout(lost, 60_000, 'no answer within a minute');
-  socket.on('data', take).on('error', lost).on('close', lost);
+  const timer = setTimeout(onLost, 60_000, 'no response within a minute');
+  socket.on('data', onData).on('error', onLost).on('close', onLost);
   socket.write(request, 'latin1');
   return promise;
 }
 
-/** Undefined: there is more to come. */
+/** Returns the decoded body, or undefined if it is still incomplete. */
 function bodyOf(head: string, rest: string): string | undefined {
   if (!/^transfer-encoding: chunked$/im.test(head)) {
     const length = Number(/^content-length: (\d+)$/im.exec(head)?.[1] ?? 0);

@@ -18,14 +18,15 @@ import { type Node, startNode } from './support.ts';
 
 const HOST = 'shop.example.com';
 const suffix = crypto.randomUUID().slice(0, 6);
-/** Of the app `shop<suffix>`, whose project has the same name. */
+/** The name of both the app and its compose project. */
 const project = `shop${suffix}`;
 const network = `covey-test-${suffix}-net`;
-/** Ports of HAPROXY. */
+/** The app's HAPROXY ports. */
 const PORTS = { tcp: 2222, http: 2223 };
 /**
- * Says which container it is, also while that is ill; to one request nothing, as nginx does by 444,
- * and one ends it. One that is slow runs, and does not listen yet.
+ * A server that responds with its container's host name, even while the container is unhealthy.
+ * `/silence` closes the connection without a response, like nginx's status 444, and `/end` exits
+ * the process. While `/tmp/slow` exists, the server runs but does not start to listen.
  */
 const SERVER = `
 const listen = () => {
@@ -36,8 +37,8 @@ require('node:http').createServer((request, response) => {
 }).listen(8000);
 require('node:net').createServer((socket) => socket.end(process.env.HOSTNAME)).listen(9000);
 };
-const look = () => require('node:fs').existsSync('/tmp/slow') ? setTimeout(look, 20) : listen();
-look();`;
+const listenWhenReady = () => require('node:fs').existsSync('/tmp/slow') ? setTimeout(listenWhenReady, 20) : listen();
+listenWhenReady();`;
 const service = {
   image: 'node:24-trixie-slim',
   entrypoint: ['node', '-e', SERVER],
@@ -48,44 +49,44 @@ const service = {
 };
 
 const engine = makeEngine();
-const ending = new AbortController();
-const { signal } = ending;
+const shutdown = new AbortController();
+const { signal } = shutdown;
 let compose: Compose;
 let dockerConfig: string;
-let folder: string;
+let dir: string;
 let node: Node;
-/** All that was made, each of which goes whatever becomes of the others. */
-const started = new AsyncDisposableStack();
+/** Removes every resource that the tests created, even if one of the removals fails. */
+const cleanup = new AsyncDisposableStack();
 
 beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
   compose = makeCompose({ dockerConfig });
-  folder = await mkdtemp(join(tmpdir(), 'covey-replicas-'));
-  started.defer(() => rm(folder, { recursive: true }));
+  dir = await mkdtemp(join(tmpdir(), 'covey-replicas-'));
+  cleanup.defer(() => rm(dir, { recursive: true }));
   await run('docker', ['network', 'create', network]);
-  started.defer(async () => {
+  cleanup.defer(async () => {
     await run('docker', ['network', 'rm', network]);
   });
   node = await startNode({ network, leaving: 500, publish: Object.values(PORTS) });
-  started.defer(() => node.dispose());
+  cleanup.defer(() => node.dispose());
   const networks = { cluster: { external: true, name: network } };
-  await writeFile(join(folder, 'compose.yaml'), JSON.stringify({ services: { web: service }, networks }));
-  started.defer(() => compose.down(folder, project));
-  await compose.up(folder, project);
+  await writeFile(join(dir, 'compose.yaml'), JSON.stringify({ services: { web: service }, networks }));
+  cleanup.defer(() => compose.down(dir, project));
+  await compose.up(dir, project);
 
   const served = createServed();
   const format = '{{(index .IPAM.Config 0).Gateway}}';
   const gateway = (await run('docker', ['network', 'inspect', '--format', format, network])).stdout.trim();
   let addresses: ReturnType<typeof addressesOf> | undefined;
   const dns = await serveNames({ host: gateway, port: 0 }, (name) => lookUp(name, addresses, routes.view()));
-  started.defer(() => dns.close());
+  cleanup.defer(() => dns.close());
   const haproxySettings = { ...haproxyDefaults, nameserver: `${gateway}:${dns.port}` };
   const routes = createRoutes({
     node: 'n1',
     served,
     signal,
     logger: createLogger({ level: 'silent' }),
-    applier: nodeApplier('n1', node, folder, { haproxySettings }),
+    applier: nodeApplier('n1', node, dir, { haproxySettings }),
     lastKnown: { load: async () => undefined, save: async () => undefined },
   });
   const record = {
@@ -104,23 +105,23 @@ beforeAll(async () => {
     maintenance: [],
     members: [{ name: 'n1', address: '192.0.2.7' }],
   });
-  // What it is about to write may come to its end: it is in folders that go.
-  started.defer(() => routes.idle());
+  // Let pending writes finish before their directories are removed.
+  cleanup.defer(() => routes.idle());
   const following = (async () => {
     for await (const containers of engine.watchContainers({ signal })) {
       addresses = addressesOf(containers, network);
       routes.containers(containers);
     }
   })().catch((thrown) => {
-    if (!signal.aborted) throw thrown; // the end of the tests ends it
+    if (!signal.aborted) throw thrown; // The watch is aborted when the tests finish.
   });
-  started.defer(async () => {
-    ending.abort();
+  cleanup.defer(async () => {
+    shutdown.abort();
     await following;
   });
   expect(await served.await(project, 1, signal)).toBe('');
 }, 300_000);
-afterAll(() => started.disposeAsync());
+afterAll(() => cleanup.disposeAsync());
 
 const port = (mode: keyof typeof PORTS, to: number) => ({
   frontend: { mode, bind: [`*:${PORTS[mode]}`] },
@@ -129,91 +130,97 @@ const port = (mode: keyof typeof PORTS, to: number) => ({
 
 const names = (...numbers: number[]) => numbers.map((number) => `${project}-web-${number}`);
 
-/** Who answers so many visitors, one after the other; or what they got instead. */
-async function answering(visits = 40): Promise<string[]> {
+/**
+ * Sends requests one after the other. Returns the names of the containers that responded, or the
+ * status and body of any other response.
+ */
+async function responders(visits = 40): Promise<string[]> {
   const containers = await engine.containers({ project });
-  const said = new Set<string>();
+  const results = new Set<string>();
   for (let count = 0; count < visits; count++) {
     const { status, body } = await node.visit(HOST);
     const by = containers.find(({ id }) => status === 200 && id.startsWith(body));
-    said.add(by?.name ?? `${status} ${body}`);
+    results.add(by?.name ?? `${status} ${body}`);
   }
-  return [...said].sort();
+  return [...results].sort();
 }
 
-/** The same of so many connections to one of the app's own ports. */
-async function answeringAt(mode: keyof typeof PORTS, visits = 20): Promise<string[]> {
+/** Like `responders`, but for connections to one of the app's own ports. */
+async function portResponders(mode: keyof typeof PORTS, visits = 20): Promise<string[]> {
   const containers = await engine.containers({ project });
-  const said = new Set<string>();
+  const results = new Set<string>();
   const at = await node.port(PORTS[mode]);
   for (let count = 0; count < visits; count++) {
-    const by = await (mode === 'tcp' ? heard(at) : fetch(`http://127.0.0.1:${at}`).then((it) => it.text()));
-    said.add(containers.find(({ id }) => by !== '' && id.startsWith(by))?.name ?? `"${by}"`);
+    const by = await (mode === 'tcp' ? readTcp(at) : fetch(`http://127.0.0.1:${at}`).then((it) => it.text()));
+    results.add(containers.find(({ id }) => by !== '' && id.startsWith(by))?.name ?? `"${by}"`);
   }
-  return [...said].sort();
+  return [...results].sort();
 }
 
-/** All that is said there to whoever connects. */
-const heard = async (at: number): Promise<string> =>
+/** Connects to a TCP port and returns everything that the server sends. */
+const readTcp = async (at: number): Promise<string> =>
   (await connect(at, '127.0.0.1').setEncoding('utf8').toArray()).join('');
 
-/** How many ask at the same time while something happens. */
-const VISITORS = 2;
+/** The number of clients that send requests concurrently during a change. */
+const CLIENTS = 2;
 
-/** What Caddy has said of requests that it could not serve. */
-async function reasons(): Promise<string[]> {
+/** Returns the errors that Caddy has logged for requests that it could not serve. */
+async function caddyErrors(): Promise<string[]> {
   const lines = (await node.log('caddy')).split('\n').filter((line) => line.includes('"http.log.error'));
   return lines.map((line) => (JSON.parse(line) as { msg: string }).msg);
 }
 
 /**
- * Visits all the while and for a moment longer. Tells what else than an answer came, and what Caddy
- * says of it.
+ * Sends requests during `work` and briefly after it. Returns the statuses of the failed requests
+ * and the errors that Caddy logged for them.
  */
-async function visitedWhile(work: () => Promise<unknown>): Promise<{ failed: number[]; why: string[] }> {
-  const before = (await reasons()).length;
+async function underLoad(work: () => Promise<unknown>): Promise<{ failed: number[]; why: string[] }> {
+  const before = (await caddyErrors()).length;
   const failed: number[] = [];
-  let left = Number.POSITIVE_INFINITY;
-  const visiting = Array.from({ length: VISITORS }, async () => {
-    for (; left > 0; left--) {
+  let remaining = Number.POSITIVE_INFINITY;
+  const clients = Array.from({ length: CLIENTS }, async () => {
+    for (; remaining > 0; remaining--) {
       const { status } = await node.visit(HOST);
       if (status !== 200) failed.push(status);
     }
   });
   await work().finally(() => {
-    left = 40;
+    remaining = 40;
   });
-  await Promise.all(visiting);
-  return { failed, why: (await reasons()).slice(before) };
+  await Promise.all(clients);
+  return { failed, why: (await caddyErrors()).slice(before) };
 }
 
 /**
- * So Caddy says that a container took a request and gave no answer. One that it does not reach is
- * none that took any.
+ * Matches Caddy's error for a request that a container accepted but did not respond to. It excludes
+ * dial errors, where no container accepted the request.
  */
-const TAKEN = /^(?!dial ).*(connection reset by peer|EOF)$/;
+const IN_FLIGHT_ERROR = /^(?!dial ).*(connection reset by peer|EOF)$/;
 
 /**
- * Whoever ends at once takes along what he was doing, one request of each visitor at most; nobody
- * else notices.
+ * Expects that only requests in flight on the stopped containers failed, at most one per client and
+ * container.
  */
-function expectOnlyTaken({ failed, why }: { failed: number[]; why: string[] }, ended = 1): void {
-  expect(why.filter((reason) => !TAKEN.test(reason))).toEqual([]);
+function expectOnlyInFlightFailed(
+  { failed, why }: { failed: number[]; why: string[] },
+  stoppedContainers = 1,
+): void {
+  expect(why.filter((reason) => !IN_FLIGHT_ERROR.test(reason))).toEqual([]);
   expect(failed).toEqual(why.map(() => 502));
-  expect(why.length).toBeLessThanOrEqual(VISITORS * ended);
+  expect(why.length).toBeLessThanOrEqual(CLIENTS * stoppedContainers);
 }
 
 const scale = (count: number) =>
   run('docker', ['compose', '--project-name', project, 'up', '--detach', '--scale', `web=${count}`], {
-    cwd: folder,
+    cwd: dir,
     env: { DOCKER_CONFIG: dockerConfig },
   });
 
 const eventually = (expected: string[]) =>
-  expect.poll(() => answering(), { timeout: 60_000, interval: 100 }).toEqual(expected);
+  expect.poll(() => responders(), { timeout: 60_000, interval: 100 }).toEqual(expected);
 
-// Whatever became of them in the test before. While only some are known to be well, the others are
-// not asked.
+// Undo the changes of the previous test. Wait until all containers are healthy, because the others
+// receive no requests while only some are.
 beforeEach(async () => {
   await scale(3);
   const health = async () => (await engine.containers({ project })).map((each) => each.health);
@@ -221,66 +228,66 @@ beforeEach(async () => {
   await eventually(names(1, 2, 3));
 }, 90_000);
 
-it('all containers of a service answer for its site', async () => {
-  expect(await answering()).toEqual(names(1, 2, 3));
+it('all containers of a service serve its site', async () => {
+  expect(await responders()).toEqual(names(1, 2, 3));
 });
 
-it('who gives no answer to some is there for all others', async () => {
+it('a container that drops some requests still receives other requests', async () => {
   for (let count = 0; count < 3; count++) expect((await node.visit(HOST, '/silence')).status).toBe(502);
-  expect(await answering()).toEqual(names(1, 2, 3));
+  expect(await responders()).toEqual(names(1, 2, 3));
 });
 
 it.each([
   ['restarted', ['restart', '--time', '0']],
   ['killed', ['kill']],
-])('only what a container has taken ends with it when it is %s', async (_, strike) => {
-  expectOnlyTaken(await visitedWhile(() => run('docker', [...strike, ...names(2)])));
+])('only the in-flight requests of a container fail when it is %s', async (_, command) => {
+  expectOnlyInFlightFailed(await underLoad(() => run('docker', [...command, ...names(2)])));
 });
 
-it('a request that ends its container reaches one more at most', async () => {
+it('a request that crashes its container is retried on at most one other container', async () => {
   expect((await node.visit(HOST, '/end')).status).toBe(502);
-  const left = await answering();
-  expect(left.length).toBeGreaterThan(0);
-  expect(names(1, 2, 3)).toEqual(expect.arrayContaining(left));
+  const remaining = await responders();
+  expect(remaining.length).toBeGreaterThan(0);
+  expect(names(1, 2, 3)).toEqual(expect.arrayContaining(remaining));
 });
 
 it.each(['tcp', 'http'] as const)(
-  'all containers answer at a port of the app too (%s), and who is gone is missed by nobody',
+  'all containers serve an app port in %s mode, and a killed container causes no failure',
   async (mode) => {
-    await expect.poll(() => answeringAt(mode), { timeout: 10_000 }).toEqual(names(1, 2, 3));
+    await expect.poll(() => portResponders(mode), { timeout: 10_000 }).toEqual(names(1, 2, 3));
     await run('docker', ['kill', ...names(1)]);
-    expect(await answeringAt(mode)).toEqual(names(2, 3));
+    expect(await portResponders(mode)).toEqual(names(2, 3));
   },
 );
 
 it.each(['tcp', 'http'] as const)(
-  'who comes to a port while all containers come up waits until one listens (%s)',
+  'a connection to an app port waits until one of the restarting containers listens (%s)',
   async (mode) => {
     const all = names(1, 2, 3);
-    const tell = (...argv: string[]) => Promise.all(all.map((name) => engine.exec(name, argv)));
-    await tell('touch', '/tmp/slow');
+    const execInAll = (...argv: string[]) => Promise.all(all.map((name) => engine.exec(name, argv)));
+    await execInAll('touch', '/tmp/slow');
     await run('docker', ['restart', '--time', '0', ...all]);
-    const visit = answeringAt(mode, 1);
-    await pause(500); // time itself is meant: by then HAProxy has tried them
-    await tell('rm', '/tmp/slow');
+    const visit = portResponders(mode, 1);
+    await pause(500); // The delay is intended: after it, HAProxy has tried to connect to them.
+    await execInAll('rm', '/tmp/slow');
     expect(all).toEqual(expect.arrayContaining(await visit));
   },
 );
 
-it('who is ill is not asked, as long as others are well', async () => {
-  const [ill = ''] = names(1);
-  await engine.exec(ill, ['touch', '/tmp/ill']);
+it('sends no requests to an unhealthy replica while a healthy one exists', async () => {
+  const [unhealthy = ''] = names(1);
+  await engine.exec(unhealthy, ['touch', '/tmp/ill']);
   try {
     await eventually(names(2, 3));
   } finally {
-    await engine.exec(ill, ['rm', '/tmp/ill']);
+    await engine.exec(unhealthy, ['rm', '/tmp/ill']);
   }
   await eventually(names(1, 2, 3));
 });
 
-it('more of them, or fewer, are asked as soon as they are there', async () => {
-  expect(await visitedWhile(() => scale(4))).toEqual({ failed: [], why: [] });
+it('requests follow the containers as the service is scaled up and down', async () => {
+  expect(await underLoad(() => scale(4))).toEqual({ failed: [], why: [] });
   await eventually(names(1, 2, 3, 4));
-  expectOnlyTaken(await visitedWhile(() => scale(1)), 3);
+  expectOnlyInFlightFailed(await underLoad(() => scale(1)), 3);
   await eventually(names(1));
 });

@@ -3,8 +3,8 @@ import { ensureImages } from '../../../lab/host/images.ts';
 import { images } from '../../../lab/settings.ts';
 
 /**
- * The images of the proxies, before the first test: on a machine that has none they take longer
- * than a test may.
+ * Fetches the proxy images before the first test, because that can take longer than a test's
+ * timeout.
  */
 export async function setup(): Promise<void> {
   const log = (line: string) => process.stderr.write(`images: ${line}\n`);

@@ -29,8 +29,11 @@ afterAll(async () => {
   await rm(state, { recursive: true, force: true });
 });
 
-/** `front` serves the whole host, and `api` serves `/api/*`. Each responds with its name. */
-async function place(masters: { front: Name; api: Name }, maintenance: string[] = []): Promise<void> {
+/**
+ * Applies two apps on one host, with these masters. `front` serves the entire host, and `api`
+ * serves `/api/*`. Each responds with its name.
+ */
+async function applyMasters(masters: { front: Name; api: Name }, maintenance: string[] = []): Promise<void> {
   index += 1;
   const apps = Object.entries(masters).map(([name, master]) => {
     const path = name === 'api' ? '/api/*' : '';
@@ -71,9 +74,9 @@ it.each([
 ] as const)(
   "after a failover of %s alone it keeps its paths, and the other app's paths return 503",
   async (_, masters, root, api) => {
-    await place({ front: 'n1', api: 'n1' });
+    await applyMasters({ front: 'n1', api: 'n1' });
     await expectResponses('front', 'api');
-    await place(masters);
+    await applyMasters(masters);
     await expectResponses(root, api);
   },
 );
@@ -82,9 +85,9 @@ it.each([
   ['moves first', { front: 'n1', api: 'n2' }],
   ['moves last', { front: 'n2', api: 'n1' }],
 ] as const)('one app stays reachable while the other is in maintenance and %s', async (_, between) => {
-  await place({ front: 'n1', api: 'n1' }, ['api']);
-  await place(between, ['api']);
+  await applyMasters({ front: 'n1', api: 'n1' }, ['api']);
+  await applyMasters(between, ['api']);
   await expectResponses('front', 503);
-  await place({ front: 'n2', api: 'n2' });
+  await applyMasters({ front: 'n2', api: 'n2' });
   await expectResponses('front', 'api');
 });

@@ -12,9 +12,12 @@ import { type Node, startNode } from './support.ts';
 const HOST = 'shop.example.com';
 const project = `covey-test-${randomBytes(3).toString('hex')}`;
 const container = `${project}-Web-1`;
-/** As `cluster_default`: names come from Docker's DNS. */
+/** A user-defined network like `cluster_default`, on which Docker's DNS resolves names. */
 const network = `${project}-net`;
-/** Half of an answer, and the rest when it is asked for `/go`. */
+/**
+ * A server that sends the first half of each `/slow` response, and the rest when `/go` is
+ * requested.
+ */
 const SERVER = `
 const waiting = [];
 require('node:http').createServer(({ url, headers }, response) => {
@@ -26,10 +29,10 @@ require('node:http').createServer(({ url, headers }, response) => {
 }).listen(8080, '0.0.0.0');
 `;
 /**
- * A drain that is cut off, in milliseconds: a busy machine has to look at least once by then, for
- * which a program starts in Caddy's container.
+ * The timeout of a drain that is expected to time out. A busy machine must manage at least one poll
+ * within it, and each poll starts a process in Caddy's container.
  */
-const BOUND = 3_000;
+const DRAIN_TIMEOUT_MS = 3_000;
 const engine = makeEngine();
 const signal = AbortSignal.timeout(600_000);
 const wires: Wire[] = [];
@@ -62,24 +65,28 @@ async function serve(body: string): Promise<void> {
 }
 
 /**
- * What waiting says, and how long it takes, in milliseconds: for what Caddy tells, or for
- * connections that an old configuration has.
+ * Runs a drain, and returns its progress messages and its duration in milliseconds. It waits either
+ * for the requests that Caddy reports or for the connections of an old configuration.
  */
-async function drained(by: 'requests' | 'connections', bound: number, caddyRequests = node.caddy.requests) {
-  const said: string[] = [];
+async function runDrain(
+  by: 'requests' | 'connections',
+  timeoutMs: number,
+  caddyRequests = node.caddy.requests,
+) {
+  const messages: string[] = [];
   const deps = {
     engine,
     caddyRequests,
     caddyContainer: node.settings.caddyContainer,
     proxiesIdle: node.caddy.idle,
-    cutover: { hold: 30_000, drain: bound },
+    cutover: { hold: 30_000, drain: timeoutMs },
   } as unknown as ActionDeps;
-  const report = (_: number, detail: string) => void said.push(detail);
+  const report = (_: number, detail: string) => void messages.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
-  const begun = performance.now();
+  const startedAt = performance.now();
   if (by === 'requests') await drainOn(network).run(deps, { kind: 'drain', project, sites: [] }, options);
   else await untilQuiet(deps, { project, network }, options);
-  return { said, took: performance.now() - begun };
+  return { progress: messages, took: performance.now() - startedAt };
 }
 
 const open = async (opening: Promise<Wire>) => {
@@ -88,7 +95,7 @@ const open = async (opening: Promise<Wire>) => {
   return wire;
 };
 
-it("a container's name with a dot behind it is that container's to Docker, and the app does not see it", async () => {
+it("counts a stream separately by dialling the container's name with a trailing dot, which the app does not see", async () => {
   await serve(`reverse_proxy http://${container}:8080`);
   const accept = { accept: 'text/event-stream' };
   await vi.waitFor(async () => {
@@ -103,30 +110,30 @@ it("a container's name with a dot behind it is that container's to Docker, and t
     const own = requests.filter(({ host }) => host === container.toLowerCase());
     return Object.fromEntries(own.map(({ kind, count }) => [kind, count]));
   };
-  // Each by the host as it was dialled, though the proxy is one that all apps have in common.
+  // Caddy counts each by the host that it dialled, although all apps share the proxy.
   expect(await dialled()).toEqual({ requests: 1, streams: 1 });
-  const over = 'timed out with 1 still in flight';
-  expect((await drained('requests', BOUND)).said.at(-1)).toBe(over);
-  // The configuration that has dialled them is gone, and Caddy still tells of both.
+  const timedOut = 'timed out with 1 still in flight';
+  expect((await runDrain('requests', DRAIN_TIMEOUT_MS)).progress.at(-1)).toBe(timedOut);
+  // Caddy still reports both after the configuration that dialled them has been replaced.
   await serve('respond wait');
   expect(await dialled()).toEqual({ requests: 1, streams: 1 });
   for (const by of ['requests', 'connections'] as const)
-    expect((await drained(by, BOUND)).said.at(-1)).toBe(over);
+    expect((await runDrain(by, DRAIN_TIMEOUT_MS)).progress.at(-1)).toBe(timedOut);
   const rest = slow.ask('', 'second half');
   await engine.exec(container, ['node', '-e', 'fetch("http://127.0.0.1:8080/go")']);
   await rest;
   for (const by of ['requests', 'connections'] as const) {
-    const { said, took } = await drained(by, 60_000);
-    expect(said).toEqual([]);
+    const { progress, took } = await runDrain(by, 60_000);
+    expect(progress).toEqual([]);
     expect(took).toBeLessThan(2_500);
   }
 });
 
-it('a Caddy that does not tell has all of it waited for', async () => {
-  const silent = async () => {
+it('a drain also waits for streams if Caddy does not report its in-flight requests', async () => {
+  const failingRequests = async () => {
     throw new Error('no answer');
   };
-  const { said, took } = await drained('connections', 1_000, silent);
-  expect(said.at(-1)).toBe('timed out with 1 still in flight');
+  const { progress, took } = await runDrain('connections', 1_000, failingRequests);
+  expect(progress.at(-1)).toBe('timed out with 1 still in flight');
   expect(took).toBeGreaterThanOrEqual(900);
 });

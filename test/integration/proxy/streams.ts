@@ -5,92 +5,95 @@ import { connect as connectTls } from 'node:tls';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { listening, type Upstream } from './upstream.ts';
 
-/** Longest wait for what is to come over a connection, in milliseconds. */
-const DEADLINE = 15_000;
+/** The longest wait for expected data on a connection. */
+const TIMEOUT_MS = 15_000;
 
 /** RFC 6455, 1.3. */
-const WEBSOCKET = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+const WEBSOCKET_GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 
-/** What a server answers to a client's key: HAProxy lets no other answer through. */
+/** Returns the Sec-WebSocket-Accept value for a client's key. HAProxy rejects any other value. */
 export const acceptKey = (key: string | undefined): string =>
-  createHash('sha1').update(`${key}${WEBSOCKET}`).digest('base64');
+  createHash('sha1').update(`${key}${WEBSOCKET_GUID}`).digest('base64');
 
-/** A connection to one of HAProxy's ports, by hand. */
+/** A raw connection to one of HAProxy's ports. */
 export interface Wire {
   /**
-   * Sends, and resolves with all that came since then once it holds the answer. Rejects where the
-   * connection ends before.
+   * Sends `text`, and resolves with everything received since then once it contains `expected`.
+   * Rejects if the connection closes first.
    */
-  ask(text: string, answer: string): Promise<string>;
+  ask(text: string, expected: string): Promise<string>;
   /**
-   * Resolves once somebody else has closed it, with how: `end` where it came to its end, or an
-   * error's code such as ECONNRESET.
+   * Resolves when the connection has closed: with `end` if the other side closed it cleanly, or
+   * with an error code such as ECONNRESET.
    */
   closed: Promise<string>;
-  /** What has come since it was asked last. */
+  /** Returns the bytes received since the last `exchange`. */
   heard(): Buffer;
   close(): void;
 }
 
-/** `host`: the server name, where TLS is spoken. */
+/** Opens a connection. With `host`, it uses TLS with that server name. */
 export async function openWire(port: number, host?: string): Promise<Wire> {
   const to = { host: '127.0.0.1', port };
   const socket: Socket =
     host === undefined ? connect(to) : connectTls({ ...to, servername: host, rejectUnauthorized: false });
-  const ended = Promise.withResolvers<string>();
-  let got = '';
-  let heard: Buffer[] = [];
-  let look = () => {};
-  let broken: Error | undefined;
+  const closed = Promise.withResolvers<string>();
+  let buffer = '';
+  let chunks: Buffer[] = [];
+  let check = () => {};
+  let failure: Error | undefined;
   let isEnded = false;
   socket.on('data', (chunk: Buffer) => {
-    heard.push(chunk);
-    got += chunk;
-    look();
+    chunks.push(chunk);
+    buffer += chunk;
+    check();
   });
   socket.on('end', () => {
     isEnded = true;
   });
   socket.on('error', (error) => {
-    broken = error;
+    failure = error;
   });
   socket.on('close', () => {
-    const { code = 'no end' } = (broken ?? {}) as NodeJS.ErrnoException;
-    ended.resolve(broken === undefined && isEnded ? 'end' : code);
-    broken ??= new Error('the connection was closed');
-    look();
+    const { code = 'no end' } = (failure ?? {}) as NodeJS.ErrnoException;
+    closed.resolve(failure === undefined && isEnded ? 'end' : code);
+    failure ??= new Error('the connection was closed');
+    check();
   });
   await new Promise<void>((resolve, reject) => {
     socket.once(host === undefined ? 'connect' : 'secureConnect', () => resolve());
-    socket.once('close', () => reject(broken));
+    socket.once('close', () => reject(failure));
   });
   return {
-    closed: ended.promise,
-    heard: () => Buffer.concat(heard),
+    closed: closed.promise,
+    heard: () => Buffer.concat(chunks),
     close: () => {
       socket.destroy();
     },
-    ask: (text, answer) =>
+    ask: (text, expected) =>
       new Promise((resolve, reject) => {
-        const late = setTimeout(
-          () => reject(new CoveyError('timeout', `no "${answer}" in "${got}" after "${text}"`)),
-          DEADLINE,
+        const timer = setTimeout(
+          () => reject(new CoveyError('timeout', `no "${expected}" in "${buffer}" after "${text}"`)),
+          TIMEOUT_MS,
         );
-        got = '';
-        heard = [];
-        look = () => {
-          if (!got.includes(answer) && !broken) return;
-          clearTimeout(late);
-          if (got.includes(answer)) resolve(got);
-          else reject(new Error(`before "${answer}" came, only "${got}"`, { cause: broken }));
+        buffer = '';
+        chunks = [];
+        check = () => {
+          if (!buffer.includes(expected) && !failure) return;
+          clearTimeout(timer);
+          if (buffer.includes(expected)) resolve(buffer);
+          else reject(new Error(`before "${expected}" came, only "${buffer}"`, { cause: failure }));
         };
-        if (broken) look();
+        if (failure) check();
         else socket.write(text);
       }),
   };
 }
 
-/** Opens what a websocket opens, where the app says `ready`; what is sent afterwards comes back. */
+/**
+ * Performs a WebSocket handshake and waits for the app's `ready` text. The app echoes anything that
+ * is sent afterwards.
+ */
 export async function openWebsocket(
   port: number,
   host: string,
@@ -108,14 +111,14 @@ export async function openWebsocket(
   return wire;
 }
 
-/** Opens a stream of events, as a browser does. */
+/** Opens a stream of server-sent events, as a browser does. */
 export async function openEvents(port: number, host: string, tls: boolean, ready: string): Promise<Wire> {
   const wire = await openWire(port, tls ? host : undefined);
   await wire.ask(`GET /events HTTP/1.1\r\nHost: ${host}\r\nAccept: text/event-stream\r\n\r\n`, ready);
   return wire;
 }
 
-/** An answer of which the first half is there. */
+/** Requests `/slow`, and resolves once the first half of the response has arrived. */
 export async function openSlow(
   port: number,
   host: string,
@@ -129,8 +132,8 @@ export async function openSlow(
 }
 
 /**
- * `/slow` gives the second half of its answer when it is told to; an upgraded connection says
- * `ready` and then echoes.
+ * Starts an upstream whose `/slow` responses stay incomplete until `finish` is called. An upgraded
+ * connection sends `ready` and then echoes its input.
  */
 export async function streamUpstream(): Promise<Upstream & { finish(): void }> {
   const slow = new Set<ServerResponse>();
@@ -142,7 +145,7 @@ export async function streamUpstream(): Promise<Upstream & { finish(): void }> {
     response.on('close', () => slow.delete(response));
   });
   server.on('upgrade', ({ headers }, socket) => {
-    socket.on('error', () => undefined); // who goes away ends the connection, and so this
+    socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
     const accept = acceptKey(headers['sec-websocket-key']);
     const head = [
       'HTTP/1.1 101 Switching Protocols',
@@ -160,11 +163,11 @@ export async function streamUpstream(): Promise<Upstream & { finish(): void }> {
   };
 }
 
-/** Sends back what comes. */
+/** Starts a TCP server that echoes its input. */
 export async function echoUpstream(): Promise<Upstream> {
   return listening(
     createTcp((socket) => {
-      socket.on('error', () => undefined); // who goes away ends the connection, and so this
+      socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
       socket.pipe(socket);
     }),
   );

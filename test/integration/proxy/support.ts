@@ -22,63 +22,69 @@ const engine = makeEngine();
 const forever = new AbortController().signal;
 
 /**
- * HAProxy and Caddy as a node runs them, in containers of their own; nothing of the host's ports is
- * taken.
+ * HAProxy and Caddy in their own containers, configured as on a node. They use no fixed port of the
+ * host.
  */
 export interface Node {
   haproxy: HaproxyControl;
   caddy: CaddyControl & CaddyDetour & CaddyRequests;
   /** HAProxy's runtime API. */
   runtime: Command;
-  /** HAProxy's master's. */
+  /** The command socket of HAProxy's master process. */
   master: Command;
-  /** What HAProxy's worker says of itself, such as `Pid` or `description`. */
+  /** Returns a field of the worker's `show info`, such as `Pid` or `description`. */
   info(key: string): Promise<string | undefined>;
-  /** The folder of the maintenance page. */
+  /** The directory of the maintenance page. */
   pages: string;
-  /** The folder of an operator's roots for ACME, `/etc/covey/acme` to Caddy. */
+  /** The directory for an operator's ACME roots. Caddy sees it as `/etc/covey/acme`. */
   acme: string;
-  /** The folder of what Caddy keeps: certificates, and its internal CA. */
+  /** Caddy's data directory, which contains its certificates and its internal CA. */
   data: string;
   /**
-   * Where other containers of the network reach HAProxy, whatever its port; another one once it was
-   * started again.
+   * HAProxy's address on the Docker network, for all of its ports. It can change with a restart.
    */
   address: string;
-  /** The folder of the sockets, `/run/covey` to the proxies. */
+  /** The socket directory. The proxies see it as `/run/covey`. */
   run: string;
-  /** HAProxy's file. */
+  /** The path of HAProxy's configuration file. */
   haproxyConfig: string;
-  /** Settings of a peer that has these proxies. */
+  /** The settings with which a peer would use these proxies. */
   settings: { state: string; run: string; haproxyContainer: string; caddyContainer: string };
-  /** What a proxy has written to its log. */
+  /** Returns the last 1,000 lines of a proxy's log. */
   log(which: 'haproxy' | 'caddy'): Promise<string>;
-  /** What Caddy's admin API says that it runs. */
+  /** Returns the live configuration from Caddy's admin API. */
   caddyConfig(): Promise<unknown>;
-  /** Asks HAProxy's port 80. */
+  /** Sends a request to HAProxy's port 80. */
   visit(host: string, path?: string, method?: string, headers?: Record<string, string>): Promise<Visited>;
-  /** Asks HAProxy's port 443 as a visitor who trusts the roots `ca` and no other. */
+  /** Sends a request to HAProxy's port 443, as a client that trusts only the roots in `ca`. */
   visitTls(host: string, ca: readonly string[]): Promise<Trusted>;
-  /** The port of the host by which one of HAProxy's is reached. */
-  port(wanted: number): Promise<number>;
-  /** A connection to HAProxy's port 443 that takes requests until it is closed. */
+  /** Returns the host port at which one of HAProxy's ports is published. */
+  port(containerPort: number): Promise<number>;
+  /** Opens a keep-alive connection to HAProxy's port 443. */
   open(host: string): ReturnType<typeof openTls>;
   kill(which: 'haproxy' | 'caddy'): Promise<void>;
   start(which: 'haproxy' | 'caddy'): Promise<void>;
   dispose(): Promise<void>;
 }
 
-/** For tests of something else, which change one thing after the other. */
+/** Disables pacing, for tests that make many changes in a row and do not test pacing. */
 const noPace: Pace = { turn: async () => undefined, rest: () => undefined };
 
-/** How long Caddy's old servers stay there, in milliseconds: each test makes many changes. */
-const SOON = 30;
+/**
+ * How long Caddy's old servers stay up by default. It is short because each test reloads many
+ * times.
+ */
+const OLD_SERVER_GRACE_MS = 30;
 
 /**
- * `publish`: ports of HAProxy's besides 80 and 443; `network`: the one that both are on; `hosts`:
- * names that Caddy knows; `trusted`: whom Caddy believes who the visitor is; `haproxyRun`: further
- * arguments of `docker run`; `pace`: of reloads and loads; `leaving`: how long Caddy's old servers
- * stay, in milliseconds.
+ * Starts the proxies of a node. The options are:
+ * - `publish`: HAProxy ports to publish in addition to 80 and 443
+ * - `network`: the Docker network of both containers
+ * - `hosts`: extra host names for Caddy's container
+ * - `trusted`: the proxies that Caddy trusts to report the client's address
+ * - `haproxyRun`: additional arguments for HAProxy's `docker run`
+ * - `pace`: the pacing of HAProxy's and Caddy's reloads
+ * - `leaving`: how long Caddy's old servers stay up after a reload, in milliseconds
  */
 export async function startNode({
   publish = [],
@@ -87,7 +93,7 @@ export async function startNode({
   trusted = [],
   haproxyRun = [],
   pace = { haproxy: noPace, caddy: noPace },
-  leaving = SOON,
+  leaving = OLD_SERVER_GRACE_MS,
 }: {
   publish?: readonly number[];
   network?: string;
@@ -97,8 +103,8 @@ export async function startNode({
   pace?: { haproxy: Pace; caddy: Pace };
   leaving?: number;
 } = {}): Promise<Node> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));
-  const outside = (name: string) => path.join(folder, name);
+  const dir = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));
+  const outside = (name: string) => path.join(dir, name);
   const suffix = randomBytes(3).toString('hex');
   const more = {
     haproxy: [
@@ -110,22 +116,22 @@ export async function startNode({
       ...Object.entries(hosts).flatMap(([name, address]) => ['--add-host', `${name}:${address}`]),
     ],
   };
-  const removeFolder = () => rm(folder, { recursive: true, force: true });
+  const removeDirectory = () => rm(dir, { recursive: true, force: true });
   const containers = await startProxyContainers({
-    folder,
+    folder: dir,
     inside,
     prefix: 'covey-test',
     suffix,
     more,
   }).catch(async (error) => {
-    await removeFolder();
+    await removeDirectory();
     throw error;
   });
   const { names, ready } = containers;
   const adminSocket = outside('run/caddy-admin.sock');
 
-  // A node has the same paths inside and outside: what is said to the proxies, and by them, is as
-  // it would be there.
+  // On a real node, paths are the same inside and outside the containers. Translate the paths in
+  // commands and their output to get the same effect here.
   const toInside = (text: string) => text.replaceAll(outside('haproxy'), inside.haproxy);
   const toOutside = (text: string) => text.replaceAll(inside.haproxy, outside('haproxy'));
   const execIn =
@@ -137,7 +143,7 @@ export async function startNode({
     };
   const command = (name: string): Command => {
     const socket = commandSocket(outside(`run/${name}`));
-    return async (line, ...how) => toOutside(await socket(toInside(line), ...how));
+    return async (line, ...rest) => toOutside(await socket(toInside(line), ...rest));
   };
   const runtime = command('haproxy.sock');
   const master = command('haproxy-master.sock');
@@ -156,13 +162,13 @@ export async function startNode({
   });
 
   const ports = new Map<number, number>();
-  const port = async (wanted: number): Promise<number> => {
-    const known = ports.get(wanted);
-    if (known !== undefined) return known;
-    const said = await run(['docker', 'port', names.haproxy, `${wanted}/tcp`]);
-    const found = Number(/:(\d+)$/m.exec(said)?.[1]);
-    ports.set(wanted, found);
-    return found;
+  const port = async (containerPort: number): Promise<number> => {
+    const cached = ports.get(containerPort);
+    if (cached !== undefined) return cached;
+    const output = await run(['docker', 'port', names.haproxy, `${containerPort}/tcp`]);
+    const hostPort = Number(/:(\d+)$/m.exec(output)?.[1]);
+    ports.set(containerPort, hostPort);
+    return hostPort;
   };
 
   let address = await addressOn(network, names.haproxy);
@@ -191,7 +197,7 @@ export async function startNode({
     run: outside('run'),
     haproxyConfig: outside('haproxy/haproxy.cfg'),
     settings: {
-      state: folder,
+      state: dir,
       run: outside('run'),
       haproxyContainer: names.haproxy,
       caddyContainer: names.caddy,
@@ -209,14 +215,14 @@ export async function startNode({
     },
     start: async (which) => {
       await run(['docker', 'start', names[which]]);
-      // Docker chooses others at each start
+      // Docker publishes different ports after each start.
       ports.clear();
       address = await addressOn(network, names.haproxy);
       await ready(which);
     },
     dispose: async () => {
       await containers.remove();
-      await removeFolder();
+      await removeDirectory();
     },
   };
 }

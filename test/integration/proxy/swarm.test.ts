@@ -23,14 +23,14 @@ const engine = makeEngine();
 let state: string;
 let node: Node;
 let applier: Applier;
-let names: Awaited<ReturnType<typeof serveNames>>;
-/** Keys below `app/` and `swarm/`, in the order in which they were written. */
+let dns: Awaited<ReturnType<typeof serveNames>>;
+/** The Consul keys below `app/` and `swarm/`, in the order in which they were written. */
 let written: Map<string, unknown>;
 let maintenance: string[];
 
 /**
- * A container that stands for a swarm's proxy and for a service of the swarm, by its aliases on the
- * network.
+ * Starts one container whose network aliases make it act as both a swarm's proxy and a swarm
+ * service.
  */
 beforeAll(async () => {
   state = await mkdtemp(join(tmpdir(), 'covey-swarm-'));
@@ -56,18 +56,18 @@ beforeAll(async () => {
     ])
   ).trim();
   const addresses = addressesOf(await engine.containers(), network);
-  names = await serveNames({ host: gateway, port: 0 }, (name) => lookUp(name, addresses, undefined));
+  dns = await serveNames({ host: gateway, port: 0 }, (name) => lookUp(name, addresses, undefined));
   applier = createApplier({
     node: 'n1',
     caddy: node.caddy,
     haproxy: node.haproxy,
     settings: { internalCa: true },
-    haproxySettings: { ...haproxyDefaults, nameserver: `${gateway}:${names.port}` },
+    haproxySettings: { ...haproxyDefaults, nameserver: `${gateway}:${dns.port}` },
     goodParts: goodPartsIn(state, createLogger({ level: 'silent' })),
   });
 }, 180_000);
 afterAll(async () => {
-  await names?.close();
+  await dns?.close();
   await node?.dispose();
   await engine.removeContainer(service, { force: true });
   await run(['docker', 'network', 'rm', network]);
@@ -98,26 +98,26 @@ const view = () => {
 const apply = async () =>
   (await applier.apply(view(), signal)).map(({ app, part, error }) => `${app} ${part}: ${error}`);
 /**
- * What HAProxy answers on a port, once the name is resolved and the check has passed; or at once,
- * what it does not.
+ * Waits until HAProxy responds with the expected body on a port. That requires the name to be
+ * resolved and the health check to pass.
  */
-const body = async (port: number, host: string, wanted: string) =>
+const untilBody = async (port: number, host: string, expected: string) =>
   until(
     async () => {
       const url = `http://127.0.0.1:${await node.port(port)}/`;
-      const told = port === 80 ? (await node.visit(host)).body : await text(url, host);
-      return told === wanted ? told : undefined;
+      const actual = port === 80 ? (await node.visit(host)).body : await curl(url, host);
+      return actual === expected ? actual : undefined;
     },
-    { timeout: 20_000, every: 100, describe: () => `${host} on ${port} does not say "${wanted}"` },
+    { timeout: 20_000, every: 100, describe: () => `${host} on ${port} does not respond with "${expected}"` },
   );
-const text = async (url: string, host: string): Promise<string> => {
+const curl = async (url: string, host: string): Promise<string> => {
   try {
     return (await run(['curl', '-s', '--max-time', '5', '-H', `Host: ${host}`, url])).trim();
   } catch {
-    return ''; // nobody listens
+    return ''; // Nothing listens on the port.
   }
 };
-const closed = async () => (await text(`http://127.0.0.1:${await node.port(2222)}/`, 'any')) === '';
+const isPortClosed = async () => (await curl(`http://127.0.0.1:${await node.port(2222)}/`, 'any')) === '';
 const app = (name: string, more: object = {}) => ({
   repo_url: `https://git.example.com/${name}`,
   branch: 'master',
@@ -139,10 +139,10 @@ const tcp = (port: number, more: object = {}) => ({
 });
 const domain = { domains: ['s.example.com'] };
 
-it('serves a domain of a swarm key by swarm_reverse, over HTTP and HTTPS', async () => {
+it("routes a swarm key's domain to swarm_reverse, over HTTP and HTTPS", async () => {
   written.set('app/foo', app('foo')).set('swarm/site', domain);
   expect(await apply()).toEqual([]);
-  await body(80, 's.example.com', 'http for s.example.com');
+  await untilBody(80, 's.example.com', 'http for s.example.com');
   const open = await node.open('s.example.com');
   expect(await open.get()).toBe('https for s.example.com');
   open.close();
@@ -152,12 +152,12 @@ it('serves a domain of a swarm key by swarm_reverse, over HTTP and HTTPS', async
   expect((await node.visit('s.example.com')).status).toBe(503);
 });
 
-it('serves a port and a rule of a swarm key, and neither in maintenance', async () => {
+it("serves a swarm key's port and rule, and neither of them in maintenance mode", async () => {
   const rule = { use_backend_option: 'if { path_beg /shop }', ct: 'shop', port: 80 };
   const { haproxy } = tcp(2222);
   written.set('swarm/shop', { haproxy: { ...haproxy, 'http-in': { backends: [rule] } } });
   expect(await apply()).toEqual([]);
-  await body(2222, 'any', 'http for any');
+  await untilBody(2222, 'any', 'http for any');
   await until(async () => (await node.visit('nobody', '/shop')).status === 200 || undefined, {
     timeout: 20_000,
     every: 100,
@@ -166,41 +166,41 @@ it('serves a port and a rule of a swarm key, and neither in maintenance', async 
   expect((await node.visit('nobody', '/')).status).toBe(503);
   maintenance = ['shop'];
   expect(await apply()).toEqual([]);
-  await expect.poll(closed, { timeout: 10_000 }).toBe(true);
+  await expect.poll(isPortClosed, { timeout: 10_000 }).toBe(true);
   expect((await node.visit('nobody', '/shop')).status).toBe(503);
 });
 
-it('keeps a broken key apart: its last good part stays, and all else goes on', async () => {
+it('quarantines a broken swarm key, continues to serve its last valid section, and updates everything else', async () => {
   written.set('app/foo', app('foo')).set('swarm/shop', tcp(2222));
   await apply();
-  await body(2222, 'any', 'http for any');
+  await untilBody(2222, 'any', 'http for any');
   written.set('swarm/shop', '{"haproxy":').set('swarm/other', tcp(3333));
   written.set('app/foo', app('foo', { caddyfile: 'http://foo.example.com {\n\trespond "changed"\n}' }));
   expect(await apply()).toEqual([
     expect.stringMatching(/^swarm\/shop swarm: The Consul key swarm\/shop is not valid JSON/),
   ]);
-  await body(3333, 'any', 'http for any');
-  await body(2222, 'any', 'http for any');
+  await untilBody(3333, 'any', 'http for any');
+  await untilBody(2222, 'any', 'http for any');
   expect((await node.visit('foo.example.com')).body).toBe('changed');
 
   const refused = tcp(2222, { options: ['no-such-option'] });
   written.set('swarm/shop', refused);
   expect(await apply()).toEqual([expect.stringMatching(/^swarm\/shop swarm: .*no-such-option/)]);
-  await body(2222, 'any', 'http for any');
+  await untilBody(2222, 'any', 'http for any');
   written.set('swarm/shop', tcp(2222));
   expect(await apply()).toEqual([]);
 });
 
-it('loses nothing to what an app claims that is refused, and shows what each brings', async () => {
+it("leaves a swarm key its port and domain if the app that claims them is rejected, and shows the key's configuration", async () => {
   written.set('app/foo', app('foo')).set('swarm/shop', { ...tcp(2222), ...domain });
   await apply();
-  await body(2222, 'any', 'http for any');
+  await untilBody(2222, 'any', 'http for any');
   const frontend = { mode: 'tcp', bind: ['*:2222'], options: ['no-such-option'] };
   const haproxy = { own: { frontend, backends: [{ ct: 'foo-1', port: 80, peer_port: 2222 }] } };
   written.set('app/foo', app('foo', { haproxy, domains: ['foo.example.com', 's.example.com'] }));
   expect(await apply()).toEqual([expect.stringMatching(/^foo haproxy: .*no-such-option/)]);
-  await body(2222, 'any', 'http for any');
-  await body(80, 's.example.com', 'http for s.example.com');
+  await untilBody(2222, 'any', 'http for any');
+  await untilBody(80, 's.example.com', 'http for s.example.com');
   const meanwhile = await applier.show(view(), 'swarm/shop');
   expect(meanwhile.refused).toEqual([]);
   expect(meanwhile.wanted['haproxy.cfg']).toBe(meanwhile.live['haproxy.cfg']);
@@ -212,9 +212,9 @@ it('loses nothing to what an app claims that is refused, and shows what each bri
   expect(wanted['domains.map']).toBe('s.example.com swarm\n');
   expect(wanted['haproxy.cfg']).toContain('bind *:2222');
   expect(refused).toEqual([]);
-  const whole = await applier.show(view());
-  expect(whole.wanted).toEqual(whole.live);
-  expect(whole.wanted['domains.map']).toContain('s.example.com swarm\n');
+  const full = await applier.show(view());
+  expect(full.wanted).toEqual(full.live);
+  expect(full.wanted['domains.map']).toContain('s.example.com swarm\n');
 
   written.set('swarm/shop', '{');
   const broken = await applier.show(view(), 'swarm/shop');
@@ -224,15 +224,15 @@ it('loses nothing to what an app claims that is refused, and shows what each bri
   ]);
 });
 
-it('lets an app win over a key, also over what the key has live', async () => {
+it('gives an app precedence over a swarm key, even for a domain that the key already serves', async () => {
   written.set('swarm/shop', { ...tcp(2222), ...domain });
   await apply();
-  await body(80, 's.example.com', 'http for s.example.com');
+  await untilBody(80, 's.example.com', 'http for s.example.com');
   const caddyfile = 'http://s.example.com {\n\trespond "an app"\n}';
   written.set('app/foo', app('foo', { domains: ['s.example.com'], caddyfile }));
   expect(await apply()).toEqual([
     'swarm/shop swarm: swarm/shop claims domain s.example.com, which is already used by foo.',
   ]);
   expect((await node.visit('s.example.com')).body).toBe('an app');
-  await expect.poll(closed, { timeout: 10_000 }).toBe(true);
+  await expect.poll(isPortClosed, { timeout: 10_000 }).toBe(true);
 });

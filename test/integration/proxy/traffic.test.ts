@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.dispose());
 
-it('counts requests by what Caddy writes of them, whatever log the site has', async () => {
+it("counts requests and errors from Caddy's access log, even if the site has its own log", async () => {
   const engine = makeEngine();
   const container = await engine.container(node.settings.caddyContainer);
   const traffic = createTraffic({
@@ -30,13 +30,13 @@ it('counts requests by what Caddy writes of them, whatever log the site has', as
     logger: createLogger({ level: 'silent' }),
   });
   for (const path of ['/', '/', '/broken']) await node.visit(HOST, path);
-  const now = async () => {
+  const counts = async () => {
     await traffic.look(signal);
     return traffic.of(APP).sites.map(({ requests, errors }) => [requests.at(-1), errors.at(-1)]);
   };
-  // Docker has a line a moment after it was written.
-  await expect.poll(now).toEqual([[3, 1]]);
+  // A line appears in Docker's log a moment after Caddy writes it.
+  await expect.poll(counts).toEqual([[3, 1]]);
   await node.visit(HOST);
-  await expect.poll(now).toEqual([[4, 1]]);
+  await expect.poll(counts).toEqual([[4, 1]]);
   expect(traffic.of(APP).sites).toMatchObject([{ host: HOST }]);
 });

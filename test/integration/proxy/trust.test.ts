@@ -15,22 +15,22 @@ import { type Asked, httpUpstream, type Upstream } from './upstream.ts';
 const signal = AbortSignal.timeout(300_000);
 const HOST = 'a.example.com';
 const DIRECT = 'direct.example.com';
-const VISITOR = '203.0.113.9';
-/** Another proxy of the same CDN, behind the one that comes here. */
-const INNER = '198.51.100.0/24';
+const CLIENT = '203.0.113.9';
+/** The network of another proxy of the same CDN, which forwards to the proxy that connects here. */
+const INNER_PROXIES = '198.51.100.0/24';
 
 let node: Node;
 let web: Upstream;
-/** Addresses of this machine: one is a CDN's, the other one is anybody's. */
+/** Two addresses of this machine: one acts as the trusted CDN, and the other is untrusted. */
 let cdn: string;
-let anybody: string;
+let untrusted: string;
 
 beforeAll(async () => {
   const subnet = '{{(index .IPAM.Config 0).Subnet}}';
   const bridge = (await run(['docker', 'network', 'inspect', '--format', subnet, 'bridge'])).trim();
-  const trusted = [bridge, INNER, '2001:db8::/32'];
+  const trusted = [bridge, INNER_PROXIES, '2001:db8::/32'];
   node = await startNode({ hosts: { web: 'host-gateway' }, trusted });
-  // Docker's bridge has an address once a container is on it
+  // Docker's bridge has an address only once a container is attached.
   web = await httpUpstream('web');
   const [host = '', port] = web.address.split(':');
   cdn = host;
@@ -39,9 +39,9 @@ beforeAll(async () => {
     ({ family, internal, address }) => family === 'IPv4' && !internal && address !== cdn,
   );
   if (other === undefined) throw new Error('this machine has one address only');
-  anybody = other.address;
+  untrusted = other.address;
   const caddyfile = `http://${HOST}, https://${HOST} {
-\t@office client_ip ${VISITOR}
+\t@office client_ip ${CLIENT}
 \theader @office X-Office yes
 \treverse_proxy web:${port}
 }`;
@@ -55,11 +55,11 @@ afterAll(async () => {
 });
 
 /**
- * HAProxy's part, with an app whose container is asked without Caddy, by visitors from one address
- * alone.
+ * Applies HAProxy's configuration, with an app whose rule bypasses Caddy and matches only one
+ * client address.
  */
 async function serve(settings: Partial<typeof haproxyDefaults>) {
-  const rule = `if { hdr(host) ${DIRECT} } { src ${VISITOR} }`;
+  const rule = `if { hdr(host) ${DIRECT} } { src ${CLIENT} }`;
   const [ct, port] = web.address.split(':');
   const backend = { name: 'direct', use_backend_option: rule, port: Number(port), peer_port: 99, ct };
   const config = renderHaproxy({
@@ -80,16 +80,19 @@ async function serve(settings: Partial<typeof haproxyDefaults>) {
   await node.haproxy.apply({ config, map: new Map([[HOST, 'node-n1']]) }, signal);
 }
 
-interface From {
+interface ClientOptions {
   localAddress: string;
   headers?: Record<string, string>;
-  /** What the connection begins with. */
-  begins?: string;
+  /** Text to send before the request, such as a PROXY header. */
+  preamble?: string;
   host?: string;
 }
 
-/** Asks from an address of this machine's. */
-async function ask(scheme: Scheme, { localAddress, headers = {}, begins = '', host = HOST }: From) {
+/** Sends a request from one of this machine's addresses. */
+async function send(
+  scheme: Scheme,
+  { localAddress, headers = {}, preamble = '', host = HOST }: ClientOptions,
+) {
   const { promise, resolve, reject } = Promise.withResolvers<{
     status?: number;
     office: unknown;
@@ -97,11 +100,11 @@ async function ask(scheme: Scheme, { localAddress, headers = {}, begins = '', ho
   }>();
   const plain: Socket = connect({ host: node.address, port: scheme === 'http' ? 80 : 443, localAddress });
   plain.on('error', reject);
-  plain.write(begins);
+  plain.write(preamble);
   const socket =
     scheme === 'http' ? plain : connectTls({ socket: plain, servername: host, rejectUnauthorized: false });
   const options = { headers: { host, ...headers }, createConnection: () => socket };
-  const asked = request({ ...options, signal: AbortSignal.timeout(10_000) }, (response) => {
+  const outgoing = request({ ...options, signal: AbortSignal.timeout(10_000) }, (response) => {
     let body = '';
     response.on('data', (chunk) => {
       body += chunk;
@@ -110,74 +113,80 @@ async function ask(scheme: Scheme, { localAddress, headers = {}, begins = '', ho
       resolve({ status: response.statusCode ?? 0, office: response.headers['x-office'], body }),
     );
   });
-  asked.on('error', reject);
-  asked.end();
+  outgoing.on('error', reject);
+  outgoing.end();
   return promise.finally(() => plain.destroy());
 }
 
-/** What the app was asked; the certificate of a site is made in the background. */
-async function seen(scheme: Scheme, from: From) {
-  const answer = () => ask(scheme, from).catch((error: Error) => error.message);
-  await expect.poll(answer, { timeout: 15_000 }).toMatchObject({ status: 200 });
-  const { body, office } = await ask(scheme, from);
+/**
+ * Returns the client address and scheme that the app saw, and whether the site's `client_ip`
+ * matcher matched. Waits for the certificate, which Caddy issues in the background.
+ */
+async function seenByApp(scheme: Scheme, from: ClientOptions) {
+  const attempt = () => send(scheme, from).catch((error: Error) => error.message);
+  await expect.poll(attempt, { timeout: 15_000 }).toMatchObject({ status: 200 });
+  const { body, office } = await send(scheme, from);
   const { headers } = JSON.parse(body) as Asked;
   return { for: headers['x-forwarded-for'], proto: headers['x-forwarded-proto'], office };
 }
 
-describe.each(['http', 'https'] as const)('over %s', (scheme) => {
+describe.each(['http', 'https'] as const)('forwarded headers over %s', (scheme) => {
   const other = scheme === 'http' ? 'https' : 'http';
 
-  it('a CDN is believed who the visitor is, and how he came', async () => {
-    const headers = { 'x-forwarded-for': VISITOR, 'x-forwarded-proto': other };
-    expect(await seen(scheme, { localAddress: cdn, headers })).toEqual({
-      for: `${VISITOR}, ${cdn}`,
+  it("a trusted CDN determines the client's address and scheme", async () => {
+    const headers = { 'x-forwarded-for': CLIENT, 'x-forwarded-proto': other };
+    expect(await seenByApp(scheme, { localAddress: cdn, headers })).toEqual({
+      for: `${CLIENT}, ${cdn}`,
       proto: other,
       office: 'yes',
     });
   });
 
-  it('of a chain the last one counts that is not trusted, and nobody sees what was made up before it', async () => {
+  it('the last untrusted address in X-Forwarded-For is the client, and forged entries before it are dropped', async () => {
     const chain = (...addresses: string[]) => ({ 'x-forwarded-for': addresses.join(', ') });
-    const through = { localAddress: cdn, headers: chain('192.0.2.66', VISITOR, '198.51.100.7') };
-    expect(await seen(scheme, through)).toMatchObject({ for: `${VISITOR}, ${cdn}`, office: 'yes' });
-    const forged = { localAddress: cdn, headers: chain(VISITOR, '192.0.2.66') };
-    expect(await seen(scheme, forged)).toMatchObject({ for: `192.0.2.66, ${cdn}`, office: undefined });
+    const through = { localAddress: cdn, headers: chain('192.0.2.66', CLIENT, '198.51.100.7') };
+    expect(await seenByApp(scheme, through)).toMatchObject({ for: `${CLIENT}, ${cdn}`, office: 'yes' });
+    const forged = { localAddress: cdn, headers: chain(CLIENT, '192.0.2.66') };
+    expect(await seenByApp(scheme, forged)).toMatchObject({ for: `192.0.2.66, ${cdn}`, office: undefined });
   });
 
-  it('anybody else is himself, whatever he says', async () => {
-    const headers = { 'x-forwarded-for': VISITOR, 'x-forwarded-proto': other };
-    expect(await seen(scheme, { localAddress: anybody, headers })).toEqual({
-      for: anybody,
+  it('the forwarded headers of an untrusted client are ignored', async () => {
+    const headers = { 'x-forwarded-for': CLIENT, 'x-forwarded-proto': other };
+    expect(await seenByApp(scheme, { localAddress: untrusted, headers })).toEqual({
+      for: untrusted,
       proto: scheme,
       office: undefined,
     });
   });
 });
 
-it("an app's own rules of HAProxy see the visitor too, and nobody can pretend", async () => {
-  const from = async (localAddress: string, said: string) =>
-    (await ask('http', { localAddress, host: DIRECT, headers: { 'x-forwarded-for': said } })).status;
-  expect(await from(cdn, VISITOR)).toBe(200);
-  expect(await from(cdn, `192.0.2.66, ${VISITOR}, 198.51.100.7`)).toBe(200);
-  expect(await from(cdn, `${VISITOR}, 192.0.2.66`)).toBe(503);
-  expect(await from(anybody, VISITOR)).toBe(503);
+it("an app's HAProxy rules see the forwarded client address, and it cannot be forged", async () => {
+  const from = async (localAddress: string, forwardedFor: string) =>
+    (await send('http', { localAddress, host: DIRECT, headers: { 'x-forwarded-for': forwardedFor } })).status;
+  expect(await from(cdn, CLIENT)).toBe(200);
+  expect(await from(cdn, `192.0.2.66, ${CLIENT}, 198.51.100.7`)).toBe(200);
+  expect(await from(cdn, `${CLIENT}, 192.0.2.66`)).toBe(503);
+  expect(await from(untrusted, CLIENT)).toBe(503);
 });
 
-describe('behind a balancer that speaks the PROXY protocol', () => {
-  const begins = `PROXY TCP4 ${VISITOR} 192.0.2.1 5000 80\r\n`;
+describe('behind a load balancer that uses the PROXY protocol', () => {
+  const preamble = `PROXY TCP4 ${CLIENT} 192.0.2.1 5000 80\r\n`;
 
-  it.each(['http', 'https'] as const)('the visitor is whom it says, over %s', async (scheme) => {
-    await serve({ proxyProtocol: [anybody] });
-    expect(await seen(scheme, { localAddress: anybody, begins })).toEqual({
-      for: VISITOR,
-      proto: scheme,
-      office: 'yes',
-    });
-  });
+  it.each(['http', 'https'] as const)(
+    "the client's address is taken from the PROXY header, over %s",
+    async (scheme) => {
+      await serve({ proxyProtocol: [untrusted] });
+      expect(await seenByApp(scheme, { localAddress: untrusted, preamble })).toEqual({
+        for: CLIENT,
+        proto: scheme,
+        office: 'yes',
+      });
+    },
+  );
 
-  it('nobody else can say so', async () => {
-    await serve({ proxyProtocol: [anybody] });
-    expect((await ask('http', { localAddress: cdn, begins })).status).toBe(400);
-    await expect(ask('https', { localAddress: cdn, begins })).rejects.toThrow();
+  it('a PROXY header from any other address is rejected', async () => {
+    await serve({ proxyProtocol: [untrusted] });
+    expect((await send('http', { localAddress: cdn, preamble })).status).toBe(400);
+    await expect(send('https', { localAddress: cdn, preamble })).rejects.toThrow();
   });
 });

@@ -14,35 +14,37 @@ import { type Node, startNode } from './support.ts';
 import { type Asked, httpUpstream, type Upstream } from './upstream.ts';
 
 const signal = AbortSignal.timeout(900_000);
-/** The app's master is n2; n1 passes its visitors on. */
+/** n2 is the app's master, and n1 forwards requests to it. */
 const both = ['n1', 'n2'] as const;
 type Name = (typeof both)[number];
 
 let web: Upstream;
 let git: Server;
-let names: Awaited<ReturnType<typeof serveNames>>;
+let dns: Awaited<ReturnType<typeof serveNames>>;
 let state: string;
-/** Where containers see this machine, which is the visitor. */
-let visitor: string;
+/** The address of this machine as containers see it, which is the client's address. */
+let clientAddress: string;
 let nodes: Record<Name, Node>;
 let addresses: Record<Name, string>;
 let appliers: Record<Name, Applier>;
 let records: Map<string, object>;
 
 beforeAll(async () => {
-  // Docker's network is up once somebody is on it
+  // Docker's bridge is up only once a container is attached.
   const start = () => startNode({ publish: [2222, 2223], hosts: { foo_web_1: 'host-gateway' } });
   nodes = { n1: await start(), n2: await start() };
   web = await httpUpstream('web');
-  visitor = web.address.split(':')[0] ?? '';
-  // says back the first line that it hears
+  clientAddress = web.address.split(':')[0] ?? '';
+  // This server echoes the first data that it receives.
   git = createServer((socket) => socket.once('data', (data) => socket.end(data))).listen(0, '0.0.0.0');
   state = await mkdtemp(join(tmpdir(), 'covey-two-nodes-'));
-  names = await serveNames({ host: visitor, port: 0 }, (name) => (name === 'foo_git_1' ? [visitor] : 'none'));
+  dns = await serveNames({ host: clientAddress, port: 0 }, (name) =>
+    name === 'foo_git_1' ? [clientAddress] : 'none',
+  );
   addresses = { n1: nodes.n1.address, n2: nodes.n2.address };
   const applier = (node: Name) =>
     nodeApplier(node, nodes[node], state, {
-      haproxySettings: { ...haproxyDefaults, nameserver: `${visitor}:${names.port}`, proof: PROOF },
+      haproxySettings: { ...haproxyDefaults, nameserver: `${clientAddress}:${dns.port}`, proof: PROOF },
     });
   appliers = { n1: applier('n1'), n2: applier('n2') };
   records = new Map([['foo', record('foo')]]);
@@ -50,7 +52,7 @@ beforeAll(async () => {
 }, 180_000);
 afterAll(async () => {
   for (const node of Object.values(nodes ?? {})) await node.dispose();
-  await names?.close();
+  await dns?.close();
   git?.close();
   web?.close();
   await rm(state, { recursive: true, force: true });
@@ -59,8 +61,8 @@ afterAll(async () => {
 const port = (address: string) => address.split(':')[1];
 
 /**
- * As the original wrote them, with its own v1 text and compose's older names of containers; and one
- * of v2.
+ * Returns a record as the original deployer wrote it, with a version 1 CADDYFILE and the container
+ * names of compose v1. `modern` has a version 2 CADDYFILE.
  */
 const record = (name: string, more: object = {}) => ({
   repo_url: `https://git.example.com/${name}`,
@@ -108,16 +110,16 @@ const visit = (node: Name, scheme: Scheme, host: string, options?: VisitOptions)
   visitAt(addresses[node], scheme, host, options);
 
 /**
- * What the upstream was asked; the certificate of a site is made in the background, so https may
- * need a moment.
+ * Returns the request that the upstream received. Retries first, because Caddy issues certificates
+ * in the background.
  */
-async function ask(...[node, scheme, host, more]: Parameters<typeof visit>): Promise<Asked> {
-  const answer = () => visit(node, scheme, host, more).catch((error: Error) => error.message);
-  await expect.poll(answer, { timeout: 15_000 }).toMatchObject({ status: 200 });
+async function upstreamRequest(...[node, scheme, host, more]: Parameters<typeof visit>): Promise<Asked> {
+  const attempt = () => visit(node, scheme, host, more).catch((error: Error) => error.message);
+  await expect.poll(attempt, { timeout: 15_000 }).toMatchObject({ status: 200 });
   return JSON.parse((await visit(node, scheme, host, more)).body) as Asked;
 }
 
-describe.each(both)("the visitor's address arrives at the app by %s", (node) => {
+describe.each(both)("the client's address reaches the app through %s", (node) => {
   const forged = {
     'x-forwarded-for': '203.0.113.9',
     'x-real-ip': '203.0.113.9',
@@ -130,34 +132,34 @@ describe.each(both)("the visitor's address arrives at the app by %s", (node) => 
     ['https', 'a.example.com'],
     ['http', 'b.example.com'],
     ['https', 'b.example.com'],
-  ] as const)('over %s to %s, whatever the visitor says of himself', async (scheme, host) => {
+  ] as const)('over %s to %s, even if the client sends forged headers', async (scheme, host) => {
     records.set('bar', modern());
     await apply();
     for (const headers of [{}, forged]) {
-      expect((await ask(node, scheme, host, { headers })).headers).toMatchObject({
+      expect((await upstreamRequest(node, scheme, host, { headers })).headers).toMatchObject({
         host,
-        'x-forwarded-for': visitor,
-        'x-real-ip': visitor,
+        'x-forwarded-for': clientAddress,
+        'x-real-ip': clientAddress,
         'x-forwarded-proto': scheme,
         'x-forwarded-host': host,
-        'x-seen': visitor,
+        'x-seen': clientAddress,
       });
     }
   });
 
-  it('over connections between the proxies that several visitors share', async () => {
+  it('if several clients share the connections between the proxies', async () => {
     const interfaces = Object.values(networkInterfaces()).flatMap((found) => found ?? []);
     const another = interfaces.find(
-      ({ family, internal, address }) => family === 'IPv4' && !internal && address !== visitor,
+      ({ family, internal, address }) => family === 'IPv4' && !internal && address !== clientAddress,
     )?.address;
     if (another === undefined) throw new Error('this machine has one address only');
-    for (const localAddress of [visitor, another, visitor, another]) {
-      const { headers } = await ask(node, 'http', 'a.example.com', { localAddress });
+    for (const localAddress of [clientAddress, another, clientAddress, another]) {
+      const { headers } = await upstreamRequest(node, 'http', 'a.example.com', { localAddress });
       expect(headers['x-forwarded-for']).toBe(localAddress);
     }
   });
 
-  it('over an app port whose options say so, and only from the ports of nodes', async () => {
+  it('on an app port with send-proxy, while port 80 rejects a PROXY header', async () => {
     const { port: listening } = git.address() as AddressInfo;
     const backend = {
       name: 'git',
@@ -173,8 +175,8 @@ describe.each(both)("the visitor's address arrives at the app by %s", (node) => 
     await apply();
     await expect
       .poll(() => say(addresses[node], 2222, 'hello'), { timeout: 15_000 })
-      .toMatch(new RegExp(`^PROXY TCP4 ${visitor.replaceAll('.', '\\.')} `));
-    // nobody's connection was cut for it
+      .toMatch(new RegExp(`^PROXY TCP4 ${clientAddress.replaceAll('.', '\\.')} `));
+    // The change has not closed the existing connection.
     expect(await open.get('/after')).toContain('/after');
     open.close();
     expect(
@@ -185,18 +187,21 @@ describe.each(both)("the visitor's address arrives at the app by %s", (node) => 
   });
 });
 
-it.each([1080, 1443])('who is no node gets nothing at port %i, whomever he claims to bring', async (port) => {
-  await ask('n2', 'http', 'a.example.com');
-  const claim = 'PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\n';
-  const request = 'GET / HTTP/1.1\r\nHost: a.example.com\r\n\r\n';
-  expect(await say(addresses.n2, port, `${claim}${request}`)).toBe('');
-});
+it.each([1080, 1443])(
+  'a client that is not a node gets no response on port %i, whatever its PROXY header claims',
+  async (port) => {
+    await upstreamRequest('n2', 'http', 'a.example.com');
+    const claim = 'PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\n';
+    const request = 'GET / HTTP/1.1\r\nHost: a.example.com\r\n\r\n';
+    expect(await say(addresses.n2, port, `${claim}${request}`)).toBe('');
+  },
+);
 
-describe.each(both)('a websocket at %s', (node) => {
+describe.each(both)('a WebSocket through %s', (node) => {
   it.each(['http', 'https'] as const)(
-    'goes through over %s, and stays when another app changes',
+    'works over %s, and stays open when another app changes',
     async (scheme) => {
-      await ask(node, scheme, 'a.example.com');
+      await upstreamRequest(node, scheme, 'a.example.com');
       const socket = await upgrade(addresses[node], scheme, 'a.example.com');
       expect(await socket.echo('before')).toBe('before');
       const change = `http://b.example.com {\n\trespond "${node} ${scheme}"\n}`;
@@ -209,19 +214,21 @@ describe.each(both)('a websocket at %s', (node) => {
   );
 });
 
-describe.each(both)('a host at %s', (node) => {
-  it('is the same in upper case, and with a port', async () => {
+describe.each(both)('a host requested through %s', (node) => {
+  it('matches regardless of case and port', async () => {
     records.set('bar', modern());
     await apply();
     for (const host of ['b.example.com', 'B.Example.COM', 'b.example.com:80', 'b.example.com:8080'])
-      expect((await ask(node, 'http', host)).headers.host).toBe(host);
+      expect((await upstreamRequest(node, 'http', host)).headers.host).toBe(host);
     for (const host of ['b.example.com', 'b.example.com:443', 'c.example.com', 'c.example.com:8443'])
-      expect((await ask(node, 'https', host)).headers.host).toBe(host);
-    expect((await ask(node, 'https', 'B.EXAMPLE.com', { servername: 'B.EXAMPLE.COM' })).by).toBe('web');
+      expect((await upstreamRequest(node, 'https', host)).headers.host).toBe(host);
+    expect((await upstreamRequest(node, 'https', 'B.EXAMPLE.com', { servername: 'B.EXAMPLE.COM' })).by).toBe(
+      'web',
+    );
   });
 
   it.each(['nobody.example.com', 'b.example.com.', 'sub.b.example.com', 'example.com', '.', '203.0.113.9'])(
-    'that nobody declared gets 503 over HTTP, and nothing over HTTPS: %s',
+    'gets 503 over HTTP and a closed connection over HTTPS if no app declares it: %s',
     async (host) => {
       expect((await visit(node, 'http', host)).status).toBe(503);
       await expect(visit(node, 'https', host, { servername: 'nobody.example.com' })).rejects.toThrow();

@@ -4,13 +4,13 @@ import { createServer as createHttps } from 'node:https';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { gateway } from '../../support/gateway.ts';
 
-/** A server that containers reach by `address`. */
+/** A server that containers can reach at `address`. */
 export interface Upstream {
   address: string;
   close(): void;
 }
 
-/** What an HTTP upstream says it was asked. */
+/** The request that an HTTP upstream received, as reported in its response. */
 export interface Asked {
   by: string;
   method: string;
@@ -19,9 +19,9 @@ export interface Asked {
 }
 
 /**
- * Tells in JSON what it was asked, when all of it is there. `/down` breaks the connection; a query
- * `status` is the status, `wait` the time until it answers, in milliseconds, any other is a header
- * of the answer.
+ * Starts an upstream that reads each request completely and responds with a JSON description of it.
+ * `/down` destroys the connection. The query parameter `status` sets the status, `wait` delays the
+ * response by that many milliseconds, and any other parameter becomes a response header.
  */
 export async function httpUpstream(name: string): Promise<Upstream> {
   const server = createHttp((request, response) => {
@@ -32,21 +32,21 @@ export async function httpUpstream(name: string): Promise<Upstream> {
     }
     response.statusCode = Number(searchParams.get('status') ?? 200);
     const { method, url, headers } = request;
-    const answer = () => response.end(JSON.stringify({ by: name, method, url, headers }));
-    request.resume().on('end', () => setTimeout(answer, Number(searchParams.get('wait') ?? 0)));
+    const respond = () => response.end(JSON.stringify({ by: name, method, url, headers }));
+    request.resume().on('end', () => setTimeout(respond, Number(searchParams.get('wait') ?? 0)));
   });
-  return listening(echoing(server));
+  return listening(withWebsocketEcho(server));
 }
 
-/** As `httpUpstream`, with a certificate that nobody knows. */
+/** Starts an HTTPS upstream that uses the given certificate and responds with its name. */
 export async function httpsUpstream(name: string, tls: { cert: string; key: string }): Promise<Upstream> {
   return listening(createHttps(tls, (_, response) => response.end(name)));
 }
 
-/** Says back what it hears over a connection that was upgraded, as of a websocket. */
-function echoing(server: HttpServer): HttpServer {
+/** Makes the server accept WebSocket upgrades and echo the data on those connections. */
+function withWebsocketEcho(server: HttpServer): HttpServer {
   return server.on('upgrade', ({ headers }, socket) => {
-    // HAProxy lets no answer through that does not know the key
+    // HAProxy rejects an upgrade response that does not match the client's key.
     const accept = hash(
       'sha1',
       `${headers['sec-websocket-key']}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`,
@@ -54,17 +54,17 @@ function echoing(server: HttpServer): HttpServer {
     );
     const head = ['Connection: Upgrade', 'Upgrade: websocket', `Sec-WebSocket-Accept: ${accept}`];
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${head.join('\r\n')}\r\n\r\n`);
-    socket.on('error', () => undefined); // a visitor that goes away ends it
+    socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
     socket.pipe(socket);
   });
 }
 
-/** Tells in JSON the parameters that a FastCGI application gets. */
+/** Starts a FastCGI upstream that responds with its parameters as JSON. */
 export async function fastcgiUpstream(): Promise<Upstream> {
-  return listening(createServer((socket) => answerFastcgi(socket)));
+  return listening(createServer((socket) => serveFastcgi(socket)));
 }
 
-/** Where it listens, as containers see it. */
+/** Makes the server listen on a free port, and returns its address as containers see it. */
 export async function listening(server: ReturnType<typeof createServer>): Promise<Upstream> {
   await new Promise<void>((resolve) => server.listen(0, '0.0.0.0', resolve));
   const host = await gateway();
@@ -74,37 +74,45 @@ export async function listening(server: ReturnType<typeof createServer>): Promis
   };
 }
 
-/** Types of FastCGI's records. */
-const record = { end: 3, params: 4, stdin: 5, stdout: 6 } as const;
+/** The FastCGI record types. */
+const RECORD_TYPE = { end: 3, params: 4, stdin: 5, stdout: 6 } as const;
 
-function answerFastcgi(socket: Socket): void {
+function serveFastcgi(socket: Socket): void {
   let buffer = Buffer.alloc(0);
   const params: Buffer[] = [];
-  socket.on('error', () => undefined); // a client that goes away ends the connection, and so this
+  socket.on('error', () => undefined); // A client that disconnects only closes its own connection.
   socket.on('data', (chunk) => {
     buffer = Buffer.concat([buffer, chunk]);
     while (buffer.length >= 8) {
       const length = buffer.readUInt16BE(4);
-      const whole = 8 + length + buffer.readUInt8(6);
-      if (buffer.length < whole) return;
+      const recordLength = 8 + length + buffer.readUInt8(6);
+      if (buffer.length < recordLength) return;
       const content = buffer.subarray(8, 8 + length);
       const type = buffer.readUInt8(1);
-      buffer = buffer.subarray(whole);
-      if (type === record.params) params.push(Buffer.from(content));
-      if (type !== record.stdin || length > 0) continue;
+      buffer = buffer.subarray(recordLength);
+      if (type === RECORD_TYPE.params) params.push(Buffer.from(content));
+      if (type !== RECORD_TYPE.stdin || length > 0) continue;
       const body = JSON.stringify(readParams(Buffer.concat(params)));
-      const answer = Buffer.from(`Status: 200 OK\r\nContent-Type: application/json\r\n\r\n${body}`);
-      socket.end(Buffer.concat([written(record.stdout, answer), written(record.end, Buffer.alloc(8))]));
+      const response = Buffer.from(`Status: 200 OK\r\nContent-Type: application/json\r\n\r\n${body}`);
+      socket.end(
+        Buffer.concat([
+          encodeRecord(RECORD_TYPE.stdout, response),
+          encodeRecord(RECORD_TYPE.end, Buffer.alloc(8)),
+        ]),
+      );
     }
   });
 }
 
-function written(type: number, content: Buffer): Buffer {
+function encodeRecord(type: number, content: Buffer): Buffer {
   const head = Buffer.from([1, type, 0, 1, content.length >> 8, content.length & 255, 0, 0]);
   return Buffer.concat([head, content]);
 }
 
-/** Names and values, each with its length in front: one byte, or four with the first bit set. */
+/**
+ * Parses FastCGI name-value pairs. Each length prefix is one byte, or four bytes with the highest
+ * bit set.
+ */
 function readParams(buffer: Buffer): Record<string, string> {
   const params: Record<string, string> = {};
   let at = 0;

@@ -3,8 +3,8 @@ import { ask, host, location, serve, status, useCaddy, visit } from './v1-site.t
 
 useCaddy();
 
-describe('proxy', () => {
-  it('tells the upstream who asked for what', async () => {
+describe('the version 1 directive proxy', () => {
+  it("passes the client's request to the upstream, and applies header rules with placeholders", async () => {
     await serve(
       'proxy / ONE {',
       'transparent',
@@ -25,9 +25,9 @@ describe('proxy', () => {
       'x-more': 'some',
       'x-changed': 'abc',
     };
-    const asked = await ask('/a/b?q=1', headers);
-    expect(asked).toMatchObject({ by: 'one', method: 'GET', url: '/a/b?q=1' });
-    expect(asked.headers).toMatchObject({
+    const received = await ask('/a/b?q=1', headers);
+    expect(received).toMatchObject({ by: 'one', method: 'GET', url: '/a/b?q=1' });
+    expect(received.headers).toMatchObject({
       host,
       'x-all': `${host} http GET /a/b q=1 /a/b?q=1 mine cookie 1 /a/b`,
       'x-forwarded-proto': 'http',
@@ -37,15 +37,15 @@ describe('proxy', () => {
       'x-more': 'some, more',
       'x-changed': 'bbc',
     });
-    expect(asked.headers['x-real-ip']).toMatch(/^[\d.]+$/);
-    expect(asked.headers['x-forwarded-for']).toBe(asked.headers['x-real-ip']);
-    expect(asked.headers).not.toHaveProperty('x-secret');
-    const answer = await visit('/?x-powered-by=me');
-    expect(answer.headers).not.toHaveProperty('x-powered-by');
-    expect(answer.headers['x-down']).toBe(host);
+    expect(received.headers['x-real-ip']).toMatch(/^[\d.]+$/);
+    expect(received.headers['x-forwarded-for']).toBe(received.headers['x-real-ip']);
+    expect(received.headers).not.toHaveProperty('x-secret');
+    const response = await visit('/?x-powered-by=me');
+    expect(response.headers).not.toHaveProperty('x-powered-by');
+    expect(response.headers['x-down']).toBe(host);
   });
 
-  it('goes by the longest path, wherever it stands; what is below it may be left out', async () => {
+  it('selects the longest matching path regardless of order, and honors `except`', async () => {
     await serve('proxy / ONE', 'proxy /api TWO {', 'except /v1 /v2/', '}');
     expect((await ask('/')).by).toBe('one');
     expect((await ask('/api/x')).by).toBe('two');
@@ -55,7 +55,7 @@ describe('proxy', () => {
     expect((await ask('/api/v2')).by).toBe('two');
   });
 
-  it('changes the path on the way', async () => {
+  it("rewrites the path with `without` and with a path in the upstream's URL", async () => {
     await serve('proxy /api http://ONE/base/ {', 'without /api', '}', 'proxy /plain http://ONE/other');
     expect((await ask('/api/x?y=1')).url).toBe('/base/x?y=1');
     expect((await ask('/api')).url).toBe('/base/');
@@ -64,18 +64,18 @@ describe('proxy', () => {
   });
 
   it.each(['random', 'least_conn', 'round_robin', 'ip_hash', 'uri_hash', 'header X-Key'])(
-    'chooses by %s',
+    'selects upstreams by the policy %s',
     async (policy) => {
       await serve('proxy / ONE TWO {', `policy ${policy}`, '}');
-      const asked = await Promise.all(
+      const received = await Promise.all(
         Array.from({ length: 40 }, (_, i) => ask('/same', { 'x-key': `${i}` })),
       );
-      const found = new Set(asked.map(({ by }) => by));
+      const found = new Set(received.map(({ by }) => by));
       expect(found.size).toBe(policy === 'ip_hash' || policy === 'uri_hash' ? 1 : 2);
     },
   );
 
-  it('goes on to the next upstream where one is down, and takes all the limits', async () => {
+  it('accepts all limit options, and tries the next upstream only if retries are configured', async () => {
     const limits = [
       'fail_timeout 10s',
       'max_fails 2',
@@ -90,7 +90,7 @@ describe('proxy', () => {
     expect(await status('/')).toBe(502);
   });
 
-  it('checks the health of upstreams', async () => {
+  it('avoids an upstream that fails its health check', async () => {
     await serve(
       'proxy / ONE TWO {',
       'policy first',
@@ -104,8 +104,8 @@ describe('proxy', () => {
   });
 });
 
-describe('redir', () => {
-  it('goes by exact paths, in order, with codes and conditions', async () => {
+describe('the version 1 directive redir', () => {
+  it('matches exact paths in order, with status codes and conditions', async () => {
     await serve(
       'redir /Old /old',
       'redir 302 {',
@@ -141,7 +141,7 @@ describe('redir', () => {
   });
 
   it.each(['redir https://b.example.com', 'redir / https://b.example.com'])(
-    'takes %s for everything',
+    'redirects every path with %s',
     async (line) => {
       await serve(line);
       expect(await location('/x')).toBe('301 https://b.example.com');
@@ -149,8 +149,8 @@ describe('redir', () => {
   );
 });
 
-describe('rewrite', () => {
-  it('comes before the proxy, applies one rule, and keeps what was asked', async () => {
+describe('the version 1 directive rewrite', () => {
+  it('runs before the proxy, applies only one rule, and preserves the original URI', async () => {
     await serve(
       'proxy / ONE {',
       'header_upstream X-Asked {uri}',
@@ -176,9 +176,9 @@ describe('rewrite', () => {
       'to index.php?from={path}',
       '}',
     );
-    const asked = await ask('/user/12/name?k=v');
-    expect(asked.url).toBe('/show?id=12&what=name&k=v');
-    expect(asked.headers['x-asked']).toBe('/user/12/name?k=v');
+    const received = await ask('/user/12/name?k=v');
+    expect(received.url).toBe('/show?id=12&what=name&k=v');
+    expect(received.headers['x-asked']).toBe('/user/12/name?k=v');
     expect((await ask('/r/a/b?c')).url).toBe('/regexp/a/b?c');
     expect((await ask('/blog/post-7.html')).url).toBe('/posts/7');
     expect((await ask('/blog/post-7')).url).toBe('/posts/7');
@@ -188,7 +188,7 @@ describe('rewrite', () => {
     expect((await ask('/if/a', { 'x-mode': 'b' })).url).toBe('/if/a');
   });
 
-  it('tries files, and takes the last one in any case', async () => {
+  it('tries files in order, and falls back to the last target', async () => {
     await serve(
       'root /srv/site',
       'rewrite {',
@@ -202,7 +202,7 @@ describe('rewrite', () => {
     expect(await location('/blog')).toMatch(/^30\d|^404/);
   });
 
-  it('can be what is not so', async () => {
+  it('can be negated with `not`', async () => {
     await serve('rewrite not ^/keep /other', 'proxy / ONE');
     expect((await ask('/keep/x')).url).toBe('/keep/x');
     expect((await ask('/x')).url).toBe('/other');

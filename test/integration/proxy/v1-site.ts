@@ -28,7 +28,7 @@ let one: Upstream;
 let two: Upstream;
 let php: Upstream;
 
-/** Makes a v1 file live; `one`, `two` and `php` in it are the upstreams. */
+/** Loads a CADDYFILE, in which ONE, TWO and PHP stand for the addresses of the upstreams. */
 export async function load(text: string): Promise<void> {
   const caddyfile = text
     .replaceAll(/\bONE\b/g, one.address)
@@ -50,15 +50,15 @@ export const params = async (url: string) => JSON.parse((await visit(url)).body)
 export const status = async (url: string) => (await visit(url)).status;
 
 export const location = async (url: string, headers?: Record<string, string>) => {
-  const { status: code, headers: got } = await visit(url, headers);
-  return `${code} ${got.location ?? ''}`.trim();
+  const { status: code, headers: responseHeaders } = await visit(url, headers);
+  return `${code} ${responseHeaders.location ?? ''}`.trim();
 };
 
 export const basic = (user: string, password: string) => ({
   authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`,
 });
 
-/** For a file of tests: a node whose Caddy serves, with its upstreams. */
+/** Sets up a node, its upstreams and the site's files once for the test file. */
 export function useCaddy(): void {
   beforeAll(async () => {
     node = await startNode();

@@ -4,8 +4,8 @@ import { ask, basic, host, load, node, params, serve, status, useCaddy, visit } 
 
 useCaddy();
 
-describe('fastcgi', () => {
-  it('runs PHP, and leaves other files alone', async () => {
+describe('the version 1 directive fastcgi', () => {
+  it('runs PHP scripts, and serves other files directly', async () => {
     await serve(
       'root /srv/site',
       'fastcgi / PHP php {',
@@ -37,7 +37,7 @@ describe('fastcgi', () => {
     expect(await status('/raw/x.php')).toBe(404);
   });
 
-  it('has front controllers, with a root in the container', async () => {
+  it('supports a front controller, with a root inside the container', async () => {
     await serve(
       'rewrite {',
       'to {path} {path}/ /index.php?{query}',
@@ -54,15 +54,15 @@ describe('fastcgi', () => {
     });
   });
 
-  it('gives everything to what is no PHP', async () => {
+  it('sends every request below its path to an upstream without the php preset', async () => {
     await serve('fastcgi /app PHP', 'proxy / ONE {', 'except /app', '}');
     expect(await params('/app/x')).toMatchObject({ PATH_INFO: '/app/x' });
     expect((await ask('/x')).by).toBe('one');
   });
 });
 
-describe('basicauth', () => {
-  it('protects paths, each with its users', async () => {
+describe('the version 1 directive basicauth', () => {
+  it('protects each path with its own users and realm', async () => {
     await serve(
       'basicauth /admin joe "pass word"',
       'basicauth ann secret {',
@@ -75,9 +75,9 @@ describe('basicauth', () => {
       '}',
     );
     expect(await status('/')).toBe(200);
-    const refused = await visit('/admin');
-    expect(refused.status).toBe(401);
-    expect(refused.headers['www-authenticate']).toBe('Basic realm="Restricted"');
+    const denied = await visit('/admin');
+    expect(denied.status).toBe(401);
+    expect(denied.headers['www-authenticate']).toBe('Basic realm="Restricted"');
     expect((await visit('/members/x')).headers['www-authenticate']).toBe('Basic realm="Members only"');
     expect((await ask('/admin', basic('joe', 'pass word'))).headers['x-user']).toBe('joe');
     expect((await visit('/admin', basic('joe', 'wrong'))).status).toBe(401);
@@ -89,8 +89,8 @@ describe('basicauth', () => {
   });
 });
 
-describe('header and mime', () => {
-  it('are for files, upstreams and errors', async () => {
+describe('the version 1 directives header and mime', () => {
+  it('apply to files, upstream responses and error pages', async () => {
     await serve(
       'header / {',
       'X-Mine "{host} {path}"',
@@ -118,7 +118,7 @@ describe('header and mime', () => {
     expect(file.headers).not.toHaveProperty('x-api');
     const upstream = await visit('/api/x.txt?x-mine=theirs&cache-control=public&content-type=a/b');
     expect(upstream.headers).toMatchObject({
-      // as in v1, where an upstream's own took the place of ours, but for a few
+      // As in version 1, an upstream's header replaces the site's, with a few exceptions.
       'x-mine': 'theirs',
       'x-api': 'yes',
       'cache-control': 'max-age=1',
@@ -130,8 +130,8 @@ describe('header and mime', () => {
   });
 });
 
-describe('status, internal, errors', () => {
-  it('answer for their paths', async () => {
+describe('the version 1 directives status, internal and errors', () => {
+  it('return the configured status and error page for their paths', async () => {
     await serve(
       'status 403 /secret',
       'status 204 {',
@@ -159,7 +159,7 @@ describe('status, internal, errors', () => {
     expect(theirs.body).toContain('"by":"one"');
   });
 
-  it('serve internal files to upstreams alone', async () => {
+  it("serve internal paths only through an upstream's X-Accel-Redirect", async () => {
     await serve(
       'root /srv/site',
       'internal /secret',
@@ -181,8 +181,8 @@ describe('status, internal, errors', () => {
   });
 });
 
-describe('files', () => {
-  it('are found without their extension', async () => {
+describe('static files in a version 1 site', () => {
+  it('are found without their extension with `ext`', async () => {
     await serve('root /srv/site', 'ext .txt .html', 'rewrite /was /old');
     expect((await visit('/page')).body).toBe('a text');
     expect((await visit('/page.html')).body).toBe('a page');
@@ -191,7 +191,7 @@ describe('files', () => {
     expect(await status('/nothing')).toBe(404);
   });
 
-  it('are compressed, but for what is left out', async () => {
+  it('are compressed with `gzip`, unless they are excluded or too short', async () => {
     const accept = { 'accept-encoding': 'gzip' };
     await serve('root /srv/site', 'gzip {', 'ext .html *', 'not /raw', 'level 9', 'min_length 100', '}');
     expect((await visit('/long.html', accept)).headers['content-encoding']).toBe('gzip');
@@ -200,8 +200,8 @@ describe('files', () => {
   });
 });
 
-describe('sites', () => {
-  it('have several addresses, paths in them, snippets, and what is accepted and replaced', async () => {
+describe('a CADDYFILE', () => {
+  it('in version 1 supports several addresses, address paths, snippets, and directives that covey replaces', async () => {
     await load(`(common) {
   gzip
   log / stdout "{host} {combined}"
@@ -217,24 +217,24 @@ http://${host} {
 }`);
     expect((await ask('/shop/x?y')).url).toBe('/x?y');
     expect((await ask('/x')).url).toBe('/x');
-    // the certificate is made in the background
+    // Caddy issues the certificate in the background.
     const overTls = async () => {
       const open = await node.open(host);
       const body = await open.get('/tls').finally(() => open.close());
       return JSON.parse(body) as Asked;
     };
-    const answer = () => overTls().catch(() => undefined); // its certificate is still being made
+    const response = () => overTls().catch(() => undefined); // The certificate is not ready yet.
     await expect
-      .poll(answer, { timeout: 10_000 })
+      .poll(response, { timeout: 10_000 })
       .toMatchObject({ url: '/tls', headers: { 'x-forwarded-proto': 'https' } });
   });
 
-  it('of v2 may have heredocs and backquotes', async () => {
+  it('in version 2 supports heredocs and backquotes', async () => {
     await load(
       `http://${host} {\n  header X-Quoted \`a "b" \\c\`\n  respond <<END\n    {"one":\n      "two"}\n    END 201\n}`,
     );
-    const answer = await visit();
-    expect([answer.status, answer.body]).toEqual([201, '{"one":\n  "two"}']);
-    expect(answer.headers['x-quoted']).toBe('a "b" \\c');
+    const response = await visit();
+    expect([response.status, response.body]).toEqual([201, '{"one":\n  "two"}']);
+    expect(response.headers['x-quoted']).toBe('a "b" \\c');
   });
 });

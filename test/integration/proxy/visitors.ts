@@ -2,19 +2,18 @@ import { request } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { connect, TLSSocket } from 'node:tls';
 
-/** What a visitor got. */
 export interface Visited {
   status: number;
   headers: Record<string, string | string[] | undefined>;
   body: string;
 }
 
-/** What a visitor got by TLS, and by which certificate, which he trusts. */
+/** A response over verified TLS, with the serial number of the server's certificate. */
 export interface Trusted extends Pick<Visited, 'status' | 'body'> {
   serial: string;
 }
 
-/** Asks once, over a connection of its own. */
+/** Sends one request on a new connection. */
 export function get(
   to: { port: number } | { socketPath: string },
   {
@@ -26,7 +25,7 @@ export function get(
   }: { host: string; url: string; method: string; headers?: Record<string, string>; body?: string },
 ): Promise<Visited> {
   return new Promise((resolve, reject) => {
-    const asked = request(
+    const outgoing = request(
       {
         ...('port' in to ? { host: '127.0.0.1' } : {}),
         ...to,
@@ -37,58 +36,58 @@ export function get(
         signal: AbortSignal.timeout(20_000),
       },
       (response) => {
-        let got = '';
+        let received = '';
         response.setEncoding('utf8');
         response.on('data', (chunk: string) => {
-          got += chunk;
+          received += chunk;
         });
         response.on('error', reject);
         response.on('end', () =>
-          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: got }),
+          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: received }),
         );
       },
     );
-    asked.on('error', reject);
-    asked.end(body);
+    outgoing.on('error', reject);
+    outgoing.end(body);
   });
 }
 
-/** One TLS connection by hand, so that each request goes over this very one. */
+/** Opens one TLS connection, on which every `get` sends its request. */
 export function openTls(
   port: number,
   host: string,
 ): Promise<{ get(path?: string): Promise<string>; close(): void }> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, servername: host, rejectUnauthorized: false });
-    let got = '';
-    let look = () => {};
-    let broken: Error | undefined;
+    let received = '';
+    let check = () => {};
+    let failure: Error | undefined;
     const fail = (error: Error) => {
-      broken = error;
+      failure = error;
       reject(error);
-      look();
+      check();
     };
     socket.setEncoding('utf8');
     socket.on('error', fail);
     socket.on('close', () => fail(new Error('the connection was closed')));
     socket.on('data', (chunk) => {
-      got += chunk;
-      look();
+      received += chunk;
+      check();
     });
     socket.on('secureConnect', () =>
       resolve({
         close: () => socket.destroy(),
         get: (url = '/') =>
-          new Promise((answer, refuse) => {
-            got = '';
-            look = () => {
-              if (broken) return refuse(broken);
-              const [head = '', body] = got.split('\r\n\r\n');
+          new Promise((resolveBody, rejectRequest) => {
+            received = '';
+            check = () => {
+              if (failure) return rejectRequest(failure);
+              const [head = '', body] = received.split('\r\n\r\n');
               const length = Number(/^content-length: (\d+)/im.exec(head)?.[1]);
-              if (body !== undefined && body.length >= length) answer(body);
+              if (body !== undefined && body.length >= length) resolveBody(body);
             };
-            look();
-            if (!broken) socket.write(`GET ${url} HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
+            check();
+            if (!failure) socket.write(`GET ${url} HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
           }),
       }),
     );
@@ -96,12 +95,12 @@ export function openTls(
 }
 
 /**
- * Asks by TLS. Rejects where the certificate does not chain to one of the roots `ca`, or is not the
- * host's.
+ * Sends a request over TLS. Rejects if the certificate does not chain to one of the roots in `ca`,
+ * or does not match the host.
  */
 export function visitTls(port: number, host: string, ca: readonly string[], path = '/'): Promise<Trusted> {
   return new Promise((resolve, reject) => {
-    const asked = requestTls(
+    const outgoing = requestTls(
       {
         host: '127.0.0.1',
         port,
@@ -125,7 +124,7 @@ export function visitTls(port: number, host: string, ca: readonly string[], path
         response.on('end', () => resolve({ status: response.statusCode ?? 0, body, serial }));
       },
     );
-    asked.on('error', reject);
-    asked.end();
+    outgoing.on('error', reject);
+    outgoing.end();
   });
 }

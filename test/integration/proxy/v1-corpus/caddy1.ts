@@ -10,54 +10,55 @@ import { type Answers, type Case, type Names, rename, siteFolder, visitAll } fro
 import { startUpstreams } from './surroundings.ts';
 
 /**
- * What a Caddy 1 answers to the whole corpus. @param binary its path @throws Error with its own
- * words if it does not take a file
+ * Runs the cases against Caddy 1 and returns its responses.
+ * @param binary the path of the Caddy 1 executable
+ * @throws Error with Caddy's output if it rejects a CADDYFILE
  */
 export async function askCaddy1(binary: string, cases: readonly Case[]): Promise<Answers> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-caddy1-'));
+  const dir = await mkdtemp(join(tmpdir(), 'covey-caddy1-'));
   const upstreams = await startUpstreams('127.0.0.1');
   const port = await freePort();
-  const served = join(folder, 'srv');
+  const served = join(dir, 'srv');
   const names: Names = { ...upstreams.names, '/srv/site': join(served, 'site') };
   await cp(siteFolder, join(served, 'site'), { recursive: true });
-  // it serves its own folder to sites without a root
-  await mkdir(join(folder, 'empty'));
-  const config = join(folder, 'Caddyfile');
+  // Caddy 1 serves its working directory for sites without a root.
+  await mkdir(join(dir, 'empty'));
+  const config = join(dir, 'Caddyfile');
   await writeFile(config, cases.map(({ caddyfile }) => onLoopback(rename(caddyfile, names))).join('\n'));
   const options = ['-conf', config, '-http-port', `${port}`, '-https-port', `${await freePort()}`];
   const caddy = spawn(binary, [...options, '-disable-http-challenge', '-disable-tls-alpn-challenge'], {
-    cwd: join(folder, 'empty'),
-    env: { HOME: folder, CADDYPATH: join(folder, 'state') },
+    cwd: join(dir, 'empty'),
+    env: { HOME: dir, CADDYPATH: join(dir, 'state') },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  let said = '';
+  let output = '';
   for (const stream of [caddy.stdout, caddy.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      said += text;
+      output += text;
     });
   }
-  const ended = once(caddy, 'exit');
+  const exited = once(caddy, 'exit');
   try {
     await Promise.race([
       until(() => listens(port), {
         timeout: 20_000,
         every: 50,
-        describe: () => `Caddy 1 does not listen: ${said}`,
+        describe: () => `Caddy 1 does not listen: ${output}`,
       }),
-      ended.then(() => Promise.reject(new Error(`Caddy 1 ended: ${said}`))),
+      exited.then(() => Promise.reject(new Error(`Caddy 1 ended: ${output}`))),
     ]);
-    const answers: Record<string, Answers[string]> = {};
-    for (const each of cases) answers[each.name] = await visitAll(each, port, names);
-    return answers;
+    const responses: Record<string, Answers[string]> = {};
+    for (const each of cases) responses[each.name] = await visitAll(each, port, names);
+    return responses;
   } finally {
     caddy.kill();
-    await ended;
+    await exited;
     upstreams.close();
-    await rm(folder, { recursive: true, force: true });
+    await rm(dir, { recursive: true, force: true });
   }
 }
 
-/** Every site with its own `bind`, for the default is every address of the machine. */
+/** Adds `bind 127.0.0.1` to every site, because Caddy listens on all addresses by default. */
 function onLoopback(caddyfile: string): string {
   return caddyfile.replaceAll(
     /^((?:https?:\/\/)?[a-z0-9-]+\.example\.com[^{\n]*)\{$/gm,
@@ -72,6 +73,6 @@ function listens(port: number): Promise<true | undefined> {
       socket.destroy();
       resolve(true);
     });
-    socket.on('error', () => resolve(undefined)); // asked again until the time is up
+    socket.on('error', () => resolve(undefined)); // The caller retries until its timeout.
   });
 }

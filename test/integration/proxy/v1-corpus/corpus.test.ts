@@ -1,7 +1,8 @@
 /**
- * CADDYFILEs of version 1, as Caddy 1.0.5 serves them and as covey does. `cases` has them with what
- * visitors ask, `answers.jsonl` what Caddy 1.0.5 answered; `answers.ts` says how it is made anew.
- * With COVEY_CADDY1, the path of a Caddy 1, its answers are compared with the kept ones too.
+ * Compares how covey and Caddy 1.0.5 serve version 1 CADDYFILEs. `cases` contains the files and the
+ * requests, and `answers.jsonl` the recorded responses of Caddy 1.0.5. `answers.ts` records them
+ * again. If COVEY_CADDY1 is the path of a Caddy 1 executable, its responses are also compared with
+ * the recorded ones.
  */
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -18,27 +19,27 @@ import { startUpstreams } from './surroundings.ts';
 const signal = AbortSignal.timeout(900_000);
 const cases = await readCorpus();
 const served = cases.filter(({ refused }) => refused === undefined);
-const kept = await readAnswers();
+const recorded = await readAnswers();
 const binary = process.env.COVEY_CADDY1;
 
-it.each(cases.filter(({ refused }) => refused !== undefined))('refuses $name', ({ caddyfile, refused }) => {
+it.each(cases.filter(({ refused }) => refused !== undefined))('rejects $name', ({ caddyfile, refused }) => {
   expect(() => readCaddyfile(caddyfile)).toThrow(refused);
 });
 
-it('has kept an answer for each visit', () => {
+it('has a recorded response for each request', () => {
   const visits = (all: readonly (readonly [string, readonly string[]])[]) => Object.fromEntries(all);
-  expect(visits(Object.entries(kept).map(([name, answers]) => [name, Object.keys(answers)]))).toEqual(
+  expect(visits(Object.entries(recorded).map(([name, responses]) => [name, Object.keys(responses)]))).toEqual(
     visits(served.map((each) => [each.name, each.visits])),
   );
 });
 
 if (binary !== undefined) {
-  it('has kept what Caddy 1 says', async () => {
-    expect(await askCaddy1(binary, served)).toEqual(kept);
+  it('the recorded responses match those of Caddy 1', async () => {
+    expect(await askCaddy1(binary, served)).toEqual(recorded);
   });
 }
 
-describe('covey answers as version 1', () => {
+describe('covey responds like Caddy 1, apart from the documented differences', () => {
   let node: Node;
   let upstreams: Awaited<ReturnType<typeof startUpstreams>>;
   let port: number;
@@ -67,11 +68,11 @@ describe('covey answers as version 1', () => {
 
   it.each(served)('$name', async (each) => {
     const now = await visitAll(each, port, names);
-    const before = Object.entries(kept[each.name] ?? {});
-    const noticed = before.map(([visit, answer]) => [visit, differences(answer, now[visit])] as const);
-    const others = noticed.filter(([, found]) => found.length > 0);
-    const expected = others.filter(([visit]) => each.differs.includes(visit));
-    expect(Object.fromEntries(others)).toEqual(Object.fromEntries(expected));
+    const before = Object.entries(recorded[each.name] ?? {});
+    const compared = before.map(([visit, response]) => [visit, differences(response, now[visit])] as const);
+    const differing = compared.filter(([, found]) => found.length > 0);
+    const expected = differing.filter(([visit]) => each.differs.includes(visit));
+    expect(Object.fromEntries(differing)).toEqual(Object.fromEntries(expected));
     expect(expected.map(([visit]) => visit)).toEqual(each.differs);
   });
 });

@@ -4,37 +4,42 @@ import { load } from 'js-yaml';
 import { z } from 'zod';
 import { get, type Visited } from '../visitors.ts';
 
-const folder = join(import.meta.dirname, 'cases');
+const casesDir = join(import.meta.dirname, 'cases');
 
-/** What is served as /srv/site. */
+/** The directory that is served as /srv/site. */
 export const siteFolder = join(import.meta.dirname, 'site');
 
-const answersFile = join(import.meta.dirname, 'answers.jsonl');
+const responsesFile = join(import.meta.dirname, 'answers.jsonl');
 
-/** What things are called in the corpus, and what they are where it runs: upstreams and folders. */
+/**
+ * Maps the corpus's placeholders for upstreams and directories to their real values in this run.
+ */
 export type Names = Readonly<Record<string, string>>;
 
-/** A file for each directive of version 1. */
+/** The schema of a case file. There is one file for each version 1 directive. */
 const caseFile = z.record(
   z.string(),
   z.strictObject({
     /**
-     * Lines of a site, or a whole file in which the site's host is SITE. Upstreams are ONE, TWO and
-     * PHP; DOWN is none.
+     * The lines of a site, or a complete file in which SITE is the host. The upstreams are ONE, TWO
+     * and PHP. Nothing listens at DOWN.
      */
     caddyfile: z.string(),
-    /** `[METHOD ]PATH[ | Name: value]…`; `Body` is not a header, but how many bytes are sent. */
+    /**
+     * The requests, as `[METHOD ]PATH[ | Name: value]…`. `Body` is not a header but the number of
+     * bytes to send.
+     */
     visits: z.array(z.string()).default([]),
-    /** Visits of which `docs/reference/caddy1.md` says that they are answered otherwise. */
+    /** The requests for which `docs/reference/caddy1.md` documents a different response. */
     differs: z.array(z.string()).default([]),
-    /** What covey says where it takes the file for none that it can convert. */
+    /** The expected error, if covey cannot convert the file. */
     refused: z.string().optional(),
   }),
 );
 
-/** A CADDYFILE of version 1, and what visitors ask of it. */
+/** A version 1 CADDYFILE and the requests to send to it. */
 export interface Case {
-  /** `<directive>: <what it is about>`. */
+  /** `<directive>: <title>`. */
   readonly name: string;
   readonly host: string;
   readonly caddyfile: string;
@@ -44,8 +49,8 @@ export interface Case {
 }
 
 /**
- * What was answered: the headers that don't change by themselves, and the body, as what an upstream
- * says that it was asked if it is that.
+ * A normalized response. It omits the headers that vary between runs. If the body is an upstream's
+ * description of the request, it is parsed.
  */
 export interface Answer {
   readonly status: number;
@@ -53,44 +58,44 @@ export interface Answer {
   readonly body: unknown;
 }
 
-/** By case, then by visit. */
+/** Responses by case name, then by request. */
 export type Answers = Readonly<Record<string, Readonly<Record<string, Answer>>>>;
 
-/** What Caddy 1.0.5 answers; a line is `[case, visit, answer]`. */
+/** Reads the recorded responses of Caddy 1.0.5. Each line is `[case, request, response]`. */
 export async function readAnswers(): Promise<Answers> {
   const all: Record<string, Record<string, Answer>> = {};
-  for (const line of (await readFile(answersFile, 'utf8')).trimEnd().split('\n')) {
-    const [name, visit, answer] = JSON.parse(line) as [string, string, Answer];
-    all[name] = { ...all[name], [visit]: answer };
+  for (const line of (await readFile(responsesFile, 'utf8')).trimEnd().split('\n')) {
+    const [name, visit, response] = JSON.parse(line) as [string, string, Answer];
+    all[name] = { ...all[name], [visit]: response };
   }
   return all;
 }
 
-/** Keeps them for `readAnswers`. */
-export async function writeAnswers(answers: Answers): Promise<void> {
-  const lines = Object.entries(answers).flatMap(([name, visits]) =>
+/** Writes the responses in the format that `readResponses` reads. */
+export async function writeAnswers(responses: Answers): Promise<void> {
+  const lines = Object.entries(responses).flatMap(([name, visits]) =>
     Object.entries(visits).map((visit) => `${JSON.stringify([name, ...visit])}\n`),
   );
-  await writeFile(answersFile, lines.join(''));
+  await writeFile(responsesFile, lines.join(''));
 }
 
-/** All cases, with upstreams and folders as the corpus calls them. */
+/** Reads all cases. Upstreams and directories are still placeholders. */
 export async function readCorpus(): Promise<Case[]> {
-  const files = (await readdir(folder)).filter((file) => file.endsWith('.yaml')).sort();
+  const files = (await readdir(casesDir)).filter((file) => file.endsWith('.yaml')).sort();
   const read = files.map(async (file) => {
     const directive = basename(file, '.yaml');
-    const cases = caseFile.parse(load(await readFile(join(folder, file), 'utf8')));
+    const cases = caseFile.parse(load(await readFile(join(casesDir, file), 'utf8')));
     return Object.entries(cases).map(([title, { caddyfile, ...rest }], index) => {
       const host = `${directive.replaceAll('_', '-')}-${index + 1}.example.com`;
-      const whole = caddyfile.includes('SITE') ? caddyfile : `http://SITE {\n${caddyfile}}\n`;
-      const text = whole.replaceAll('SITE', host);
+      const complete = caddyfile.includes('SITE') ? caddyfile : `http://SITE {\n${caddyfile}}\n`;
+      const text = complete.replaceAll('SITE', host);
       return { name: `${directive}: ${title}`, host, caddyfile: text, ...rest };
     });
   });
   return (await Promise.all(read)).flat();
 }
 
-/** A text with the names of where it runs. */
+/** Replaces the placeholders in a text with their real values. */
 export function rename(text: string, names: Names): string {
   return Object.entries(names).reduce(
     (all, [name, real]) => all.replaceAll(new RegExp(`(?<!\\w)${name}(?!\\w)`, 'g'), () => real),
@@ -98,18 +103,18 @@ export function rename(text: string, names: Names): string {
   );
 }
 
-/** A text with the corpus's names again. */
-function unname(text: string, names: Names): string {
+/** Replaces the real values in a text with their placeholders. */
+function restorePlaceholders(text: string, names: Names): string {
   return Object.entries(names).reduce((all, [name, real]) => all.replaceAll(real, name), text);
 }
 
-/** Asks for everything that a case asks for, one after the other. */
+/** Sends the requests of a case one after the other, and returns the normalized responses. */
 export async function visitAll(
   { host, visits }: Case,
   port: number,
   names: Names,
 ): Promise<Record<string, Answer>> {
-  const answers: Record<string, Answer> = {};
+  const responses: Record<string, Answer> = {};
   for (const visit of visits) {
     const [, method = 'GET', url = '/', more = ''] = /^(?:([A-Z]+) )?(\S+)(.*)$/s.exec(visit) ?? [];
     const { Body: size = '0', ...headers } = Object.fromEntries(
@@ -118,39 +123,43 @@ export async function visitAll(
         .slice(1)
         .map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1).trim()]),
     );
-    const visited = await get({ port }, { host, url, method, headers, body: 'x'.repeat(Number(size)) });
-    answers[visit] = normal(visited, `http://${host}${url}`, names);
+    const response = await get({ port }, { host, url, method, headers, body: 'x'.repeat(Number(size)) });
+    responses[visit] = normalize(response, `http://${host}${url}`, names);
   }
-  return answers;
+  return responses;
 }
 
-/** Of the moment, of the connection, or of the length, which the body shows. */
-const passing = new Set([
+/** Headers that depend on the time or the connection, or that repeat the length of the body. */
+const volatileHeaders = new Set([
   ...['date', 'last-modified', 'etag', 'status', 'accept-ranges'],
   ...['connection', 'keep-alive', 'transfer-encoding', 'content-length'],
 ]);
 
-function normal({ status, headers, body }: Visited, url: string, names: Names): Answer {
+function normalize({ status, headers, body }: Visited, url: string, names: Names): Answer {
   const { location } = headers;
-  // where a browser goes, however it was written
+  // Compare the resolved URL, regardless of how it was written.
   if (location !== undefined) headers.location = new URL(String(location), url).href;
-  const kept = Object.entries(headers)
-    .filter(([name]) => !passing.has(name))
-    .map(([name, value]) => [name, unname(String(value), names)] as const);
-  return { status, headers: Object.fromEntries(kept.sort()), body: content(unname(body, names)) };
+  const stableHeaders = Object.entries(headers)
+    .filter(([name]) => !volatileHeaders.has(name))
+    .map(([name, value]) => [name, restorePlaceholders(String(value), names)] as const);
+  return {
+    status,
+    headers: Object.fromEntries(stableHeaders.sort()),
+    body: normalizeBody(restorePlaceholders(body, names)),
+  };
 }
 
-function content(body: string): unknown {
-  // how well it is compressed is the server's own
+function normalizeBody(body: string): unknown {
+  // The compressed bytes differ between servers.
   if (body.startsWith('\x1f')) return 'compressed';
   if (!body.startsWith('{"')) {
     const [, url] = /http-equiv="refresh" content="0; *URL='([^']*)'/i.exec(body) ?? [];
     return url === undefined ? body : { page: 'redirects', url };
   }
-  const asked = JSON.parse(body) as Record<string, unknown>;
-  // ports are others each time, and each Caddy has its own name
-  const lasting = Object.entries(asked).filter(
+  const request = JSON.parse(body) as Record<string, unknown>;
+  // Ports change with each run, and each Caddy version reports its own name.
+  const stableFields = Object.entries(request).filter(
     ([name]) => !/^(SERVER_(SOFTWARE|PORT)|REMOTE_PORT)$/.test(name),
   );
-  return Object.fromEntries(lasting.sort());
+  return Object.fromEntries(stableFields.sort());
 }

@@ -3,57 +3,64 @@ import type { Answer } from './corpus.ts';
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * What covey tells upstreams in any case. Version 1 did so where it was asked to, and then what it
- * said counts.
+ * Headers that covey always sends to upstreams. Version 1 sent them only if configured, and only
+ * then are they compared.
  */
-const told = /^(host|via|x-forwarded-(for|proto|host|port)|x-real-ip)$/;
+const forwardingHeaders = /^(host|via|x-forwarded-(for|proto|host|port)|x-real-ip)$/;
 
 /**
- * How the servers speak to each other: each version has its own ways, and applications don't go by
- * them.
+ * Headers of the connection to the upstream. They differ between the versions, and apps do not
+ * depend on them.
  */
-const manners = /^(connection|user-agent|accept-encoding|content-length)$/;
+const transportHeaders = /^(connection|user-agent|accept-encoding|content-length)$/;
 
 /**
- * The type of a script that is served as a file. Neither version knows one: each looks into the
- * tables of its machine, and those of desktops have it, where Caddy's image has none.
+ * The content type of a PHP script that is served as a file. Both versions look it up in the
+ * machine's MIME table. Desktop systems have the entry, and Caddy's image does not.
  */
-const ofMachine = 'application/x-php';
+const PHP_CONTENT_TYPE = 'application/x-php';
 
-/** What a visitor, or an upstream, would notice; empty where covey does what version 1 did. */
+/**
+ * Returns the differences that a client or an upstream would notice. The list is empty if covey
+ * behaves like version 1.
+ */
 export function differences(before: Answer, now: Answer | undefined): string[] {
-  if (now === undefined) return ['there is no answer'];
+  if (now === undefined) return ['no response'];
   const isRedirect = before.status >= 300 && before.status < 400;
-  const isLeftOut = (name: string) =>
-    // said by Caddy 2 of itself, and of an answer that is compressed for others; said by version 1
-    // of errors in plain text
+  const isIgnored = (name: string) =>
+    // Caddy 2 adds Via, Server and, if it could compress the response, Vary. Version 1 added
+    // X-Content-Type-Options to plain-text errors.
     name === 'via' ||
     (name === 'vary' && before.headers.vary === undefined) ||
     (name === 'server' && before.headers.server === 'Caddy') ||
     name === 'x-content-type-options' ||
-    (name === 'content-type' && before.headers[name] === ofMachine && now.headers[name] === undefined) ||
-    // version 1 wrote a text beside a redirect, which no browser shows
+    (name === 'content-type' &&
+      before.headers[name] === PHP_CONTENT_TYPE &&
+      now.headers[name] === undefined) ||
+    // Version 1 sent a body with a redirect, which browsers do not show.
     (isRedirect && name === 'content-type');
   return [
     ...compare('status', before.status, now.status),
-    ...compareAll('header', before.headers, now.headers, isLeftOut),
-    ...(isRedirect ? [] : bodies(before.body, now.body)),
+    ...compareAll('header', before.headers, now.headers, isIgnored),
+    ...(isRedirect ? [] : compareBodies(before.body, now.body)),
   ];
 }
 
-function bodies(before: unknown, now: unknown): string[] {
+function compareBodies(before: unknown, now: unknown): string[] {
   if (!isValues(before) || !isValues(now)) return compare('body', trimmed(before), trimmed(now));
   if (!isValues(before.headers) || !isValues(now.headers)) {
     return compareAll('parameter', before, now, (name) => {
       const header = name.startsWith('HTTP_') ? name.slice(5).toLowerCase().replaceAll('_', '-') : '';
-      return isOwn(header, before[name]);
+      return isProxyHeader(header, before[name]);
     });
   }
-  const { headers: wanted, ...request } = before;
-  const { headers: got, ...asked } = now;
+  const { headers: expectedHeaders, ...expectedRequest } = before;
+  const { headers: actualHeaders, ...actualRequest } = now;
   return [
-    ...compareAll('request', request, asked, () => false),
-    ...compareAll('request header', wanted, got, (name) => isOwn(name, wanted[name])),
+    ...compareAll('request', expectedRequest, actualRequest, () => false),
+    ...compareAll('request header', expectedHeaders, actualHeaders, (name) =>
+      isProxyHeader(name, expectedHeaders[name]),
+    ),
   ];
 }
 
@@ -61,34 +68,38 @@ function trimmed(body: unknown): unknown {
   return typeof body === 'string' ? body.trimEnd() : body;
 }
 
-/** Whether a header of a request is none that the CADDYFILE or the visitor decided about. */
-function isOwn(name: string, before: unknown): boolean {
-  const isUntold = before === undefined || (name === 'host' && /^(ONE|TWO)$/.test(String(before)));
-  return manners.test(name) || (told.test(name) && isUntold);
+/**
+ * Returns whether a request header comes from the proxy itself, and not from the CADDYFILE or the
+ * client.
+ */
+function isProxyHeader(name: string, before: unknown): boolean {
+  const wasUnset = before === undefined || (name === 'host' && /^(ONE|TWO)$/.test(String(before)));
+  return transportHeaders.test(name) || (forwardingHeaders.test(name) && wasUnset);
 }
 
 function compareAll(
-  what: string,
+  label: string,
   before: Values,
   now: Values,
-  isLeftOut: (name: string) => boolean,
+  isIgnored: (name: string) => boolean,
 ): string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(now)]);
   return [...names]
-    .filter((name) => !isLeftOut(name))
-    .flatMap((name) => compare(`${what} ${name}`, before[name], now[name]));
+    .filter((name) => !isIgnored(name))
+    .flatMap((name) => compare(`${label} ${name}`, before[name], now[name]));
 }
 
-function compare(what: string, before: unknown, now: unknown): string[] {
+function compare(label: string, before: unknown, now: unknown): string[] {
   const read =
-    what === 'request url' || what === 'parameter QUERY_STRING' ? decoded : (value: unknown) => value;
-  const [was, is] = [before, now].map((value) => JSON.stringify(read(value)));
-  // a header that is set to nothing was left out
-  if (was === is || (what.startsWith('request header') && before === undefined && now === '')) return [];
-  return [`${what}: ${was} in version 1, now ${is}`];
+    label === 'request url' || label === 'parameter QUERY_STRING' ? decoded : (value: unknown) => value;
+  const [expected, actual] = [before, now].map((value) => JSON.stringify(read(value)));
+  // Version 1 omitted a header that was set to an empty value.
+  if (expected === actual || (label.startsWith('request header') && before === undefined && now === ''))
+    return [];
+  return [`${label}: ${expected} in version 1, now ${actual}`];
 }
 
-/** A query as applications read it: `/` and `%2F` are the same there, but not in a path. */
+/** Decodes a query as apps do. `/` and `%2F` are equal in a query, but not in a path. */
 function decoded(url: unknown): unknown {
   const [, path = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(String(url)) ?? [];
   return path.startsWith('/') ? [path, ...new URLSearchParams(query)] : [...new URLSearchParams(String(url))];
