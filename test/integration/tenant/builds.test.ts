@@ -3,51 +3,55 @@ import { beside, built, expectRefused, type Row, useCheckout } from './one-check
 
 useCheckout();
 
-describe('a build has the repository alone', () => {
+describe('the tenant policy for builds', () => {
   it.each<Row>([
-    ['a context above', built('context: .. # <-'), /context: .* is outside/],
+    ['a context above the repository', built('context: .. # <-'), /context: .* is outside/],
     [
-      'a context of the node',
+      'a context at an absolute path on the node',
       { 'compose.yaml': 'services:\n  web:\n    build: /etc # <-\n' },
       /context: \/etc is outside/,
     ],
     [
-      'a context by git',
+      'a git URL as the context',
       { 'compose.yaml': 'services:\n  web:\n    build: "https://git.example.com/x.git" # <-\n' },
       /outside/,
     ],
-    ['a context by a link', { ...built('context: out # <-'), out: '->..' }, /outside/],
     [
-      'a Dockerfile above',
+      'a context that is a symlink out of the repository',
+      { ...built('context: out # <-'), out: '->..' },
+      /outside/,
+    ],
+    [
+      'a Dockerfile above the repository',
       built('context: .', 'dockerfile: ../secret.env # <-'),
       /dockerfile: .*secret.env is outside/,
     ],
     [
-      'a Dockerfile by a link',
+      'a Dockerfile that is a symlink out of the repository',
       { ...built('context: .', 'dockerfile: File # <-'), File: '->../secret.env' },
       /dockerfile: .*File is outside/,
     ],
     [
-      'a .dockerignore by a link',
+      'a .dockerignore that is a symlink out of the repository',
       { ...built('context: . # <-'), '.dockerignore': '->../secret.env' },
       /dockerignore/,
     ],
     [
-      'more contexts',
+      'an additional context outside the repository',
       built('context: .', 'additional_contexts: {etc: /etc} # <-'),
       /additional_contexts.etc: \/etc/,
     ],
     [
-      'what another service builds',
+      'another service as an additional context',
       built('context: .', 'additional_contexts: {base: "service:web"} # <-'),
       /service:web is not a directory in the repository.*`target`/,
     ],
-    ['the network of the node', built('context: .', 'network: host # <-'), /build.network: host/],
-    ['all rights', built('context: .', 'privileged: true # <-'), /privileged/],
+    ['the host network', built('context: .', 'network: host # <-'), /build.network: host/],
+    ['a privileged build', built('context: .', 'privileged: true # <-'), /privileged/],
     ['an entitlement', built('context: .', 'entitlements: [security.insecure] # <-'), /entitlements/],
-    ["the peer's keys", built('context: .', 'ssh: [default] # <-'), /build.ssh/],
+    ["the peer's SSH keys", built('context: .', 'ssh: [default] # <-'), /build.ssh/],
     [
-      'a file of the node by the name of a secret',
+      'an external build secret that names a file on the node',
       beside(
         built('context: .', 'secrets: [{source: key, target: /etc/covey/tls/node.key}] # <-'),
         'secrets: {key: {external: true}}',
@@ -55,46 +59,50 @@ describe('a build has the repository alone', () => {
       /build.secrets.source: secret key is not a file in the repository/,
     ],
     [
-      'a folder of the node by the name of a context',
+      'an additional context whose name contains "=" and leads to a directory on the node',
       {
         ...built('context: .', 'additional_contexts: {"x=./in": "."} # <-'),
         'in=/deploy/x': '->/etc',
       },
       /the name contains "="/,
     ],
-    ['a cache of the node', built('context: .', 'cache_from: ["type=local,src=/x"] # <-'), /cache_from/],
-    ['a cache that is written', built('context: .', 'cache_to: ["type=local,dest=/x"] # <-'), /cache_to/],
     [
-      "all apps' caches, by a setting",
+      'a cache import from the node',
+      built('context: .', 'cache_from: ["type=local,src=/x"] # <-'),
+      /cache_from/,
+    ],
+    ['a cache export', built('context: .', 'cache_to: ["type=local,dest=/x"] # <-'), /cache_to/],
+    [
+      'the build argument that selects the namespace of cache mounts',
       built('context: .', 'args: {BUILDKIT_CACHE_MOUNT_NS: x} # <-'),
       /this argument is reserved for covey/,
     ],
     [
-      "all apps' caches, by a program",
+      'a custom frontend in the Dockerfile',
       { ...built('context: .'), Dockerfile: '#syntax=example.com/own # <-\nFROM alpine:3\n' },
       /custom frontends are not allowed for tenants \(example.com\/own\)/,
     ],
     [
-      'the same in the compose file',
+      'a custom frontend in dockerfile_inline',
       built('context: .', 'dockerfile_inline: |', '  // syntax=example.com/own # <-', '  FROM alpine:3'),
       /custom frontends .*example.com\/own/,
     ],
     [
-      'what the node reaches',
+      "an ADD that downloads a URL from the node's network",
       {
         ...built('context: .'),
         Dockerfile: 'FROM alpine:3\nADD a.txt /\nADD --chmod=644 http://127.0.0.1:8500/v1/kv /kv # <-\n',
       },
       /Dockerfile:3: `ADD` would download http:\/\/127.0.0.1:8500\/v1\/kv from the node's own network/,
     ],
-    ['names for others', built('context: .', 'tags: ["postgres:17"] # <-'), /tags/],
+    ['additional image tags', built('context: .', 'tags: ["postgres:17"] # <-'), /tags/],
     [
-      'the name of a common image',
+      'a built image with the name of a public image',
       {
         'compose.yaml': 'services:\n  web:\n    build: .\n    image: postgres:17 # <-\n',
         Dockerfile: '# syntax=docker/dockerfile:1\nFROM alpine:3\n',
       },
       /postgres:17 would tag the built image/,
     ],
-  ])('%s', (_, files, what, options) => expectRefused(files, what, options));
+  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
 });

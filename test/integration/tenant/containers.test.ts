@@ -3,19 +3,19 @@ import { beside, expectRefused, type Row, useCheckout, web } from './one-checkou
 
 useCheckout();
 
-describe('a container does not get out', () => {
+describe('the tenant policy for container privileges', () => {
   it.each<Row>([
     [
-      'all rights',
+      'a privileged container',
       web('privileged: true # <-'),
       /service web: privileged: this setting is not allowed.* Remove it/,
     ],
-    ['a capability', web('cap_add: [SYS_ADMIN] # <-'), /cap_add/],
-    ['a capability, in a list', web('cap_add: # <-', '  - NET_ADMIN'), /cap_add/],
+    ['an added capability', web('cap_add: [SYS_ADMIN] # <-'), /cap_add/],
+    ['an added capability in a block list', web('cap_add: # <-', '  - NET_ADMIN'), /cap_add/],
     ['a device', web('devices: ["/dev/sda:/dev/sda"] # <-'), /devices/],
-    ['any device', web('device_cgroup_rules: ["a *:* rwm"] # <-'), /device_cgroup_rules/],
+    ['a device cgroup rule', web('device_cgroup_rules: ["a *:* rwm"] # <-'), /device_cgroup_rules/],
     [
-      'a graphics card',
+      'a GPU reservation',
       web(
         'deploy:',
         '  resources:',
@@ -24,61 +24,65 @@ describe('a container does not get out', () => {
       ),
       /devices/,
     ],
-    ['processes of the node', web('pid: host # <-'), /pid: host is not allowed/],
-    ['memory of the node', web('ipc: host # <-'), /ipc: host/],
-    ["another app's memory", web('ipc: "container:shop" # <-'), /ipc: container:shop/],
-    ['users of the node', web('userns_mode: host # <-'), /userns_mode/],
-    ['the name of the node', web('uts: host # <-'), /uts/],
-    ['cgroups of the node', web('cgroup: host # <-'), /cgroup/],
-    ['a cgroup without limits', web('cgroup_parent: / # <-'), /cgroup_parent/],
-    ['the network of the node', web('network_mode: host # <-'), /network_mode: host/],
-    ["another app's network", web('network_mode: "container:shop-web-1" # <-'), /network_mode: container:/],
-    ['the common bridge', web('network_mode: bridge # <-'), /network_mode: bridge/],
+    ["the host's PID namespace", web('pid: host # <-'), /pid: host is not allowed/],
+    ["the host's IPC namespace", web('ipc: host # <-'), /ipc: host/],
+    ["another container's IPC namespace", web('ipc: "container:shop" # <-'), /ipc: container:shop/],
+    ["the host's user namespace", web('userns_mode: host # <-'), /userns_mode/],
+    ["the host's UTS namespace", web('uts: host # <-'), /uts/],
+    ["the host's cgroup namespace", web('cgroup: host # <-'), /cgroup/],
+    ['a custom parent cgroup', web('cgroup_parent: / # <-'), /cgroup_parent/],
+    ['the host network', web('network_mode: host # <-'), /network_mode: host/],
     [
-      'no confinement',
+      "another container's network namespace",
+      web('network_mode: "container:shop-web-1" # <-'),
+      /network_mode: container:/,
+    ],
+    ["Docker's default bridge", web('network_mode: bridge # <-'), /network_mode: bridge/],
+    [
+      'disabling AppArmor',
       web('security_opt: ["apparmor:unconfined"] # <-'),
       /security_opt: apparmor:unconfined/,
     ],
-    ['a profile of seccomp', web('security_opt: ["seccomp=unconfined"] # <-'), /security_opt/],
-    ['a setting of the kernel', web('sysctls: {kernel.msgmax: 1} # <-'), /sysctls.kernel.msgmax/],
+    ['disabling seccomp', web('security_opt: ["seccomp=unconfined"] # <-'), /security_opt/],
+    ['a kernel sysctl', web('sysctls: {kernel.msgmax: 1} # <-'), /sysctls.kernel.msgmax/],
     ['another runtime', web('runtime: crun # <-'), /runtime/],
-    ['a file of credentials', web('credential_spec: {file: x.json} # <-'), /credential_spec/],
-    ['weights of disks', web('blkio_config: {weight: 1000} # <-'), /blkio_config/],
-    ['never killed', web('oom_kill_disable: true # <-'), /oom_kill_disable/],
-    ['killed last', web('oom_score_adj: -1000 # <-'), /oom_score_adj/],
-    ['a first place at the processors', web('cpu_shares: 262144 # <-'), /cpu_shares.*`cpus`/],
-    ['real time', web('ulimits: {rtprio: 99} # <-'), /ulimits.rtprio/],
-    ['any number of processes', web('pids_limit: -1 # <-'), /pids_limit: -1 is out of range/],
-    ['groups of the node', web('group_add: [docker] # <-'), /group_add: docker/],
-  ])('%s', (_, files, what, options) => expectRefused(files, what, options));
+    ['a credential spec', web('credential_spec: {file: x.json} # <-'), /credential_spec/],
+    ['a block I/O weight', web('blkio_config: {weight: 1000} # <-'), /blkio_config/],
+    ['disabling the OOM killer', web('oom_kill_disable: true # <-'), /oom_kill_disable/],
+    ['a lower OOM score', web('oom_score_adj: -1000 # <-'), /oom_score_adj/],
+    ['a CPU share', web('cpu_shares: 262144 # <-'), /cpu_shares.*`cpus`/],
+    ['a real-time priority', web('ulimits: {rtprio: 99} # <-'), /ulimits.rtprio/],
+    ['an unlimited number of processes', web('pids_limit: -1 # <-'), /pids_limit: -1 is out of range/],
+    ['an additional group of the node', web('group_add: [docker] # <-'), /group_add: docker/],
+  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
 });
 
-describe('a container has no files of the node', () => {
+describe('the tenant policy for mounts', () => {
   it.each<Row>([
     [
-      "Docker's socket",
+      "mounting Docker's socket",
       web('volumes: ["/var/run/docker.sock:/var/run/docker.sock"] # <-'),
       /host path \S+docker.sock is not allowed/,
     ],
     [
-      'a folder',
+      'a bind mount of a host directory',
       beside(web('volumes:', '  - data:/data', '  - /etc:/host:ro # <-'), 'volumes: {data: }'),
       /host path \/etc is not allowed/,
     ],
     [
-      'a folder in the long form',
+      'a bind mount of a host directory in the long syntax',
       web('volumes:', '  - type: bind # <-', '    source: /', '    target: /host'),
       /host path \/ is not allowed/,
     ],
-    ['what is above the repository', web('volumes: ["../:/above:ro"] # <-'), /the host path/],
-    ['a home', web('volumes: ["~/.ssh:/ssh:ro"] # <-'), /the host path/],
+    ["a bind mount of the repository's parent", web('volumes: ["../:/above:ro"] # <-'), /the host path/],
+    ['a bind mount from the home directory', web('volumes: ["~/.ssh:/ssh:ro"] # <-'), /the host path/],
     [
-      'its own release, to change it',
+      'a writable mount of the release directory',
       web('volumes: [".:/app"] # <-'),
       /write access to the release directory.*`:ro`/,
     ],
     [
-      'mounts that come later',
+      'shared mount propagation',
       web(
         'volumes:',
         '  - {type: bind, source: ., target: /a, read_only: true, bind: {propagation: rshared}} # <-',
@@ -86,17 +90,17 @@ describe('a container has no files of the node', () => {
       /propagation/,
     ],
     [
-      'a link of the repository',
+      'a bind mount through a symlink out of the repository',
       { ...web('volumes: ["./host/passwd:/p:ro"] # <-'), host: '->/etc' },
       /host path \S+host\/passwd is not allowed/,
     ],
     [
-      'a link that leads out by another one',
+      'a bind mount through a chain of symlinks out of the repository',
       { ...web('volumes: ["./a/b/out:/p:ro"] # <-'), 'a/b/top': '->../..', 'a/b/out': '->top/../..' },
       /the host path/,
     ],
     [
-      'a volume that is a folder',
+      'a volume that binds a host directory',
       beside(
         web('volumes: ["data:/data"]'),
         'volumes:',
@@ -106,7 +110,7 @@ describe('a container has no files of the node', () => {
       /volume data: driver_opts/,
     ],
     [
-      'a volume by NFS',
+      'an NFS volume',
       beside(
         web('volumes: ["data:/data"]'),
         'volumes:',
@@ -116,36 +120,40 @@ describe('a container has no files of the node', () => {
       /driver_opts/,
     ],
     [
-      'another driver',
+      'another volume driver',
       beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {driver: sshfs} # <-'),
       /driver: sshfs is not allowed.*local or anybox/,
     ],
     [
-      "another app's volume",
+      "another app's volume, declared as external",
       beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {external: true, name: shop_data} # <-'),
       /volume data: external/,
     ],
     [
-      "another app's volume by its name",
+      "another app's volume, selected by name",
       beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {name: shop_data} # <-'),
       /the name shop_data/,
     ],
     [
-      'a secret of the node',
+      'a secret from a file on the node',
       beside(web('secrets: [key]'), 'secrets:', '  key: {file: /etc/covey/node.key} # <-'),
       /secret key: file: \/etc\/covey\/node.key is outside/,
     ],
     [
-      'a config above the repository',
+      'a config from a file above the repository',
       beside(web('configs: [key]'), 'configs:', '  key: {file: ../secret.env} # <-'),
       /config key: file: .* is outside/,
     ],
     [
-      "a secret of the peer's environment",
+      "a secret from the peer's environment",
       beside(web('secrets: [key]'), 'secrets:', '  key: {environment: HOME} # <-'),
       /secret key: environment/,
     ],
-    ["another app's containers", web('volumes_from: ["container:shop-web-1"] # <-'), /volumes_from/],
-    ['options of tmpfs', web('tmpfs: ["/run:size=1m,suid"] # <-'), /tmpfs: suid/],
-  ])('%s', (_, files, what, options) => expectRefused(files, what, options));
+    [
+      "the volumes of another app's container",
+      web('volumes_from: ["container:shop-web-1"] # <-'),
+      /volumes_from/,
+    ],
+    ['the tmpfs option suid', web('tmpfs: ["/run:size=1m,suid"] # <-'), /tmpfs: suid/],
+  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
 });

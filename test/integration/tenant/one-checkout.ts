@@ -10,35 +10,35 @@ import { openCheckout } from '../../../src/docker/compose/checkout.ts';
 import { makeCompose } from '../../../src/docker/compose/compose.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 
-/** A repository as it lies on a disk, in a folder where there are secrets beside it. */
+/** The current test's checkout. Its parent directory contains secret files. */
 export let dir: string;
 
-/** Files by their paths below the top; what begins with `->` is a link to what follows. */
+/** File contents by path, relative to the checkout. `->TARGET` creates a symlink to TARGET. */
 export type Files = Readonly<Record<string, string>>;
 
 const DRIVER = 'anybox/buttervolume:latest';
 
 export const SECRET = 'of-somebody-else';
 
-/** For a file of tests: docker compose for all, and a new folder for each. */
+/** Sets up docker compose once for the test file, and a new checkout directory for each test. */
 export function useCheckout(): void {
   vi.setConfig({ testTimeout: 60_000, hookTimeout: 300_000 });
-  let above: string;
+  let parent: string;
   beforeAll(async () => {
     const { dockerConfig } = await dockerTools();
-    vi.stubEnv('DOCKER_CONFIG', dockerConfig); // where `covey check` looks for compose
+    vi.stubEnv('DOCKER_CONFIG', dockerConfig); // `covey check` finds compose there.
   });
   beforeEach(async () => {
-    above = await mkdtemp(path.join(tmpdir(), 'covey-tenant-'));
-    dir = path.join(above, 'repository');
+    parent = await mkdtemp(path.join(tmpdir(), 'covey-tenant-'));
+    dir = path.join(parent, 'repository');
     await mkdir(dir);
-    await writeFile(path.join(above, 'secret.env'), `SECRET=${SECRET}\n`);
+    await writeFile(path.join(parent, 'secret.env'), `SECRET=${SECRET}\n`);
     await writeFile(
-      path.join(above, 'secret.yaml'),
+      path.join(parent, 'secret.yaml'),
       `services: {base: {image: x, environment: {SECRET: ${SECRET}}}}\n`,
     );
   });
-  afterEach(() => rm(above, { recursive: true }));
+  afterEach(() => rm(parent, { recursive: true }));
 }
 
 /** Adds files to the repository. */
@@ -51,36 +51,36 @@ export async function fill(files: Files): Promise<void> {
   }
 }
 
-/** What `covey check --as tenant` tells of a repository. */
+/** Adds the files, and returns the result of `covey check --as tenant` for the repository. */
 export async function checked(files: Files, options: Omit<AsOptions, 'as'> = {}) {
   await fill(files);
-  const about = { ...options, as: 'tenant', driver: DRIVER } as const;
-  return checkFolder(dir, about, new AbortController().signal);
+  const input = { ...options, as: 'tenant', driver: DRIVER } as const;
+  return checkFolder(dir, input, new AbortController().signal);
 }
 
-/** Stands in a file at the end of each line that is to be refused. */
+/** Marks the end of each line that the tenant policy must reject. */
 const MARK = '# <-';
 
-/** The repository is refused for the marked lines, and for nothing else. */
-export async function expectRefused(files: Files, what: RegExp, options: AsOptions = {}) {
+/** Expects the tenant policy to reject exactly the marked lines, with a matching message. */
+export async function expectRefused(files: Files, message: RegExp, options: AsOptions = {}) {
   await fill(files);
   const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
   const reading = openCheckout(dir, () => compose.config(dir, 'own', { whole: true }));
-  const about = { limits: limitsOf(options), project: 'own', folder: dir, driver: DRIVER, taken: [] };
-  const { refusals } = await examineOwned(reading, about);
-  const places = refusals.map(({ file, line }) => `${file}:${line}`);
+  const input = { limits: limitsOf(options), project: 'own', folder: dir, driver: DRIVER, taken: [] };
+  const { refusals } = await examineOwned(reading, input);
+  const locations = refusals.map(({ file, line }) => `${file}:${line}`);
   const marked = Object.entries(files).flatMap(([file, text]) =>
     text.split('\n').flatMap((line, index) => (line.includes(MARK) ? [`${file}:${index + 1}`] : [])),
   );
-  expect({ refusals, places: [...new Set(places)].sort() }).toEqual({ refusals, places: marked.sort() });
-  const told = refusals.map(formatRefusal);
-  expect(told.join('\n')).toMatch(what);
-  // What is wrong, and behind it what to do.
-  for (const each of told) expect(each).toMatch(/: .+[^.]\. [A-Z].+\.$/s);
-  expect(told.join('\n')).not.toContain(SECRET);
+  expect({ refusals, lines: [...new Set(locations)].sort() }).toEqual({ refusals, lines: marked.sort() });
+  const messages = refusals.map(formatRefusal);
+  expect(messages.join('\n')).toMatch(message);
+  // Each message must state the problem, followed by a sentence on how to fix it.
+  for (const each of messages) expect(each).toMatch(/: .+[^.]\. [A-Z].+\.$/s);
+  expect(messages.join('\n')).not.toContain(SECRET);
 }
 
-/** A compose file with one service of an image, and what more it says. */
+/** Returns a compose file with one service that uses an image and has these additional lines. */
 export const web = (...lines: string[]): Files => ({
   'compose.yaml': [
     'services:',
@@ -98,11 +98,11 @@ export const built = (...lines: string[]): Files => ({
   Dockerfile: '# syntax=docker/dockerfile:1\nFROM alpine:3\n',
 });
 
-/** The same, with a part beside `services`. */
+/** Appends top-level lines to the compose file. */
 export const beside = (files: Files, ...lines: string[]): Files => ({
   ...files,
   'compose.yaml': `${files['compose.yaml']}${lines.join('\n')}\n`,
 });
 
-/** A way out, as a user would write it, and what is said of it. */
-export type Row = [way: string, files: Files, what: RegExp, options?: Omit<AsOptions, 'as'>];
+/** A test case: a label, the files that violate the policy, and the expected message. */
+export type Row = [label: string, files: Files, message: RegExp, options?: Omit<AsOptions, 'as'>];

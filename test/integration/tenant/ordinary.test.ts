@@ -7,8 +7,8 @@ useCheckout();
 
 const examples = path.join(import.meta.dirname, '../../../examples');
 
-/** An example as its repository has it. */
-async function example(name: string): Promise<Files> {
+/** Reads all files of an example app. */
+async function readExample(name: string): Promise<Files> {
   const top = path.join(examples, name);
   const entries = await readdir(top, { recursive: true, withFileTypes: true });
   const files = entries
@@ -19,15 +19,18 @@ async function example(name: string): Promise<Files> {
 }
 
 it.each([...['guestbook', 'wordpress', 'mediawiki', 'nextcloud', 'odoo', 'gitlab']])(
-  '%s passes as it is',
+  'the example %s passes the tenant policy unchanged',
   async (name) => {
-    const { problems, release } = await checked(await example(name), { ports: [2_222, 2_222] });
+    const { problems, release } = await checked(await readExample(name), { ports: [2_222, 2_222] });
     expect(problems).toEqual([]);
     expect(release?.urls.length).toBeGreaterThan(0);
   },
 );
 
-/** How their makers would have them written, with covey's network, driver and CADDYFILE. */
+/**
+ * Typical compose files of well-known apps, with covey's network, volume driver and CADDYFILE
+ * added.
+ */
 const apps: Record<string, Files> = {
   nextcloud: {
     'compose.yaml': `
@@ -152,7 +155,7 @@ networks:
   },
 };
 
-it.each(Object.entries(apps))('%s passes', async (_, files) => {
+it.each(Object.entries(apps))('a typical compose file for %s passes the tenant policy', async (_, files) => {
   const limits = { domain: ['*.example.com'], ports: [20_000, 20_099] as [number, number], cpus: 8 };
   const { problems, release } = await checked(files, limits);
   expect(problems).toEqual([]);

@@ -3,17 +3,17 @@ import { beside, expectRefused, type Files, type Row, useCheckout, web } from '.
 
 useCheckout();
 
-describe('nobody takes the place of others', () => {
+describe('the tenant policy for names, networks and images', () => {
   const image = (name: string): Files => ({ 'compose.yaml': `services:\n  web:\n    image: ${name} # <-\n` });
   it.each<Row>([
-    ['the name of a container', web('container_name: caddy # <-'), /container_name/],
+    ['container_name', web('container_name: caddy # <-'), /container_name/],
     [
-      'the name of a host',
+      'a hostname that is reserved for the cluster',
       web('hostname: covey-consul # <-'),
       /hostname: covey-consul is reserved for the cluster/,
     ],
     [
-      "another site's host",
+      'a hostname that could shadow an external host',
       beside(
         web('networks: [cluster_default]', 'hostname: api.example.com # <-'),
         'networks: {cluster_default: {external: true}}',
@@ -21,79 +21,91 @@ describe('nobody takes the place of others', () => {
       /api.example.com could shadow an external host/,
     ],
     [
-      "another app's container, by an alias",
+      "an alias that resembles another app's container",
       beside(web('networks:', '  default:', '    aliases: [shopmasterddb14-web-1] # <-'), ''),
       /aliases: shopmasterddb14-web-1 could be the name of another app's container/,
     ],
     [
-      "another app's container, by a service",
+      "a service name that resembles another app's container",
       { 'compose.yaml': 'services:\n  shopmasterddb14-web-1: # <-\n    image: nginx:1\n' },
       /could be the name of another app's container/,
     ],
-    ['an address on a network', web('networks: {default: {ipv4_address: 10.1.1.1}} # <-'), /ipv4_address/],
-    ['a hardware address', web('mac_address: "02:42:ac:11:00:02" # <-'), /mac_address/],
+    ['a fixed IP address', web('networks: {default: {ipv4_address: 10.1.1.1}} # <-'), /ipv4_address/],
+    ['a fixed MAC address', web('mac_address: "02:42:ac:11:00:02" # <-'), /mac_address/],
     [
-      "another app's network",
+      "another app's network, declared as external",
       beside(web('networks: [shop]'), 'networks:', '  shop: {external: true, name: shop_default} # <-'),
       /shop_default does not belong to this app.*cluster_default/,
     ],
     [
-      'a network by its name',
+      "another app's network, selected by name",
       beside(web('networks: [shop]'), 'networks:', '  shop: {name: shop_default} # <-'),
       /the name shop_default/,
     ],
     [
-      'addresses of the node',
+      'a custom subnet',
       beside(web('networks: [wide]'), 'networks:', '  wide: {ipam: {config: [{subnet: 10.0.0.0/8}]}} # <-'),
       /ipam/,
     ],
     [
-      'a network card of the node',
+      'a macvlan network',
       beside(web('networks: [lan]'), 'networks:', '  lan: {driver: macvlan} # <-'),
       /driver: macvlan/,
     ],
-    ['links to others', web('external_links: ["shop-web-1:shop"] # <-'), /external_links/],
+    ['external links', web('external_links: ["shop-web-1:shop"] # <-'), /external_links/],
     [
-      'the node by a name',
+      'an extra host that points to the node',
       web('extra_hosts: ["node:host-gateway"] # <-'),
       /extra_hosts: .*points to the node/,
     ],
-    ['the cloud by a name', web('extra_hosts: ["meta:169.254.169.254"] # <-'), /169.254/],
-    ['another resolver', web('dns: 127.0.0.1 # <-'), /dns/],
-    ["an image of the cluster's", image('covey/peer:latest'), /an image name reserved for covey/],
-    ['the same by its full name', image('docker.io/covey/peer:latest'), /an image name reserved for covey/],
     [
-      "another app's release by its full name",
+      'an extra host that points to the cloud metadata service',
+      web('extra_hosts: ["meta:169.254.169.254"] # <-'),
+      /169.254/,
+    ],
+    ['a custom DNS server', web('dns: 127.0.0.1 # <-'), /dns/],
+    ["one of covey's own images", image('covey/peer:latest'), /an image name reserved for covey/],
+    [
+      "one of covey's own images by its fully qualified name",
+      image('docker.io/covey/peer:latest'),
+      /an image name reserved for covey/,
+    ],
+    [
+      "another app's release image by its fully qualified name",
       image('index.docker.io/covey-kept/shopmasterddb14:0123'),
       /an image name reserved for covey/,
     ],
     [
-      "another app's image by its full name",
+      "another app's built image by its fully qualified name",
       image('docker.io/library/shopmasterddb14-web'),
       /another app has built/,
     ],
-    ["another app's image", image('shopmasterddb14-web'), /another app has built/],
-    ["another app's release", image('covey-kept/shopmasterddb14:0123'), /an image name reserved for covey/],
-    ['an image by its id', image('"4bcff63911fc"'), /could be an image ID/],
-    ['an image that is here', web('pull_policy: never # <-'), /pull_policy: never/],
-    ['a registry of the node', image('localhost:5000/shop'), /a registry on the node/],
+    ["another app's built image", image('shopmasterddb14-web'), /another app has built/],
     [
-      'labels for Docker',
+      "another app's release image",
+      image('covey-kept/shopmasterddb14:0123'),
+      /an image name reserved for covey/,
+    ],
+    ['an image ID', image('"4bcff63911fc"'), /could be an image ID/],
+    ['a pull policy that uses a local image', web('pull_policy: never # <-'), /pull_policy: never/],
+    ['a registry on the node', image('localhost:5000/shop'), /a registry on the node/],
+    [
+      'a label that is reserved for Docker',
       web('labels: {com.docker.compose.project: shop} # <-'),
       /com.docker.compose.project/,
     ],
-    ['labels for a proxy', web('labels: ["traefik.enable=true"] # <-'), /traefik.enable/],
-    ['labels of covey', web('labels: ["covey.image=x"] # <-'), /covey.image/],
+    ['a label that configures another proxy', web('labels: ["traefik.enable=true"] # <-'), /traefik.enable/],
+    ['a label that is reserved for covey', web('labels: ["covey.image=x"] # <-'), /covey.image/],
     [
-      'logs for others',
+      'a log driver that sends logs to another host',
       web('logging: {driver: syslog, options: {syslog-address: "tcp://10.0.0.1"}} # <-'),
       /driver: syslog/,
     ],
-    ['logs without an end', web('logging: {driver: json-file} # <-'), /could fill the disk/],
+    ['a log without a size limit', web('logging: {driver: json-file} # <-'), /could fill the disk/],
     [
-      "covey's own words",
+      'the reserved key x-covey-source',
       beside(web(), 'x-covey-source: {images: {}} # <-'),
       /this key is reserved for covey/,
     ],
-  ])('%s', (_, files, what, options) => expectRefused(files, what, options));
+  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
 });

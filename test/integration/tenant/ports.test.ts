@@ -3,23 +3,33 @@ import { beside, checked, expectRefused, type Row, useCheckout, web } from './on
 
 useCheckout();
 
-describe('ports, domains and checks are those of the tenant', () => {
-  const mine = {
+describe('the tenant policy for ports, domains, checks and quotas', () => {
+  const allowed = {
     domain: ['shop.example.com', '*.shop.example'],
     ports: [20_000, 20_009] as [number, number],
   };
-  const joined = (...environment: string[]) =>
+  const onClusterNetwork = (...environment: string[]) =>
     beside(
       web('networks: [cluster_default]', 'environment:', ...environment.map((line) => `  ${line}`)),
       'networks: {cluster_default: {external: true}}',
     );
   it.each<Row>([
-    ['a port', web('ports: ["8080:80"] # <-'), /port 8080\. Use a port from 20000 to 20009/, mine],
-    ['a port of many', web('ports:', '  - "20000:80"', '  - "20009-20010:81-82" # <-'), /port 20010/, mine],
-    ['any port', web('ports: ["80"] # <-'), /on a random node port/, mine],
     [
-      'a domain',
-      joined(
+      "a published port outside the tenant's range",
+      web('ports: ["8080:80"] # <-'),
+      /port 8080\. Use a port from 20000 to 20009/,
+      allowed,
+    ],
+    [
+      "a port range that extends beyond the tenant's range",
+      web('ports:', '  - "20000:80"', '  - "20009-20010:81-82" # <-'),
+      /port 20010/,
+      allowed,
+    ],
+    ['a randomly published port', web('ports: ["80"] # <-'), /on a random node port/, allowed],
+    [
+      "a domain that is not the tenant's",
+      onClusterNetwork(
         'CADDYFILE: |',
         '  http://shop.example.com, http://a.shop.example {',
         '    reverse_proxy $CONTAINER:80',
@@ -29,11 +39,11 @@ describe('ports, domains and checks are those of the tenant', () => {
         '  }',
       ),
       /bank.example is not an allowed domain. Use one of your domains: shop.example.com/,
-      mine,
+      allowed,
     ],
     [
-      'another app, by Caddy',
-      joined(
+      'a Caddy upstream in another app',
+      onClusterNetwork(
         'CADDYFILE: |',
         '  http://shop.example.com {',
         '    reverse_proxy /a $CONTAINER:80',
@@ -43,11 +53,11 @@ describe('ports, domains and checks are those of the tenant', () => {
         '  }',
       ),
       /bankmasterddb14-web-1:80 is not a container of this app.*\$CONTAINER/,
-      mine,
+      allowed,
     ],
     [
-      'what the node reaches, by Caddy',
-      joined(
+      'a Caddy forward_auth to an arbitrary host',
+      onClusterNetwork(
         'CADDYFILE: |',
         '  http://shop.example.com {',
         '    forward_auth own.example:8500 { # <-',
@@ -57,43 +67,43 @@ describe('ports, domains and checks are those of the tenant', () => {
         '  }',
       ),
       /own.example:8500 is not a container/,
-      mine,
+      allowed,
     ],
     [
-      'a service that Caddy may find elsewhere',
+      'a Caddy upstream that names a service outside cluster_default',
       {
         'compose.yaml':
           'services:\n  web:\n    image: nginx:1\n    environment:\n      CADDYFILE: "http://shop.example.com { reverse_proxy web:80 }" # <-\n',
       },
       /web:80 is not a container of this app on the network cluster_default/,
-      mine,
+      allowed,
     ],
     [
-      'the domain above',
-      joined('CADDYFILE: "http://shop.example { respond ok }" # <-'),
+      'the parent of an allowed wildcard domain',
+      onClusterNetwork('CADDYFILE: "http://shop.example { respond ok }" # <-'),
       /shop.example is not an allowed domain/,
-      mine,
+      allowed,
     ],
     [
-      'a frontend',
-      joined(
+      "an HAProxy frontend on a port outside the tenant's range",
+      onClusterNetwork(
         'HAPROXY: |',
         '  git:',
         '    frontend: {mode: tcp, bind: ["*:2222"]} # <-',
         '    backends: [{port: 22, peer_port: 20001}]',
       ),
       /not allowed to use node port 2222/,
-      mine,
+      allowed,
     ],
     [
-      'the frontend of all sites',
-      joined(
+      'the shared frontend http-in',
+      onClusterNetwork(
         'HAPROXY: |',
         '  http-in: # <-',
         '    backends: [{name: a, port: 80, peer_port: 20001, use_backend_option: "if { path /x }"}]',
       ),
       /http-in is the frontend that all sites share.*CADDYFILE/,
-      mine,
+      allowed,
     ],
     ...[
       'log { output net other-db-1:514 }',
@@ -101,8 +111,8 @@ describe('ports, domains and checks are those of the tenant', () => {
       'reverse_proxy $CONTAINER:80 { transport http { forward_proxy_url http://other-db-1:3128 } }',
     ].map(
       (line): Row => [
-        `another app, by ${line}`,
-        joined(
+        `access to another app through ${line}`,
+        onClusterNetwork(
           'CADDYFILE: |',
           '  http://shop.example.com {',
           ...line
@@ -113,37 +123,37 @@ describe('ports, domains and checks are those of the tenant', () => {
           '  }',
         ),
         /other-db-1:\d+ is not a container of this app/,
-        mine,
+        allowed,
       ],
     ),
     [
-      "a folder of the node's Caddy",
-      joined('CADDYFILE: "http://shop.example.com { root * /srv/other }" # <-'),
+      'a site root on the node',
+      onClusterNetwork('CADDYFILE: "http://shop.example.com { root * /srv/other }" # <-'),
       /\/srv\/other is a path on the node.*container/,
-      mine,
+      allowed,
     ],
     ...['server x other-db-1:5432', 'log other-db-1:514 local0', 'http-request set-dst str(10.0.0.1)'].map(
       (line): Row => [
-        `another app, by HAProxy: ${line}`,
-        joined(
+        `access to another app through the HAProxy line ${line}`,
+        onClusterNetwork(
           'HAPROXY: |',
           '  git:',
           '    frontend: {mode: tcp, bind: ["*:20001"]}',
           `    backends: [{port: 22, peer_port: 20001, options: ["${line}"]}] # <-`,
         ),
         /the line ".*" is not allowed for tenants/,
-        mine,
+        allowed,
       ],
     ),
     [
-      "a check of the node's",
-      joined('CONSUL_CHECK_URLS: "http://127.0.0.1:8500/v1/kv/" # <-'),
+      'a Consul check of an address on the node',
+      onClusterNetwork('CONSUL_CHECK_URLS: "http://127.0.0.1:8500/v1/kv/" # <-'),
       /127.0.0.1 is not an allowed domain/,
-      mine,
+      allowed,
     ],
-  ])('%s', (_, files, what, options) => expectRefused(files, what, options));
+  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
 
-  it('sums up what all services may take', async () => {
+  it("checks the total CPU and memory of all replicas against the tenant's limits", async () => {
     const limits = { cpus: 2, memory: 1024 ** 3 };
     const { problems } = await checked(web('deploy: {replicas: 3}'), limits);
     expect(problems).toEqual([

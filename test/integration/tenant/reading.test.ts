@@ -6,36 +6,40 @@ useCheckout();
 const web = (...lines: string[]) =>
   ['services:', '  web:', '    image: nginx:1', ...lines.map((line) => `    ${line}`), ''].join('\n');
 
-describe('compose reads nothing outside of the repository', () => {
-  it.each<[way: string, files: Files, what: RegExp]>([
+describe('the tenant policy for files that compose reads', () => {
+  it.each<[label: string, files: Files, message: RegExp]>([
     [
-      'env_file',
+      'an env_file above the repository',
       { 'compose.yaml': web('env_file: ../secret.env # <-') },
       /env_file: ..\/secret.env is outside/,
     ],
-    ['env_file of the node', { 'compose.yaml': web('env_file:', '  - /etc/environment # <-') }, /is outside/],
     [
-      'env_file in the long form',
+      'an env_file at an absolute path on the node',
+      { 'compose.yaml': web('env_file:', '  - /etc/environment # <-') },
+      /is outside/,
+    ],
+    [
+      'an outside env_file in the long syntax',
       { 'compose.yaml': web('env_file:', '  - {path: ../secret.env, required: false} # <-') },
       /is outside/,
     ],
     [
-      'env_file by a variable',
+      'an env_file path that contains a variable',
       { 'compose.yaml': web(`env_file: "\${WHERE}" # <-`), '.env': 'WHERE=../secret.env\n' },
       /contains a variable/,
     ],
     [
-      'env_file by a link',
+      'an env_file that is a symlink out of the repository',
       { 'compose.yaml': web('env_file: own.env # <-'), 'own.env': '->../secret.env' },
       /links to a path outside/,
     ],
     [
-      'env_file by an anchor',
+      'an outside env_file set through a YAML anchor',
       { 'compose.yaml': `x-all: &all\n  env_file: ../secret.env # <-\n${web('<<: *all')}` },
       /is outside/,
     ],
     [
-      'env_file of a service that another one extends',
+      'an outside env_file in an extended service',
       {
         'compose.yaml': 'services:\n  web:\n    extends: {file: a/base.yaml, service: base}\n',
         'a/base.yaml': 'services:\n  base:\n    image: nginx:1\n    env_file: ../../secret.env # <-\n',
@@ -43,36 +47,40 @@ describe('compose reads nothing outside of the repository', () => {
       /is outside/,
     ],
     [
-      'extends',
+      'extending a file above the repository',
       { 'compose.yaml': 'services:\n  web:\n    extends: {file: ../secret.yaml, service: base} # <-\n' },
       /extends: ..\/secret.yaml is outside/,
     ],
     [
-      'extends by a link',
+      'extending a file that is a symlink out of the repository',
       {
         'compose.yaml': 'services:\n  web:\n    extends: {file: own.yaml, service: base} # <-\n',
         'own.yaml': '->../secret.yaml',
       },
       /own.yaml links to a path outside/,
     ],
-    ['include', { 'compose.yaml': `include: [../secret.yaml] # <-\n${web()}` }, /include: ..\/secret.yaml/],
     [
-      'include from a server',
+      'an include above the repository',
+      { 'compose.yaml': `include: [../secret.yaml] # <-\n${web()}` },
+      /include: ..\/secret.yaml/,
+    ],
+    [
+      'an include from a git server',
       { 'compose.yaml': `include:\n  - https://git.example.com/x.git # <-\n${web()}` },
       /is not a local path/,
     ],
     [
-      'include from a registry',
+      'an include from a registry',
       { 'compose.yaml': `include: ["oci://example.com/x"] # <-\n${web()}` },
       /is not a local path/,
     ],
     [
-      'include from GitHub',
+      'an include from GitHub',
       { 'compose.yaml': `include: [github.com/a/b] # <-\n${web()}` },
       /is not a local path/,
     ],
     [
-      'include with variables of others',
+      'an include with an outside env_file',
       {
         'compose.yaml': `include:\n  - path: a/compose.yaml\n    env_file: ../secret.env # <-\n${web()}`,
         'a/compose.yaml': `services: {a: {image: "x:\${SECRET}"}}\n`,
@@ -80,7 +88,7 @@ describe('compose reads nothing outside of the repository', () => {
       /is outside/,
     ],
     [
-      'include beside a link .env',
+      'an include whose .env is a symlink out of the repository',
       {
         'compose.yaml': `include: [a/compose.yaml] # <-\n${web()}`,
         'a/compose.yaml': `services: {a: {image: "x:\${SECRET}"}}\n`,
@@ -89,65 +97,65 @@ describe('compose reads nothing outside of the repository', () => {
       /a\/.env links to a path outside/,
     ],
     [
-      'the compose file itself',
+      'a compose file that is a symlink out of the repository',
       { 'compose.yaml': '->../secret.yaml' },
       /^compose.yaml: compose.yaml links to a path outside/,
     ],
     [
-      'an override',
+      'an override file that is a symlink out of the repository',
       { 'compose.yaml': web(), 'compose.override.yml': '->../secret.yaml' },
       /links to a path outside/,
     ],
     [
-      'COMPOSE_FILE',
+      'COMPOSE_FILE in .env',
       { 'compose.yaml': web(), '.env': 'A=b\nCOMPOSE_FILE=../secret.yaml # <-\n' },
       /`include`/,
     ],
     [
-      'a library for docker compose',
+      'LD_PRELOAD in .env',
       { 'compose.yaml': web(), '.env': "A='b' LD_PRELOAD=./x.so # <-\n" },
       /`LD_PRELOAD` would configure Docker Compose itself/,
     ],
     [
-      'another Docker',
+      'DOCKER_HOST in .env',
       { 'compose.yaml': web(), '.env': 'DOCKER_HOST=tcp://192.0.2.1:2375 # <-\n' },
       /DOCKER_HOST/,
     ],
     [
-      '.env by a link',
+      'a .env that is a symlink out of the repository',
       { 'compose.yaml': web(), '.env': '->../secret.env' },
       /^.env: .env links to a path outside/,
     ],
     [
-      'a line that only compose sees',
+      'a line break that only compose recognizes',
       { 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env # <-') },
       /an unsupported line break/,
     ],
     [
-      'a key that only compose reads',
+      'a key that is hidden in a !!binary tag',
       { 'compose.yaml': web('!!binary ZW52X2ZpbGU=: ../secret.env # <-') },
       /the tag !!binary/,
     ],
     [
-      'a key that nobody knows',
+      'an unknown key',
       { 'compose.yaml': web('reads: /etc/passwd # <-') },
       /service web: reads: this setting is unknown/,
     ],
     [
-      'a file that includes itself, ever deeper',
+      'a file that includes itself recursively',
       { 'compose.yaml': `include:\n  - {path: compose.yaml, project_directory: a}\n${web()}` },
       /is not in the repository/,
     ],
-  ])('%s', async (_, files, what) => {
-    const places = Object.values(files).some((text) => text.includes('# <-'));
-    if (places) return expectRefused(files, what);
+  ])('rejects %s', async (_, files, message) => {
+    const hasMarks = Object.values(files).some((text) => text.includes('# <-'));
+    if (hasMarks) return expectRefused(files, message);
     const { problems, release } = await checked(files);
-    expect(problems).toEqual([expect.stringMatching(what)]);
+    expect(problems).toEqual([expect.stringMatching(message)]);
     expect(JSON.stringify({ problems, release })).not.toContain(SECRET);
   });
 
-  it('would show it without that', async () => {
-    // So the rows above are no attempts at what compose does not do.
+  it('is necessary: without it, compose reads the outside file and exposes the secret', async () => {
+    // This is the control for the cases above: it shows that compose really reads such a file.
     const { makeCompose } = await import('../../../src/docker/compose/compose.ts');
     const { dir } = await import('./one-checkout.ts');
     await checked({ 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env') });
@@ -156,7 +164,7 @@ describe('compose reads nothing outside of the repository', () => {
   });
 });
 
-it('takes what is inside, however it is reached', async () => {
+it('accepts files inside the repository, also through symlinks, "..", include and extends', async () => {
   const { problems, release } = await checked({
     'compose.yaml': `include:\n  - path: [a/compose.yaml]\n${web('env_file: [linked/own.env]', 'extends: {file: a/base.yaml, service: base}')}`,
     'a/compose.yaml': 'services:\n  a:\n    image: nginx:1\n    env_file: ../own.env\n',
@@ -169,7 +177,7 @@ it('takes what is inside, however it is reached', async () => {
   expect(release?.containers).toMatchObject({ web: expect.any(String), a: expect.any(String) });
 });
 
-it('tells of submodules, and of checks that go beyond the app', async () => {
+it('reports submodules from disallowed repositories, and a service.json', async () => {
   const files = {
     'compose.yaml': web(),
     '.gitmodules':
@@ -184,7 +192,7 @@ it('tells of submodules, and of checks that go beyond the app', async () => {
   ]);
 });
 
-it('tells once what compose itself refuses', async () => {
+it('reports a compose file that compose itself rejects only once', async () => {
   const { problems } = await checked({ 'compose.yaml': web('ports: {a: b}') });
   expect(problems).toEqual([expect.stringContaining('compose.yaml is not a valid compose file')]);
 });
