@@ -6,137 +6,137 @@ import { pack, unpack } from '../../../src/docker/archive.ts';
 import { run } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-let folder: string;
-let into: string;
+let tempDir: string;
+let staging: string;
 const signal = new AbortController().signal;
-const inFolder = (...parts: string[]) => path.join(folder, ...parts);
+const inTempDir = (...parts: string[]) => path.join(tempDir, ...parts);
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-archive-'));
-  into = inFolder('taken', 'staging');
-  await mkdir(inFolder('taken'));
-  await mkdir(inFolder('given', 'sub'), { recursive: true });
+  tempDir = await mkdtemp(path.join(tmpdir(), 'covey-archive-'));
+  staging = inTempDir('taken', 'staging');
+  await mkdir(inTempDir('taken'));
+  await mkdir(inTempDir('given', 'sub'), { recursive: true });
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(tempDir, { recursive: true }));
 
-/** An archive as somebody evil would make it: by these calls of tar, one after the other. */
-async function evil(...calls: string[][]): Promise<AsyncIterable<Uint8Array>> {
+/** Builds a malicious archive by running tar once for each argument list, in order. */
+async function maliciousArchive(...calls: string[][]): Promise<AsyncIterable<Uint8Array>> {
   for (const [index, args] of calls.entries()) {
-    await run('tar', [index === 0 ? '-cf' : '-rf', inFolder('evil.tar'), '-P', ...args], {
-      cwd: inFolder('given'),
+    await run('tar', [index === 0 ? '-cf' : '-rf', inTempDir('evil.tar'), '-P', ...args], {
+      cwd: inTempDir('given'),
     });
   }
-  const bytes = await readFile(inFolder('evil.tar'));
+  const bytes = await readFile(inTempDir('evil.tar'));
   return (async function* () {
     yield bytes;
   })();
 }
 
-describe('an archive', () => {
-  it('of a folder that is not there fails, and says why', async () => {
-    await expect(unpack(pack(inFolder('none'), signal), into, signal)).rejects.toMatchObject({
+describe('packing and unpacking an archive', () => {
+  it("fails with tar's error if the directory does not exist", async () => {
+    await expect(unpack(pack(inTempDir('none'), signal), staging, signal)).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('No such file'),
     });
   });
 
-  it('that nobody takes to its end ends tar; one whose caller gives up too', async () => {
-    await writeFile(inFolder('given', 'big'), Buffer.alloc(8_000_000));
-    const left = pack(inFolder('given'), signal);
-    expect((await left.next()).done).toBe(false);
-    await left.return();
+  it('terminates tar if the reader stops early or the caller aborts', async () => {
+    await writeFile(inTempDir('given', 'big'), Buffer.alloc(8_000_000));
+    const abandoned = pack(inTempDir('given'), signal);
+    expect((await abandoned.next()).done).toBe(false);
+    await abandoned.return();
 
     const controller = new AbortController();
-    const given = pack(inFolder('given'), controller.signal);
-    await given.next();
+    const aborted = pack(inTempDir('given'), controller.signal);
+    await aborted.next();
     controller.abort(new CoveyError('cancelled', 'enough'));
-    const rest = async () => {
-      for await (const _ of given);
+    const readRest = async () => {
+      for await (const _ of aborted);
     };
-    await expect(rest()).rejects.toThrow('enough');
-    // pgrep ends with 1 where it finds nothing.
-    const { exitCode } = await run('pgrep', ['-f', inFolder('given')], { accept: [0, 1] });
+    await expect(readRest()).rejects.toThrow('enough');
+    // pgrep exits with 1 if no process matches.
+    const { exitCode } = await run('pgrep', ['-f', inTempDir('given')], { accept: [0, 1] });
     expect(exitCode).toBe(1);
   });
 
-  it('that is none fails, long or short', async () => {
+  it('fails on input that is not a tar archive, whether short or long', async () => {
     for (const size of [10, 10_000_000]) {
       async function* junk() {
         yield Buffer.alloc(size, 'x');
       }
-      await expect(unpack(junk(), `${into}-${size}`, signal)).rejects.toMatchObject({
+      await expect(unpack(junk(), `${staging}-${size}`, signal)).rejects.toMatchObject({
         code: 'failed',
         message: expect.stringContaining('tar --extract exited with 2'),
       });
     }
   });
 
-  it('whose source says something after its last bytes is read to the end', async () => {
-    await writeFile(inFolder('given', 'file'), 'text');
-    let heard = false;
+  it('reads the source to its end, even after the last byte of the archive', async () => {
+    await writeFile(inTempDir('given', 'file'), 'text');
+    let isFullyRead = false;
     async function* slow() {
-      yield* pack(inFolder('given'), signal);
-      // A tar that ends by itself has ended by then; one that waits for more has no other way to
-      // show it.
-      const bound = Date.now() + 1_000;
-      const ended = async () =>
-        (await run('pgrep', ['-f', `tar --extract.*${into}`], { accept: [0, 1] })).exitCode === 1;
-      while (Date.now() < bound && !(await ended()));
+      yield* pack(inTempDir('given'), signal);
+      // Give tar up to a second to exit. A tar that is waiting for more input gives no sign of it.
+      const deadline = Date.now() + 1_000;
+      const hasExited = async () =>
+        (await run('pgrep', ['-f', `tar --extract.*${staging}`], { accept: [0, 1] })).exitCode === 1;
+      while (Date.now() < deadline && !(await hasExited()));
       yield Buffer.alloc(0);
-      heard = true;
+      isFullyRead = true;
     }
-    await unpack(slow(), into, signal);
-    expect(heard).toBe(true);
-    expect(await readFile(path.join(into, 'file'), 'utf8')).toBe('text');
+    await unpack(slow(), staging, signal);
+    expect(isFullyRead).toBe(true);
+    expect(await readFile(path.join(staging, 'file'), 'utf8')).toBe('text');
   });
 
-  it('whose source fails fails with the reason of that', async () => {
+  it("fails with the source's error if the source throws", async () => {
     async function* failing() {
-      yield* pack(inFolder('given'), signal);
+      yield* pack(inTempDir('given'), signal);
       throw new CoveyError('unavailable', 'it broke off');
     }
-    await expect(unpack(failing(), into, signal)).rejects.toThrow('it broke off');
+    await expect(unpack(failing(), staging, signal)).rejects.toThrow('it broke off');
   });
 });
 
-describe('nothing is written outside', () => {
-  it('by a name that leads out', async () => {
-    await writeFile(inFolder('given', 'file'), 'evil');
-    const archive = await evil(['--transform=s,^,../,', 'file']);
-    await expect(unpack(archive, into, signal)).rejects.toMatchObject({
+describe('unpacking a malicious archive', () => {
+  it('rejects a name that contains ".." and writes nothing outside the target', async () => {
+    await writeFile(inTempDir('given', 'file'), 'evil');
+    const archive = await maliciousArchive(['--transform=s,^,../,', 'file']);
+    await expect(unpack(archive, staging, signal)).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining("contains '..'"),
     });
-    expect(await readdir(inFolder('taken'))).toEqual(['staging']);
+    expect(await readdir(inTempDir('taken'))).toEqual(['staging']);
   });
 
-  it('by an absolute name: it is taken as one below', async () => {
-    await writeFile(inFolder('given', 'file'), 'evil');
-    const outside = inFolder('taken', 'file');
-    await unpack(await evil([`--transform=s,^file,${outside},`, 'file']), into, signal);
-    expect(await readdir(inFolder('taken'))).toEqual(['staging']);
-    expect(await readFile(path.join(into, outside), 'utf8')).toBe('evil');
+  it('extracts an absolute name below the target', async () => {
+    await writeFile(inTempDir('given', 'file'), 'evil');
+    const outside = inTempDir('taken', 'file');
+    await unpack(await maliciousArchive([`--transform=s,^file,${outside},`, 'file']), staging, signal);
+    expect(await readdir(inTempDir('taken'))).toEqual(['staging']);
+    expect(await readFile(path.join(staging, outside), 'utf8')).toBe('evil');
   });
 
   it.each([
-    ['absolute', () => inFolder('taken')],
+    ['absolute', () => inTempDir('taken')],
     ['relative', () => '..'],
-  ])('through a link that is %s', async (_what, target) => {
-    await symlink(target(), inFolder('given', 'link'));
-    await writeFile(inFolder('given', 'file'), 'evil');
-    const archive = await evil(['link'], ['--transform=s,^file,link/file,', 'file']);
-    await expect(unpack(archive, into, signal)).rejects.toMatchObject({ code: 'failed' });
-    expect(await readdir(inFolder('taken'))).toEqual(['staging']);
+  ])('does not write outside the target through a symlink that is %s', async (_kind, target) => {
+    await symlink(target(), inTempDir('given', 'link'));
+    await writeFile(inTempDir('given', 'file'), 'evil');
+    const archive = await maliciousArchive(['link'], ['--transform=s,^file,link/file,', 'file']);
+    await expect(unpack(archive, staging, signal)).rejects.toMatchObject({ code: 'failed' });
+    expect(await readdir(inTempDir('taken'))).toEqual(['staging']);
   });
 
-  it('through a hard link to what is outside', async () => {
-    await writeFile(inFolder('taken', 'precious'), 'mine');
-    await writeFile(inFolder('given', 'a'), 'evil');
-    await run('ln', ['a', 'b'], { cwd: inFolder('given') });
-    const precious = inFolder('taken', 'precious');
-    // "b" becomes a link to the file outside, then "b" is written once more.
-    const archive = await evil([`--transform=s,^a$,${precious},H`, 'a', 'b']);
-    await unpack(archive, into, signal).catch(() => undefined); // refused or not: what counts is below
+  it('does not hard-link or modify a file outside the target', async () => {
+    await writeFile(inTempDir('taken', 'precious'), 'mine');
+    await writeFile(inTempDir('given', 'a'), 'evil');
+    await run('ln', ['a', 'b'], { cwd: inTempDir('given') });
+    const precious = inTempDir('taken', 'precious');
+    // The archive declares "b" as a hard link to the file outside the target.
+    const archive = await maliciousArchive([`--transform=s,^a$,${precious},H`, 'a', 'b']);
+    // Extraction may succeed or fail. Only the assertions below matter.
+    await unpack(archive, staging, signal).catch(() => undefined);
     expect(await readFile(precious, 'utf8')).toBe('mine');
     expect((await lstat(precious)).nlink).toBe(1);
   });

@@ -19,19 +19,20 @@ const options = {
   mandate: { app: 'shop', fence: 1, operation: 'o' },
 };
 
-/** All names of images that have to do with the project. */
-async function names(): Promise<string[]> {
+/** Returns all image names that contain the project's name. */
+async function projectImageNames(): Promise<string[]> {
   const { stdout } = await run('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}']);
   return stdout.split('\n').filter((name) => name.includes(project));
 }
 
 it.each([
   ['BuildKit', '1', []],
-  // It does not say for whom it has built: what somebody builds by hand with it stays.
+  // The classic builder does not label an image with its project, so a prune leaves the manually
+  // built image.
   ['the classic builder', '0', ['web:latest']],
 ])(
-  'a release built by %s has the names that keep its images alone, and its cache',
-  async (_, buildkit, left) => {
+  'a build with %s leaves only the covey-kept and declared image names, and preserves the cache',
+  async (_, buildkit, remaining) => {
     const compose = makeCompose({ dockerConfig, env: { DOCKER_BUILDKIT: buildkit } });
     const { run: act, undo } = createActions({ engine, compose, tenants } as unknown as ActionDeps);
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCOPY text /text\nRUN echo made > /made\n`);
@@ -41,9 +42,9 @@ it.each([
     const build = { kind: 'build', folder: dir, project, images: {}, reuse: {} } as const;
     try {
       const result = buildResult.parse(await act(build, options));
-      const kept = (await engine.imageNames(`covey-kept/${project}`)).toSorted();
-      expect(kept).toHaveLength(new Set(Object.values(result.services)).size);
-      expect((await names()).toSorted()).toEqual([...kept, named].toSorted());
+      const retained = (await engine.imageNames(`covey-kept/${project}`)).toSorted();
+      expect(retained).toHaveLength(new Set(Object.values(result.services)).size);
+      expect((await projectImageNames()).toSorted()).toEqual([...retained, named].toSorted());
 
       await dropOwnLines(dir);
       const lines: string[] = [];
@@ -55,11 +56,11 @@ it.each([
 
       await undo(build, result, options);
       await act({ kind: 'prune', project, keep: [], everything: true }, options);
-      expect((await names()).toSorted()).toEqual(
-        [named, ...left.map((name) => `${project}-${name}`)].toSorted(),
+      expect((await projectImageNames()).toSorted()).toEqual(
+        [named, ...remaining.map((name) => `${project}-${name}`)].toSorted(),
       );
     } finally {
-      await run('docker', ['image', 'rm', '--force', ...(await names())], { accept: [0, 1] });
+      await run('docker', ['image', 'rm', '--force', ...(await projectImageNames())], { accept: [0, 1] });
     }
   },
 );

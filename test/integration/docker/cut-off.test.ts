@@ -20,43 +20,43 @@ afterEach(async () => {
   await rm(dir, { recursive: true });
 });
 
-/** As Docker mounts it into the peer's container. */
+/** Bind-mounts `from` at `to`, as Docker does for the peer's container. Returns the mount point. */
 async function mount(from: string, to: string): Promise<string> {
   await run('mount', ['--bind', at(from), at(to)]);
   mounted.push(at(to));
   return at(to);
 }
 
-it.each(['a socket', 'a folder'])(
-  'sees that %s is another one on the host than the mounted one',
-  async (what) => {
-    const [from, to] = what === 'a socket' ? ['docker.sock', 'mounted.sock'] : ['plugins', 'mounted'];
+it.each(['a socket', 'a directory'])(
+  'reports that %s was recreated on the host while the old one is still mounted',
+  async (kind) => {
+    const [from, to] = kind === 'a socket' ? ['docker.sock', 'mounted.sock'] : ['plugins', 'mounted'];
     const path = await mount(from, to);
     const stop = new AbortController();
-    const seen = untilCutOff([at('nothing'), path], stop.signal, 10);
+    const detection = untilCutOff([at('nothing'), path], stop.signal, 10);
     await writeFile(at('new'), '');
-    if (what === 'a socket') await rename(at('new'), at(from));
+    if (kind === 'a socket') await rename(at('new'), at(from));
     else {
       await rmdir(at(from));
       await mkdir(at(from));
     }
-    expect(await seen).toMatchObject({
+    expect(await detection).toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining(`${path} was recreated on the host`),
     });
   },
 );
 
-it('one in a mounted folder may go and come back', async () => {
+it('ignores a socket that is deleted and recreated inside a mounted directory', async () => {
   await writeFile(at('plugins/docker.sock'), '');
   const path = join(await mount('plugins', 'mounted'), 'docker.sock');
   const stop = new AbortController();
-  const looks: number[] = [];
-  const seen = untilCutOff([path], stop.signal, 1).finally(() => looks.push(0));
+  const completions: number[] = [];
+  const detection = untilCutOff([path], stop.signal, 1).finally(() => completions.push(0));
   await rm(at('plugins/docker.sock'));
-  expect(await Promise.race([seen, untilCutOff([path], AbortSignal.timeout(100), 1)])).toBeUndefined();
+  expect(await Promise.race([detection, untilCutOff([path], AbortSignal.timeout(100), 1)])).toBeUndefined();
   await writeFile(at('plugins/docker.sock'), '');
-  expect(looks).toEqual([]);
+  expect(completions).toEqual([]);
   stop.abort();
-  expect(await seen).toBeUndefined();
+  expect(await detection).toBeUndefined();
 });

@@ -11,11 +11,11 @@ import { engine, label, project, start, useProject } from './one-project.ts';
 
 useProject();
 
-const sleeper = () => start(TINY_IMAGE, '/bin/sh', '-c', 'trap "exit 0" TERM; sleep 600 & wait');
+const startSleeper = () => start(TINY_IMAGE, '/bin/sh', '-c', 'trap "exit 0" TERM; sleep 600 & wait');
 
 describe('containers', () => {
-  it('are seen from their start to their removal', async () => {
-    const id = await sleeper();
+  it('are listed with their current state through start, restart, stop and removal', async () => {
+    const id = await startSleeper();
     const [container] = await engine.containers({ project });
     expect(container).toMatchObject({ id, state: 'running', health: 'none', restarts: 0, image: TINY_IMAGE });
     expect(container?.networks.bridge).toMatch(/^\d+\.\d+\.\d+\.\d+$/);
@@ -34,7 +34,7 @@ describe('containers', () => {
     await expect(engine.renameContainer(id, 'other')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  it('are measured while they run', async () => {
+  it('report CPU, I/O and memory usage only while they run', async () => {
     const id = await start(TINY_IMAGE, '/bin/sh', '-c', 'while :; do :; done');
     const first = await engine.usage(id);
     const cpu = async () => (await engine.usage(id))?.cpu;
@@ -46,7 +46,7 @@ describe('containers', () => {
     await expect(engine.usage('covey-test-none')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  it('are measured by what they have written beside their volumes', async () => {
+  it('report the size of their writable layer, excluding volumes', async () => {
     await start(
       '--volume',
       '/data',
@@ -61,7 +61,7 @@ describe('containers', () => {
     expect(await written()).toBeLessThan(3 * size);
   });
 
-  it('are started again by Docker, or stay stopped, as they are told', async () => {
+  it('are restartable or not according to the restart policy that was set', async () => {
     const id = await start('--restart', 'unless-stopped', TINY_IMAGE, '/bin/sh', '-c', 'sleep 600');
     const restartable = async () => (await engine.containers({ project }))[0]?.restartable;
     for (const policy of ['no', 'unless-stopped'] as const) {
@@ -71,8 +71,8 @@ describe('containers', () => {
     await expect(engine.setRestartPolicy('covey-none', 'no')).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  it('run commands, with input and without, and say how they end', async () => {
-    const id = await sleeper();
+  it('run commands with and without stdin, and report exit status, timeouts and excessive output', async () => {
+    const id = await startSleeper();
     expect(await engine.exec(id, ['/bin/sh', '-c', 'echo out; echo err >&2; exit 3'])).toEqual({
       exitCode: 3,
       stdout: 'out\n',
@@ -93,7 +93,7 @@ describe('containers', () => {
     await expect(engine.exec(id, ['/bin/cat'])).rejects.toMatchObject({ code: 'conflict' });
   });
 
-  it.each([[[]], [['--tty']]])('tell the end of their log %j', async (flags) => {
+  it.each([[[]], [['--tty']]])('return the last lines of their log, with flags %j', async (flags) => {
     const id = await start(...flags, TINY_IMAGE, '/bin/sh', '-c', 'echo one; echo two; echo three');
     await run('docker', ['wait', id]);
     expect((await engine.logs(id, { lines: 2 })).replaceAll('\r', '')).toBe('two\nthree\n');
@@ -104,9 +104,9 @@ describe('containers', () => {
 });
 
 describe('watchContainers', () => {
-  it('tells changes, also after Docker was gone for a while', async () => {
-    const folder = await mkdtemp(path.join(tmpdir(), 'covey-watch-'));
-    const socket = path.join(folder, 'docker.sock');
+  it('yields container changes, also after the connection to Docker was interrupted', async () => {
+    const dir = await mkdtemp(path.join(tmpdir(), 'covey-watch-'));
+    const socket = path.join(dir, 'docker.sock');
     const open = new Set<Socket>();
     const relay = createServer((client) => {
       const upstream = connect('/var/run/docker.sock');
@@ -135,7 +135,7 @@ describe('watchContainers', () => {
       }
     };
     await next(undefined);
-    const id = await sleeper();
+    const id = await startSleeper();
     await next('running');
     for (const one of open) one.destroy();
     await engine.stopContainer(id, { graceSeconds: 0 });
@@ -143,29 +143,29 @@ describe('watchContainers', () => {
     expect(errors.length).toBeGreaterThan(0);
     await engine.removeContainer(id);
     await next(undefined);
-    const ending = watch.next();
+    const pending = watch.next();
     controller.abort();
-    // Other containers of this machine may still change meanwhile.
-    for (let last = await ending; !last.done; ) last = await watch.next();
+    // Other containers on this machine may still produce events before the watch stops.
+    for (let last = await pending; !last.done; ) last = await watch.next();
     await new Promise((resolve) => {
       relay.close(resolve);
       for (const one of open) one.destroy();
     });
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   });
 });
 
-it('says why it could not make networks, and leaves none', async () => {
-  const own = async () => (await engine.networks()).filter((name) => name.startsWith('covey-try-'));
+it('networkProblem reports why networks cannot be created, and leaves none behind', async () => {
+  const probeNetworks = async () => (await engine.networks()).filter((name) => name.startsWith('covey-try-'));
   expect(await engine.networkProblem([{}])).toBeUndefined();
   const [subnet] = (
     await run('docker', ['network', 'inspect', 'bridge', '--format', '{{(index .IPAM.Config 0).Subnet}}'])
   ).stdout.split('\n');
   expect(await engine.networkProblem([{}, { subnets: [{ subnet }] }])).toMatch(/overlaps/i);
-  expect(await own()).toEqual([]);
+  expect(await probeNetworks()).toEqual([]);
 });
 
-it('tells the ports that containers have', async () => {
+it('publishedPorts lists the ports that containers publish', async () => {
   await start('--publish', '127.0.0.1::80', '--name', `${project}-ports`, TINY_IMAGE, '/bin/sleep', '600');
   const published = (await engine.publishedPorts()).filter(
     ({ container }) => container === `${project}-ports`,
@@ -181,7 +181,7 @@ it('tells the ports that containers have', async () => {
   ]);
 });
 
-it('finds networks by their whole name, and removes those of a project that nobody is on', async () => {
+it("lists networks by their full name, and removes a project's networks only if they are unused", async () => {
   await run('docker', ['network', 'create', ...label(), `${project}_default`]);
   expect(await engine.networks()).toContain(`${project}_default`);
   expect(await engine.networks()).not.toContain(project);
@@ -193,7 +193,7 @@ it('finds networks by their whole name, and removes those of a project that nobo
   expect(await engine.networks()).not.toContain(`${project}_default`);
 });
 
-it('gives an image its name back', async () => {
+it('tagImage gives a name to an image that is specified by ID', async () => {
   const { stdout: image } = await run('docker', ['image', 'inspect', '--format', '{{.Id}}', TINY_IMAGE]);
   await engine.tagImage(image, `${project}:1`);
   expect((await run('docker', ['image', 'inspect', '--format', '{{.Id}}', `${project}:1`])).stdout).toBe(
@@ -202,22 +202,25 @@ it('gives an image its name back', async () => {
   await run('docker', ['rmi', `${project}:1`]);
 });
 
-it('keeps an image by a further name, and takes that away again', async () => {
+it('adds a covey-kept name to an image, finds the image by it, and removes only that name', async () => {
   const { stdout: image } = await run('docker', ['image', 'inspect', '--format', '{{.Id}}', TINY_IMAGE]);
-  const kept = `covey-kept/${project}`;
-  const name = `${kept}:${image.replace('sha256:', '')}`;
+  const repository = `covey-kept/${project}`;
+  const name = `${repository}:${image.replace('sha256:', '')}`;
   await engine.tagImage(image, name);
   expect([await engine.hasImage(image), await engine.hasImage(`sha256:${'0'.repeat(64)}`)]).toEqual([
     true,
     false,
   ]);
-  expect([await engine.imageId(name), await engine.imageId(`${kept}:none`)]).toEqual([image, undefined]);
-  expect(await engine.imageNames(kept)).toEqual([name]);
-  // The machine may have those of other projects.
+  expect([await engine.imageId(name), await engine.imageId(`${repository}:none`)]).toEqual([
+    image,
+    undefined,
+  ]);
+  expect(await engine.imageNames(repository)).toEqual([name]);
+  // The machine may also have retained images of other projects.
   expect(await engine.imageNames('covey-kept/*')).toContain(name);
-  expect(await engine.imageNames(`${kept.slice(0, -1)}/*`)).toEqual([]);
+  expect(await engine.imageNames(`${repository.slice(0, -1)}/*`)).toEqual([]);
   expect(await engine.untagImage(name)).toBe(true);
-  expect([await engine.imageNames(kept), await engine.hasImage(image)]).toEqual([[], true]);
-  // That it is gone already is fine.
+  expect([await engine.imageNames(repository), await engine.hasImage(image)]).toEqual([[], true]);
+  // Removing a name that no longer exists also succeeds.
   expect(await engine.untagImage(name)).toBe(true);
 });

@@ -11,23 +11,23 @@ useCompose();
 const engine = makeEngine();
 const { signal } = new AbortController();
 
-it('a release whose image somebody has removed starts once a node has given it, and else says what is gone', async () => {
-  // An id that no image here has, as after `docker system prune -a`.
+it('a release with a removed image starts if another node sends the image, and names the image otherwise', async () => {
+  // No local image has this ID, as after `docker system prune -a`.
   const name = keptName(project, `sha256:${'0'.repeat(64)}`);
   await write('compose.yml', service('    command: ["/bin/sleep", "600"]\n    stop_grace_period: 0s\n'));
   await compose.seal(dir, project, { images: { web: name }, logBounds: undefined });
   const release = { folder: dir, project };
   try {
-    const none = { compose, engine, regainImage: async () => false };
-    await expect(bringUp(none, release, { signal })).rejects.toMatchObject({
+    const withoutSource = { compose, engine, regainImage: async () => false };
+    await expect(bringUp(withoutSource, release, { signal })).rejects.toMatchObject({
       code: 'not-found',
       message: `Image ${name} of service web is missing on this node, and no other node can send it.`,
     });
-    const regainImage = async (wanted: string) => {
-      await engine.tagImage(TINY_IMAGE, wanted);
+    const regainImage = async (missingName: string) => {
+      await engine.tagImage(TINY_IMAGE, missingName);
       return true;
     };
-    await bringUp({ ...none, regainImage }, release, { signal });
+    await bringUp({ ...withoutSource, regainImage }, release, { signal });
     expect(await engine.containers({ project })).toMatchObject([{ service: 'web', state: 'running' }]);
   } finally {
     await compose.down(dir, project);

@@ -8,23 +8,25 @@ import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
 export let compose: Compose;
 export let dockerConfig: string;
-/** The project's folder, and its name. */
+/** The directory and the name of the current test's project. */
 export let dir: string;
 export let project: string;
 
-/** Writes a file of the project's folder. */
+/** Writes a file in the project directory, and creates its parent directories. */
 export async function write(name: string, text: string): Promise<void> {
   const file = path.join(dir, name);
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, text);
 }
 
-/** A compose file with the service `web` of the tiny image, and what more it has. */
-export const service = (more = '') => `services:\n  web:\n    image: ${TINY_IMAGE}\n${more}`;
+/**
+ * Returns a compose file with a service `web` that uses the tiny image, followed by `extraYaml`.
+ */
+export const service = (extraYaml = '') => `services:\n  web:\n    image: ${TINY_IMAGE}\n${extraYaml}`;
 
-/** For a file of tests: compose for all, and a project of its own for each. */
+/** Sets up compose once for the test file, and a new project for each test. */
 export function useCompose(): void {
-  // Containers start and stop in seconds on a busy machine of two cores.
+  // Starting or stopping a container takes seconds on a busy two-core machine.
   vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());

@@ -7,20 +7,20 @@ import { dockerTools } from '../../support/docker-tools.ts';
 export const engine = makeEngine();
 export let project: string;
 
-/** For `docker`: it is of the project. */
+/** Returns the `docker` arguments that label a resource as part of the project. */
 export const label = () => ['--label', `com.docker.compose.project=${project}`];
 
-/** Starts a container of the project; its id. */
+/** Starts a container in the project and returns its ID. */
 export async function start(...args: string[]): Promise<string> {
   return (await run('docker', ['run', '--detach', ...label(), ...args])).stdout;
 }
 
 /**
- * For a file of tests: a Docker Engine for all, and for each a project of its own, of which nothing
- * stays.
+ * Sets up Docker once for the test file, and a new project for each test. The project's containers
+ * and networks are removed after the test.
  */
 export function useProject(): void {
-  // Containers start and stop in seconds on a busy machine of two cores.
+  // Starting or stopping a container takes seconds on a busy two-core machine.
   vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
   beforeAll(async () => {
     await dockerTools();

@@ -11,7 +11,7 @@ import { writeIfChanged } from '../../../src/lib/files.ts';
 import { commit, folder, git, repo, useRepo } from '../git/git-repo.ts';
 
 useRepo();
-// Its xfs_io can end a filesystem as a power cut does, ext4 too.
+// xfs_io can shut down a file system as a power cut does. It also works on ext4.
 beforeAll(() => aptInstall(['xfsprogs']), 300_000);
 
 describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
@@ -32,37 +32,43 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
     await rm(disk, { recursive: true });
   });
 
-  /** What the filesystem has told its disk stays, with or without the last words of its journal. */
+  /**
+   * Simulates a power cut and remounts. Only data that has reached the disk survives. `journal`
+   * selects whether the file system flushes its journal first.
+   */
   async function cutPower(journal: 'written' | 'lost') {
-    const how = journal === 'written' ? ['-f'] : [];
-    await run('xfs_io', ['-x', '-c', ['shutdown', ...how].join(' '), root]);
+    const flags = journal === 'written' ? ['-f'] : [];
+    await run('xfs_io', ['-x', '-c', ['shutdown', ...flags].join(' '), root]);
     await run('umount', [root]);
-    // A copy: who has begun a mount namespace meanwhile, as each container does, keeps the dead
-    // filesystem on this file.
+    // Mount a copy. A mount namespace created in the meantime, as by any container that starts,
+    // keeps the dead file system attached to the original file.
     await run('cp', ['--sparse=always', path.join(disk, 'image'), path.join(disk, 'copy')]);
     await rename(path.join(disk, 'copy'), path.join(disk, 'image'));
     await mount();
   }
 
-  it.each(['written', 'lost'] as const)('a release is whole, its journal %s', async (journal) => {
-    const from = path.join(folder, 'from');
-    const first = await commit('one');
-    await git.checkout(repo, 'master', first, from);
-    const second = await commit('two');
-    const [byGit, byTar] = [path.join(root, 'app-1'), path.join(root, 'app-2')];
-    const { signal } = new AbortController();
-    await placeDeployment(byTar, (staging) => unpack(pack(from, signal), staging, signal));
-    await git.checkout(repo, 'master', first, byGit);
-    await git.checkout(repo, 'master', second, byGit);
-    await cutPower(journal);
-    expect((await readdir(root)).filter((name) => name !== 'lost+found')).toContain('app-1');
-    expect(await readFile(path.join(byGit, 'file'), 'utf8')).toBe('two');
-    expect(await readFile(path.join(byTar, 'file'), 'utf8')).toBe('one');
-    expect([await git.commitOf(byGit), await git.commitOf(byTar)]).toEqual([second, first]);
-    await run('git', ['fsck'], { cwd: byGit });
-  });
+  it.each(['written', 'lost'] as const)(
+    'a release directory is complete, with the journal %s',
+    async (journal) => {
+      const from = path.join(folder, 'from');
+      const first = await commit('one');
+      await git.checkout(repo, 'master', first, from);
+      const second = await commit('two');
+      const [byGit, byTar] = [path.join(root, 'app-1'), path.join(root, 'app-2')];
+      const { signal } = new AbortController();
+      await placeDeployment(byTar, (staging) => unpack(pack(from, signal), staging, signal));
+      await git.checkout(repo, 'master', first, byGit);
+      await git.checkout(repo, 'master', second, byGit);
+      await cutPower(journal);
+      expect((await readdir(root)).filter((name) => name !== 'lost+found')).toContain('app-1');
+      expect(await readFile(path.join(byGit, 'file'), 'utf8')).toBe('two');
+      expect(await readFile(path.join(byTar, 'file'), 'utf8')).toBe('one');
+      expect([await git.commitOf(byGit), await git.commitOf(byTar)]).toEqual([second, first]);
+      await run('git', ['fsck'], { cwd: byGit });
+    },
+  );
 
-  it('a release is started as it was sealed', async () => {
+  it('a pinned release is still pinned', async () => {
     const release = path.join(root, 'app-1');
     await mkdir(release);
     await writeSealed(release, 'app', { services: {} });
@@ -71,7 +77,7 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
     expect(await readFile(path.join(release, '.env'), 'utf8')).toContain('COMPOSE_FILE=');
   });
 
-  it('a file that was just replaced holds the old text or the new one', async () => {
+  it('a file that was just replaced contains either the old or the new text', async () => {
     const file = path.join(root, 'state', 'file');
     await writeIfChanged(file, 'old');
     await run('sync', ['-f', root]);

@@ -47,9 +47,9 @@ async function startRegistry(scheme: 'none' | 'Basic' | 'Bearer') {
 
 it('checks an image with one HEAD request, which is not counted as a pull', async () => {
   const { has, host, image, requests, server } = await startRegistry('none');
-  const isThere = await has(image, undefined, signal);
+  const exists = await has(image, undefined, signal);
   expect(requests).toEqual([`HEAD ${MANIFEST}`]);
-  expect(isThere).toBe(true);
+  expect(exists).toBe(true);
   expect(await has(`${host}/team/removed@${DIGEST}`, undefined, signal)).toBe(false);
   server.close();
   server.closeAllConnections();

@@ -3,19 +3,19 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** A way to Docker's socket that tells what goes over it. */
+/** Starts a relay to Docker's socket that counts the connections and the traffic. */
 export async function relayToDocker(): Promise<{
   socket: string;
-  /** Connections that the client holds. */
+  /** Returns the number of open client connections. */
   open(): number;
-  /** Bytes that Docker has sent. */
+  /** Returns the number of bytes that Docker has sent. */
   sent(): number;
-  /** Breaks what is open; later connections get through. */
+  /** Destroys the open connections. New connections are still accepted. */
   cut(): void;
   close(): Promise<void>;
 }> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-relay-'));
-  const socket = path.join(folder, 'docker.sock');
+  const dir = await mkdtemp(path.join(tmpdir(), 'covey-relay-'));
+  const socket = path.join(dir, 'docker.sock');
   const clients = new Set<Socket>();
   let sent = 0;
   const server = createServer({ allowHalfOpen: true }, (client) => {
@@ -42,7 +42,7 @@ export async function relayToDocker(): Promise<{
     close: async () => {
       cut();
       await new Promise((resolve) => server.close(resolve));
-      await rm(folder, { recursive: true });
+      await rm(dir, { recursive: true });
     },
   };
 }

@@ -12,19 +12,19 @@ import { createWatched } from '../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../src/peer/tenants/networks.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
-// Containers start and stop in seconds on a busy machine of two cores.
+// Starting or stopping a container takes seconds on a busy two-core machine.
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 300_000 });
 
 const suffix = crypto.randomUUID().slice(0, 5);
 const caddy = `covey-test-${suffix}-caddy`;
 const alice = `alice-${suffix}`;
 const bob = `bob-${suffix}`;
-/** As an app's: it ends in five hex digits. */
+/** Returns a project name that ends in five hex digits, like that of a real app. */
 const projectOf = (app: string) => `coveytest${app}${suffix}`;
 const engine = makeEngine();
 const containers = createWatched<readonly Container[]>([]);
-const ending = new AbortController();
-const { signal } = ending;
+const shutdown = new AbortController();
+const { signal } = shutdown;
 const logger = { warn: (text: unknown) => process.stderr.write(`${text}\n`) };
 const networks = createTenantNetworks({ engine, caddy, port: 9, logger });
 const stack = new AsyncDisposableStack();
@@ -39,35 +39,35 @@ const service = (more: object = {}) => ({
   ...more,
 });
 
-/** Seals and starts an app of a tenant, as a deploy does. */
+/** Pins and starts a tenant's app, as a deploy does. */
 async function deploy(tenant: string, app: string, services: object, files: Record<string, string> = {}) {
-  const folder = path.join(root, app);
-  await mkdir(folder);
+  const dir = path.join(root, app);
+  await mkdir(dir);
   const file = { services, networks: { cluster_default: { external: true }, back: {} } };
-  await writeFile(path.join(folder, 'compose.yaml'), JSON.stringify(file));
-  for (const [name, text] of Object.entries(files)) await writeFile(path.join(folder, name), text);
+  await writeFile(path.join(dir, 'compose.yaml'), JSON.stringify(file));
+  for (const [name, text] of Object.entries(files)) await writeFile(path.join(dir, name), text);
   const images = Object.fromEntries(Object.keys(services).map((name) => [name, TINY_IMAGE]));
-  const before = await compose.config(folder, projectOf(app));
-  await compose.seal(folder, projectOf(app), { images, logBounds: undefined, tenant: { name: tenant } });
-  expect(await compose.config(folder, projectOf(app))).toEqual(before);
-  stack.defer(() => compose.down(folder, projectOf(app)));
-  await compose.up(folder, projectOf(app));
-  return folder;
+  const before = await compose.config(dir, projectOf(app));
+  await compose.seal(dir, projectOf(app), { images, logBounds: undefined, tenant: { name: tenant } });
+  expect(await compose.config(dir, projectOf(app))).toEqual(before);
+  stack.defer(() => compose.down(dir, projectOf(app)));
+  await compose.up(dir, projectOf(app));
+  return dir;
 }
 
 const inspect = async (name: string, format: string) =>
   (await run('docker', ['inspect', '--format', format, name])).stdout;
 
 /**
- * What becomes of a connection from a container to a host, by name or address. Nobody listens: who
- * is reached refuses.
+ * Connects from a container to a host name or address, and prints the outcome. Nothing listens on
+ * the port, so ECONNREFUSED means that the host is reachable.
  */
-const CONNECT = `
+const CONNECT_SCRIPT = `
 const resolver = new (require('node:dns').promises.Resolver)({ timeout: 5000, tries: 2 });
 resolver.setServers(['127.0.0.11']);
 const [host] = process.argv.slice(1);
 const found = require('node:net').isIP(host) ? Promise.resolve([host]) : resolver.resolve4(host);
-const say = (what) => { console.log(what); process.exit(); };
+const say = (outcome) => { console.log(outcome); process.exit(); };
 found.then(([address]) => {
   const socket = require('node:net').connect(9, address);
   socket.setTimeout(4000, () => say('silence')).on('connect', () => say('reached'));
@@ -77,7 +77,7 @@ found.then(([address]) => {
 
 async function connect(from: string, host: string): Promise<string> {
   const pid = await inspect(from, '{{.State.Pid}}');
-  const argv = ['--target', pid, '--net', process.execPath, '-e', CONNECT, host];
+  const argv = ['--target', pid, '--net', process.execPath, '-e', CONNECT_SCRIPT, host];
   return (await run('nsenter', argv)).stdout;
 }
 
@@ -98,10 +98,10 @@ beforeAll(async () => {
   const watching = (async () => {
     for await (const now of engine.watchContainers({ signal })) containers.set(now);
   })();
-  const tending = networks.tend(containers, signal);
+  const reconciling = networks.tend(containers, signal);
   stack.defer(async () => {
-    ending.abort();
-    await Promise.all([watching, tending]);
+    shutdown.abort();
+    await Promise.all([watching, reconciling]);
   });
   await deploy(alice, 'shop', { web: service() });
   await deploy(alice, 'blog', { web: service() });
@@ -111,8 +111,8 @@ afterAll(() => stack.disposeAsync());
 
 const web = (app: string) => `${projectOf(app)}-web-1`;
 
-describe('on a node of two tenants', () => {
-  it('an app reaches those of its tenant and no others, by address or name', async () => {
+describe('a node with two tenants', () => {
+  it('lets an app reach only the apps of the same tenant, by address or by name', async () => {
     const all = await engine.containers();
     const address = (app: string) =>
       Object.values(all.find(({ name }) => name === web(app))?.networks ?? {})[0] ?? '';
@@ -123,7 +123,7 @@ describe('on a node of two tenants', () => {
     expect(await connect(web('wiki'), address('shop'))).toBe('silence');
   });
 
-  it('Caddy reaches all by their names, also once its container was made anew', async () => {
+  it("lets Caddy reach all apps by name, also after Caddy's container is recreated", async () => {
     for (const app of ['shop', 'wiki']) expect(await connect(caddy, web(app))).toBe('reached');
     await engine.removeContainer(caddy, { force: true });
     await startCaddy();
@@ -132,22 +132,22 @@ describe('on a node of two tenants', () => {
   });
 });
 
-it('a service that is called like the container of others is not taken for it', async () => {
+it("Caddy does not resolve another container's name to a tenant's service of the same name", async () => {
   const name = `covey-test-${suffix}-wordpress`;
   await run('docker', ['run', '--detach', '--name', name, TINY_IMAGE, '/bin/sleep', '3600']);
   stack.defer(() => engine.removeContainer(name, { force: true }));
   await deploy(bob, 'mine', { web: service(), [name]: service() });
   await expect.poll(() => connect(caddy, name), { timeout: 30_000 }).toBe('no such name');
-  // To lose the alias it leaves the network for a moment.
+  // The container leaves the network briefly while its alias is removed.
   for (const own of [name, `${projectOf('mine')}-${name}-1`])
     await expect.poll(() => connect(web('mine'), own), { timeout: 30_000 }).toBe('reached');
 });
 
-it('a tenant’s container has its limits, and ends where it takes more memory', async () => {
-  // A word that doubles: 32 MB after 21 rounds.
-  const eat = 'x=aaaaaaaaaaaaaaaa; while :; do x=$$x$$x; done';
+it("a tenant's container has its limits, and is killed if it exceeds its memory limit", async () => {
+  // The string doubles in each iteration, and reaches 32 MB after 21 of them.
+  const exhaustMemory = 'x=aaaaaaaaaaaaaaaa; while :; do x=$$x$$x; done';
   await deploy(bob, 'eater', {
-    web: service({ mem_limit: '32m', mem_reservation: '64m', command: ['/bin/sh', '-c', eat] }),
+    web: service({ mem_limit: '32m', mem_reservation: '64m', command: ['/bin/sh', '-c', exhaustMemory] }),
   });
   const { HostConfig: host, NetworkSettings: on } = JSON.parse(await inspect(web('eater'), '{{json .}}'));
   expect(host).toMatchObject({
@@ -162,7 +162,7 @@ it('a tenant’s container has its limits, and ends where it takes more memory',
   await expect.poll(() => inspect(web('eater'), '{{.State.OOMKilled}}'), { timeout: 60_000 }).toBe('true');
 });
 
-it('all networks of his apps have interfaces by which a firewall knows them', async () => {
+it("all networks of a tenant's apps have a cvt- interface name for firewall rules", async () => {
   await deploy(alice, 'notes', { web: service({ networks: { cluster_default: {}, back: {} } }) });
   const networks = [networkOf(alice), `${projectOf('notes')}_back`];
   const format = '{{index .Options "com.docker.network.bridge.name"}}';
@@ -170,7 +170,7 @@ it('all networks of his apps have interfaces by which a firewall knows them', as
   expect(stdout).toMatch(/^cvt-[0-9a-f]{8}\ncvt-[0-9a-f]{8}$/);
 });
 
-it('update.sh of a tenant runs in his container, with nothing of the node', async () => {
+it("a tenant's update.sh runs in the app's container, without access to the node's Docker", async () => {
   const script = `cat
 echo "$0 $* in $(cat /proc/1/comm), $OWN"
 if [ -e /var/run/docker.sock ] || [ -n "$DOCKER_CONFIG$COMPOSE_PROJECT_NAME" ]; then echo "of the node"; fi
@@ -178,31 +178,36 @@ echo done >/made
 exit 3
 `;
   const services = { web: service({ environment: { OWN: 'its own' } }) };
-  const folder = await deploy(alice, 'scripted', services, { 'update.sh': script });
-  const said: string[] = [];
+  const dir = await deploy(alice, 'scripted', services, { 'update.sh': script });
+  const progress: string[] = [];
   const actions = createActions({ engine, compose } as unknown as ActionDeps);
-  const action = { kind: 'inside', folder, project: projectOf('scripted'), script: 'update.sh' } as const;
+  const action = {
+    kind: 'inside',
+    folder: dir,
+    project: projectOf('scripted'),
+    script: 'update.sh',
+  } as const;
   const options = {
     signal,
-    report: (_: number, line: string) => void said.push(line),
+    report: (_: number, line: string) => void progress.push(line),
     mandate: { app: 'scripted', fence: 1, operation: 'o' },
   };
   await expect(actions.run({ ...action, args: ['-b', 'a b'] }, options)).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining('update.sh'),
   });
-  expect(said).toEqual(['update.sh -b a b in sleep, its own']);
+  expect(progress).toEqual(['update.sh -b a b in sleep, its own']);
   expect(await run('docker', ['exec', web('scripted'), 'cat', '/made'])).toMatchObject({ stdout: 'done' });
 });
 
-it('the network of a tenant goes with his last container, and Caddy starts without it', async () => {
+it("a tenant's network is removed after its last container, and Caddy restarts without it", async () => {
   for (const app of ['wiki', 'mine', 'eater']) await compose.down(path.join(root, app), projectOf(app));
-  const looking = new AbortController();
-  const later = createTenantNetworks({ engine, caddy, port: 9, logger, soon: 100 });
-  const tending = later.tend(containers, looking.signal);
+  const controller = new AbortController();
+  const eager = createTenantNetworks({ engine, caddy, port: 9, logger, soon: 100 });
+  const reconciling = eager.tend(containers, controller.signal);
   await expect.poll(() => engine.networks(), { timeout: 30_000 }).not.toContain(networkOf(bob));
-  looking.abort();
-  await tending;
+  controller.abort();
+  await reconciling;
   expect(await engine.networks()).toContain(networkOf(alice));
   await run('docker', ['restart', '--time', '0', caddy]);
   expect(await connect(caddy, web('shop'))).toBe('reached');

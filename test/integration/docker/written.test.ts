@@ -28,41 +28,44 @@ useRepo();
 const { signal } = new AbortController();
 let root: string;
 let dir: string;
-let place: string;
+let savedDir: string;
 
 beforeEach(() => {
   root = path.join(folder, 'deploy');
   dir = path.join(root, 'app-1');
-  place = path.join(root, '.written', 'app-1');
+  savedDir = path.join(root, '.written', 'app-1');
 });
 
-/** Writes files, by their paths below `dir`, with the folders that they need. */
-async function write(files: Readonly<Record<string, string>>, below = dir): Promise<void> {
+/** Writes files by their paths relative to `base`, and creates their parent directories. */
+async function write(files: Readonly<Record<string, string>>, base = dir): Promise<void> {
   for (const [file, text] of Object.entries(files)) {
-    await mkdir(path.dirname(path.join(below, file)), { recursive: true });
-    await writeFile(path.join(below, file), text);
+    await mkdir(path.dirname(path.join(base, file)), { recursive: true });
+    await writeFile(path.join(base, file), text);
   }
 }
 
 /**
- * A release that runs, of a repository with these files; `cloned`: by git with these options, as
- * earlier versions did, and not sealed.
+ * Commits `files` and checks them out in `dir` as a pinned release. With `cloneOptions`, runs `git
+ * clone` with those options instead and does not pin the release, as earlier versions did.
  */
-async function release(files: Readonly<Record<string, string>>, cloned?: readonly string[]): Promise<void> {
+async function checkOutRelease(
+  files: Readonly<Record<string, string>>,
+  cloneOptions?: readonly string[],
+): Promise<void> {
   await write(files, work);
   await commit('app');
-  if (cloned) return void (await run('git', ['clone', '-q', ...cloned, '--', repo, dir]));
+  if (cloneOptions) return void (await run('git', ['clone', '-q', ...cloneOptions, '--', repo, dir]));
   await git.checkout(repo, 'master', null, dir);
   const volumes = [{ type: 'bind', source: dir, target: '/srv' }];
-  await seal(volumes);
+  await pin(volumes);
 }
 
-const seal = (volumes: object[]) =>
+const pin = (volumes: object[]) =>
   writeSealed(dir, 'app', sealed({ services: { web: { volumes } } }, { images: {}, logBounds: undefined }));
 
 const remove = (past: string[] = []) => removeFolders(root, 'app', { keep: '', past }, signal);
 
-/** All files of a folder with what is in them. */
+/** Maps the path of each file in a directory to its content, or to `-> TARGET` for a symlink. */
 async function content(of: string): Promise<Record<string, string>> {
   const entries = await readdir(of, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => !entry.isDirectory());
@@ -74,27 +77,34 @@ async function content(of: string): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(read));
 }
 
-describe('what a release has written stays', () => {
+describe('removing a release directory', () => {
   it.each([
-    ['a sealed one', undefined],
-    ['one of version 0.1.0', ['--depth', '1', '--single-branch', '--branch', 'master']],
-    ['one that was cloned whole', []],
-  ])('also where git ignores it: %s', async (_what, cloned) => {
-    await commit('before');
-    await release({ '.gitignore': 'uploads/\n*.db\n', 'index.php': 'one', 'lib/a': 'a' }, cloned);
-    const written = { 'uploads/deep/photo': 'p', 'lib/site.db': 'd', 'index.php': 'two' };
-    await write(written);
-    const { ino } = await stat(path.join(dir, 'uploads', 'deep', 'photo'));
-    expect(await remove()).toEqual([{ place }]);
-    expect(await content(place)).toEqual(written);
-    expect((await stat(path.join(place, 'uploads', 'deep', 'photo'))).ino).toBe(ino); // nothing is copied
-    expect(await readdir(root)).toEqual(['.written']);
-  });
+    ['a pinned release', undefined],
+    ['a release of version 0.1.0', ['--depth', '1', '--single-branch', '--branch', 'master']],
+    ['a full clone', []],
+  ])(
+    'saves the files that the release wrote, including those that git ignores: %s',
+    async (_kind, cloneOptions) => {
+      await commit('before');
+      await checkOutRelease(
+        { '.gitignore': 'uploads/\n*.db\n', 'index.php': 'one', 'lib/a': 'a' },
+        cloneOptions,
+      );
+      const written = { 'uploads/deep/photo': 'p', 'lib/site.db': 'd', 'index.php': 'two' };
+      await write(written);
+      const { ino } = await stat(path.join(dir, 'uploads', 'deep', 'photo'));
+      expect(await remove()).toEqual([{ place: savedDir }]);
+      expect(await content(savedDir)).toEqual(written);
+      // The file was moved, not copied.
+      expect((await stat(path.join(savedDir, 'uploads', 'deep', 'photo'))).ino).toBe(ino);
+      expect(await readdir(root)).toEqual(['.written']);
+    },
+  );
 
-  it('also where the release is given up, whose folder goes', async () => {
-    await release({ 'index.php': 'one' });
+  it('saves the written files when the fetch step is undone', async () => {
+    await checkOutRelease({ 'index.php': 'one' });
     await write({ 'inbox/mail': 'm' });
-    const given = {
+    const action = {
       kind: 'fetch',
       folder: dir,
       project: 'app',
@@ -104,22 +114,22 @@ describe('what a release has written stays', () => {
       from: '',
     } as const;
     const options = { signal, report: () => undefined, mandate: { app: 'app', fence: 1, operation: 'o' } };
-    const undo = () => fetch.undo?.({ deployRoot: root } as ActionDeps, given, undefined, options);
+    const undo = () => fetch.undo?.({ deployRoot: root } as ActionDeps, action, undefined, options);
     expect(remarksOf(await undo())).toEqual([
-      `saved the files that the release wrote to its directory in ${place}`,
+      `saved the files that the release wrote to its directory in ${savedDir}`,
     ]);
-    expect([await content(place), await readdir(root)]).toEqual([{ 'inbox/mail': 'm' }, ['.written']]);
+    expect([await content(savedDir), await readdir(root)]).toEqual([{ 'inbox/mail': 'm' }, ['.written']]);
     expect(remarksOf(await undo())).toEqual([]);
   });
 
-  it('but for what git ignores where no container could write', async () => {
-    await release({ '.gitignore': 'cache/\ndata/\n*.log\n', 'index.php': 'one' });
+  it('saves ignored files only if a container could have written them', async () => {
+    await checkOutRelease({ '.gitignore': 'cache/\ndata/\n*.log\n', 'index.php': 'one' });
     const mount = (source: string, more = {}) => ({ type: 'bind', source: path.join(dir, source), ...more });
     await symlink('data/inbox', path.join(dir, 'inbox'));
     await write({ 'cache/a': 'a', 'lib/b.log': 'b', 'data/inbox/c': 'c', 'new/d': 'd', 'e.log': 'e' });
-    await seal([mount('inbox'), mount('e.log'), mount('cache', { read_only: true })]);
+    await pin([mount('inbox'), mount('e.log'), mount('cache', { read_only: true })]);
     await remove();
-    expect(await content(place)).toEqual({
+    expect(await content(savedDir)).toEqual({
       'data/inbox/c': 'c',
       'new/d': 'd',
       'e.log': 'e',
@@ -127,15 +137,15 @@ describe('what a release has written stays', () => {
     });
   });
 
-  it('whatever it is: a link to nowhere, a file for a folder, a repository of its own, a setting', async () => {
-    await release({ '.env': 'KEY=', 'conf/a': 'a', 'site/page': 'p', 'docs/b': 'b' });
+  it('saves a dangling symlink, a file that replaced a directory, a nested repository and an edited .env', async () => {
+    await checkOutRelease({ '.env': 'KEY=', 'conf/a': 'a', 'site/page': 'p', 'docs/b': 'b' });
     await rm(path.join(dir, 'conf'), { recursive: true });
     await rm(path.join(dir, 'docs'), { recursive: true });
     await write({ conf: 'no folder any more', 'site/.git/HEAD': 'ref: refs/heads/main', 'a*[b]': 'odd' });
     await symlink('/srv/nowhere', path.join(dir, 'current'));
     await write({ '.env': (await readFile(path.join(dir, '.env'), 'utf8')).replace('KEY=', 'KEY=secret') });
     await remove();
-    expect(await content(place)).toEqual({
+    expect(await content(savedDir)).toEqual({
       conf: 'no folder any more',
       'site/.git/HEAD': 'ref: refs/heads/main',
       'a*[b]': 'odd',
@@ -144,47 +154,47 @@ describe('what a release has written stays', () => {
     });
   });
 
-  it('in submodules, and in what they have of their own', async () => {
+  it('saves files written in submodules and in nested submodules', async () => {
     for (const name of ['inner', 'outer']) {
       await commit(name);
       await cp(bare, path.join(folder, `${name}.git`), { recursive: true });
       await inWork('submodule', 'add', '-q', `file://${folder}/${name}.git`, `${name}-lib`);
     }
-    await release({ 'index.php': 'one' });
+    await checkOutRelease({ 'index.php': 'one' });
     const written = { 'outer-lib/new': 'n', 'outer-lib/inner-lib/file': 'changed', 'inner-lib/data/x': 'x' };
     await write(written);
     await remove();
-    expect(await content(place)).toEqual(written);
+    expect(await content(savedDir)).toEqual(written);
   });
 
-  it('with all of git where it has committed there', async () => {
-    await release({ page: 'one' });
+  it('saves the git repository if the release has committed to it', async () => {
+    await checkOutRelease({ page: 'one' });
     await write({ page: 'two' });
-    const own = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-    await run('git', [...own, 'commit', '-qam', 'edited'], { cwd: dir });
+    const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
+    await run('git', [...identity, 'commit', '-qam', 'edited'], { cwd: dir });
     await run('git', ['tag', 'saved'], { cwd: dir });
     await remove(['app-1']);
-    expect((await run('git', ['log', '-1', '--format=%s'], { cwd: place })).stdout).toBe('edited');
-    expect((await run('git', ['show', 'HEAD:page'], { cwd: place })).stdout).toBe('two');
+    expect((await run('git', ['log', '-1', '--format=%s'], { cwd: savedDir })).stdout).toBe('edited');
+    expect((await run('git', ['show', 'HEAD:page'], { cwd: savedDir })).stdout).toBe('two');
   });
 
-  it('beside what an earlier try has moved, and where git has gone already', async () => {
-    await release({ page: 'one' });
+  it('uses a second location if an earlier attempt has saved files and removed .git', async () => {
+    await checkOutRelease({ page: 'one' });
     await write({ 'uploads/photo': 'new' });
-    await write({ 'uploads/photo': 'old' }, place);
+    await write({ 'uploads/photo': 'old' }, savedDir);
     await rm(path.join(dir, '.git'), { recursive: true });
     await rm(path.join(dir, 'page'));
     await rm(path.join(dir, 'file'));
-    expect(await remove()).toEqual([{ place: `${place}.2` }]);
-    expect(await content(place)).toEqual({ 'uploads/photo': 'old' });
-    expect(await content(`${place}.2`)).toEqual({ 'uploads/photo': 'new' });
+    expect(await remove()).toEqual([{ place: `${savedDir}.2` }]);
+    expect(await content(savedDir)).toEqual({ 'uploads/photo': 'old' });
+    expect(await content(`${savedDir}.2`)).toEqual({ 'uploads/photo': 'new' });
   });
 });
 
-describe('nothing is said to be written', () => {
-  it('where only rights, ends of lines or settings of covey differ, or files are missing', async () => {
+describe('a release directory without written files', () => {
+  it("saves nothing if only permissions, line endings or covey's settings differ, or files are missing", async () => {
     const files = { '.gitattributes': '*.bat text\n*.txt eol=crlf\n', 'a.bat': 'a\r\n', 'b.txt': 'b\n' };
-    await release({ ...files, '.env': 'A=1', 'gone/c': 'c', 'run.sh': '#!/bin/sh' });
+    await checkOutRelease({ ...files, '.env': 'A=1', 'gone/c': 'c', 'run.sh': '#!/bin/sh' });
     await rm(path.join(dir, 'gone'), { recursive: true });
     await mkdir(path.join(dir, 'mounted', 'empty'), { recursive: true });
     await chmod(path.join(dir, 'run.sh'), 0o777);
@@ -196,16 +206,16 @@ describe('nothing is said to be written', () => {
     expect(await readdir(root)).toEqual([]);
   });
 
-  it('where .env is a link in the repository', async () => {
+  it('saves nothing if .env is a symlink in the repository', async () => {
     await write({ 'conf/env': 'A=1' }, work);
     await symlink('conf/env', path.join(work, '.env'));
-    await release({});
+    await checkOutRelease({});
     expect((await lstat(path.join(dir, '.env'))).isFile()).toBe(true);
     expect(await remove()).toEqual([]);
   });
 });
 
-describe('other filesystems', () => {
+describe('removing a release directory that involves other file systems', () => {
   let mounted: string[] = [];
   async function mount(from: string, at: string): Promise<void> {
     for (const each of [from, at]) await mkdir(each, { recursive: true });
@@ -217,8 +227,8 @@ describe('other filesystems', () => {
     mounted = [];
   });
 
-  it('a folder in which something is mounted is left alone, and said to be', async () => {
-    await release({ 'uploads/.gitkeep': '', page: 'one' });
+  it('leaves a directory that contains a mount point untouched, and reports the mount', async () => {
+    await checkOutRelease({ 'uploads/.gitkeep': '', page: 'one' });
     const share = path.join(folder, 'share');
     await write({ '.gitkeep': '', photo: 'p' }, share);
     const at = path.join(dir, 'uploads');
@@ -229,8 +239,8 @@ describe('other filesystems', () => {
     expect(await content(share)).toEqual({ '.gitkeep': '', photo: 'p' });
   });
 
-  it('what cannot be moved stays where it is', async () => {
-    await release({ page: 'one' });
+  it('leaves written files in the directory if they cannot be moved', async () => {
+    await checkOutRelease({ page: 'one' });
     await write({ photo: 'p' });
     await mount(path.join(folder, 'elsewhere'), path.join(root, '.written'));
     expect(await remove()).toEqual([{ place: dir }]);
@@ -238,11 +248,11 @@ describe('other filesystems', () => {
   });
 });
 
-it('a link in the place of a folder or submodule leads to nothing that is removed', async () => {
+it('does not follow a symlink that replaced a directory or a submodule when removing a release', async () => {
   await commit('library');
   await cp(bare, path.join(folder, 'library.git'), { recursive: true });
   await inWork('submodule', 'add', '-q', `file://${folder}/library.git`, 'lib');
-  await release({ 'conf/a': 'same' });
+  await checkOutRelease({ 'conf/a': 'same' });
   const elsewhere = path.join(folder, 'elsewhere');
   await mkdir(elsewhere);
   for (const each of ['conf', 'lib']) {
@@ -253,5 +263,5 @@ it('a link in the place of a folder or submodule leads to nothing that is remove
   expect(Object.keys(before).sort()).toEqual(['conf/a', 'lib/.git', 'lib/file']);
   await remove();
   expect(await content(elsewhere)).toEqual(before);
-  expect(Object.keys(await content(place)).sort()).toEqual(['conf', 'lib']);
+  expect(Object.keys(await content(savedDir)).sort()).toEqual(['conf', 'lib']);
 });

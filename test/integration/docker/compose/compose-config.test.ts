@@ -7,8 +7,8 @@ import { compose, dir, project, service, useCompose, write } from '../one-compos
 
 useCompose();
 
-describe('config', () => {
-  it('leaves $CONTAINER alone, in a map and in a list, and other variables as compose has them', async () => {
+describe('compose.config', () => {
+  it('leaves $CONTAINER unexpanded in maps and lists, and interpolates other variables as compose does', async () => {
     await write(
       'docker-compose.yml',
       `services:
@@ -44,7 +44,7 @@ describe('config', () => {
   });
 
   it.each(['docker-compose.yml', 'docker-compose.yaml', 'compose.yml', 'compose.yaml'])(
-    'reads %s',
+    'reads %s and its override file',
     async (name) => {
       await write(name, service());
       await write(
@@ -57,19 +57,19 @@ describe('config', () => {
     },
   );
 
-  it('reads the files that .env names', async () => {
+  it('reads the files named by COMPOSE_FILE in .env', async () => {
     await write('prod.yml', service());
     await write('.env', 'COMPOSE_FILE=prod.yml\n');
     expect(await compose.config(dir, project)).toMatchObject({ services: { web: { image: TINY_IMAGE } } });
   });
 
-  it('refuses what is missing, also with a file in the folder above, and what is not valid', async () => {
+  it('rejects an invalid compose file, and a missing one even if the parent directory has one', async () => {
     await write('docker-compose.yml', service());
-    const below = path.join(dir, 'below');
-    await mkdir(below);
-    await expect(compose.config(below, project)).rejects.toMatchObject({
+    const subdirectory = path.join(dir, 'below');
+    await mkdir(subdirectory);
+    await expect(compose.config(subdirectory, project)).rejects.toMatchObject({
       code: 'invalid',
-      message: expect.stringContaining(below),
+      message: expect.stringContaining(subdirectory),
     });
     for (const text of [
       'services: [',
@@ -85,32 +85,32 @@ describe('config', () => {
   });
 });
 
-describe('pull', () => {
-  it('does without a registry where the image is here, and not where it is not', async () => {
-    // Nobody listens there.
-    const here = `localhost:1/${project}:1`;
-    await run('docker', ['tag', TINY_IMAGE, here]);
+describe('compose.pull', () => {
+  it('falls back to a local image if the registry is unreachable, and fails if there is none', async () => {
+    // No registry listens on this port.
+    const localImage = `localhost:1/${project}:1`;
+    await run('docker', ['tag', TINY_IMAGE, localImage]);
     const lines: string[] = [];
     const onLine = (line: string) => lines.push(line);
     try {
       await write(
         'docker-compose.yml',
-        `services:\n  a: {image: "${here}"}\n  b: {image: "${here}", build: .}\n`,
+        `services:\n  a: {image: "${localImage}"}\n  b: {image: "${localImage}", build: .}\n`,
       );
       await compose.pull(dir, project, { onLine });
-      expect(lines).toContain(`Cannot pull ${here}, using the local image instead`);
+      expect(lines).toContain(`Cannot pull ${localImage}, using the local image instead`);
       lines.length = 0;
       await compose.pull(dir, project, { onLine, missing: true });
       expect(lines).toEqual([]);
       await write(
         'docker-compose.yml',
-        `services:\n  a: {image: "${here}"}\n  c: {image: "localhost:1/none:1"}\n`,
+        `services:\n  a: {image: "${localImage}"}\n  c: {image: "localhost:1/none:1"}\n`,
       );
       await expect(compose.pull(dir, project, { onLine })).rejects.toMatchObject({ code: 'failed' });
       await write('docker-compose.yml', 'services:\n  b: {build: .}\n');
       await compose.pull(dir, project);
     } finally {
-      await run('docker', ['rmi', here]);
+      await run('docker', ['rmi', localImage]);
     }
   });
 });

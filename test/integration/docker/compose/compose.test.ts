@@ -11,13 +11,13 @@ useCompose();
 
 const engine = makeEngine();
 
-describe('an application', () => {
+describe('a compose project', () => {
   afterEach(async () => {
     await compose.down(dir, project, { removeVolumes: true });
     await run('docker', ['rmi', '--force', `${project}-web`, `${project}_web`], { accept: [0, 1] });
   });
 
-  it('is built, started, kept as it is, stopped and removed, and its volume stays', async () => {
+  it('can be built, started, started again unchanged, stopped and removed, and its volume survives', async () => {
     await write(
       'Dockerfile',
       `FROM ${TINY_IMAGE}\nCOPY greeting /greeting\nCMD ["/bin/sh", "-c", "echo started; exec /bin/sleep 600"]\n`,
@@ -54,7 +54,7 @@ describe('an application', () => {
     expect(await engine.volumes({ project })).toEqual([`${project}_data`]);
   });
 
-  it('is started under the names that version 1 of compose gave, of the image that it built', async () => {
+  it('starts with the container and image names of compose v1 if `underscores` is set', async () => {
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCMD ["/bin/sleep", "600"]\n`);
     const text = 'services:\n  web:\n    build: .\n    stop_grace_period: 0s\n';
     await write('docker-compose.yml', text);
@@ -68,7 +68,7 @@ describe('an application', () => {
     ]);
   });
 
-  it('is pulled, built and started in part, without the services that this part needs', async () => {
+  it('pulls, builds and starts only the selected services, without their dependencies', async () => {
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCMD ["/bin/sleep", "600"]\n`);
     await write(
       'docker-compose.yml',
@@ -107,7 +107,7 @@ volumes:
     expect((await engine.exec(await start('30s'), ['/bin/cat', '/data/file'])).stdout).toBe('kept\n');
   });
 
-  it('loses the containers of services that are gone', async () => {
+  it('removes the containers of services that are no longer in the compose file', async () => {
     const command = '    command: ["/bin/sleep", "600"]\n    stop_grace_period: 0s\n';
     await write('docker-compose.yml', `${service(command)}  old:\n    image: ${TINY_IMAGE}\n${command}`);
     await compose.up(dir, project);
@@ -116,7 +116,7 @@ volumes:
     expect((await engine.containers({ project })).map((one) => one.service)).toEqual(['web']);
   });
 
-  it('that cannot be built says why, and a build ends with its caller', async () => {
+  it('reports why a build failed, and cancels a build when the caller aborts', async () => {
     await write('docker-compose.yml', 'services:\n  web: {build: .}\n');
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nRUN echo so it goes; exit 7\n`);
     await expect(compose.build(dir, project)).rejects.toMatchObject({
@@ -134,8 +134,8 @@ volumes:
   });
 });
 
-describe('a script of the release', () => {
-  it('runs in its folder, with docker meaning its project', async () => {
+describe('a release script', () => {
+  it('runs in the release directory, where docker compose refers to the pinned project', async () => {
     await write('docker-compose.yml', service());
     await compose.seal(dir, project, { images: { web: 'covey-kept/x:1' }, logBounds: undefined });
     await write(
@@ -154,7 +154,7 @@ describe('a script of the release', () => {
     );
   });
 
-  it('that fails says how', async () => {
+  it('fails with its exit status and stderr, and is rejected if its name is invalid', async () => {
     await write('update.sh', 'echo no database >&2; exit 3\n');
     await expect(runScript({ folder: dir, script: 'update.sh', args: [], project })).rejects.toMatchObject({
       code: 'failed',

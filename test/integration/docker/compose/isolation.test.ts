@@ -54,8 +54,8 @@ it('a preview uses its own database and uploads, whatever the live app calls the
     const [db, web] = await engine.containers({ project });
     expect(Object.keys(web?.networks ?? {})).toEqual([network]);
     const lookup = `dns.promises.lookup('${project}-orders').then(({ address }) => console.log(address))`;
-    const found = await node(web?.id ?? '', `fs.writeFileSync('/uploads/photo', 'preview'); ${lookup}`);
-    expect(found).toBe(db?.networks[network]);
+    const resolved = await node(web?.id ?? '', `fs.writeFileSync('/uploads/photo', 'preview'); ${lookup}`);
+    expect(resolved).toBe(db?.networks[network]);
     expect(await readFile(join(uploads, 'photo'), 'utf8')).toBe('live');
     expect(await onNode.config(dir, project)).toMatchObject({
       networks: { cluster_default: { name: 'cluster_default' } },
@@ -75,10 +75,10 @@ it('a test restore cannot connect to a port of the node, and the node still reac
   await once(live, 'listening');
   const { port } = live.address() as AddressInfo;
   const serve = ['node', '-e', "http.createServer((_, response) => response.end('copy')).listen(80)"];
-  const places = { project, release: { was: dir, is: dir }, volumes: new Map(), secrets: dir, nothing: '' };
+  const paths = { project, release: { was: dir, is: dir }, volumes: new Map(), secrets: dir, nothing: '' };
   const { config } = copyOf(
     { services: { web: { ...idle, command: serve } } },
-    places,
+    paths,
     (await engine.version()).version,
   );
   await write('compose.yaml', JSON.stringify(config));

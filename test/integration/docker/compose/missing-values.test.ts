@@ -25,7 +25,7 @@ it('names each unset variable once, and none that has a value or a default', asy
   ]);
 });
 
-it('names an env_file that the commit lacks, also in an included file', async () => {
+it('names an env_file that is missing from the commit, also in an included file', async () => {
   const warnings = await warningsFor({
     'compose.yaml': 'include: [web.yaml]\n',
     'web.yaml': service('    env_file: [.env, a.env, {path: config/local.env, required: false}]\n'),
@@ -41,7 +41,7 @@ it('does not warn about a committed .env', async () => {
   expect(await warningsFor({ 'compose.yaml': service('    env_file: .env\n'), '.env': 'A=1\n' })).toEqual([]);
 });
 
-it('refuses a missing required env_file, without the log lines of compose', async () => {
+it('rejects a missing required env_file, without the log lines of compose', async () => {
   const files = { 'compose.yaml': service('    env_file: prod.env\n    user: $UNSET\n') };
   await expect(warningsFor(files)).rejects.toMatchObject({
     code: 'invalid',

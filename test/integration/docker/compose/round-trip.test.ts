@@ -8,7 +8,7 @@ import { FILES, SERVICES, TOP_LEVEL } from './model-cases.ts';
 
 useCompose();
 
-const seal = () => compose.seal(dir, project, { images: {}, logBounds: undefined });
+const pin = () => compose.seal(dir, project, { images: {}, logBounds: undefined });
 const plainCompose = async (...args: string[]) => {
   const options = { cwd: dir, env: { DOCKER_CONFIG: dockerConfig } };
   return (await run('docker', ['compose', '--project-name', project, ...args], options)).stdout;
@@ -39,7 +39,7 @@ it('compose loads the same model from the written file as from the original, for
   const original = await loadedModel();
   expect(Object.keys(original.services)).toHaveLength(Object.keys(SERVICES).length);
   const declared = await compose.config(dir, project);
-  await seal();
+  await pin();
   expect(await loadedModel()).toEqual(original);
   expect(await compose.config(dir, project)).toEqual(declared);
 });
@@ -64,7 +64,7 @@ it('Docker gets the same container from the written file as from the original', 
     await plainCompose('create');
     const original = await inspect();
     await plainCompose('down');
-    await seal();
+    await pin();
     await compose.create(dir, project);
     expect(await inspect()).toEqual(original);
   } finally {
@@ -72,7 +72,7 @@ it('Docker gets the same container from the written file as from the original', 
   }
 });
 
-it('inactive profiles that conflict or lack their env_file do not fail the release', async () => {
+it('inactive profiles that conflict or have a missing env_file do not fail the release', async () => {
   await write('.env', 'COMPOSE_PROFILES=cpu\n');
   const services = {
     cpu: 'profiles: [cpu], container_name: model',
@@ -81,13 +81,13 @@ it('inactive profiles that conflict or lack their env_file do not fail the relea
     tool: 'profiles: [tools]',
   };
   await write('compose.yaml', composeFile(services));
-  await seal();
+  await pin();
   expect(await plainCompose('config', '--services')).toBe('cpu');
   expect(await plainCompose('--profile', 'tools', 'config', '--services')).toBe('tool');
   expect(await readFile(path.join(dir, 'covey.compose.yml'), 'utf8')).not.toContain('debug');
 });
 
-it('refuses build.ssh with a key file, which compose cannot print', async () => {
+it('rejects build.ssh with a key file, which compose cannot print', async () => {
   await write('compose.yaml', composeFile({ web: 'build: {context: ., ssh: [deploy=./key]}' }));
   await expect(compose.config(dir, project)).rejects.toMatchObject({
     code: 'invalid',

@@ -13,27 +13,28 @@ useCompose();
 const engine = makeEngine();
 const logBounds = { maxSize: '10m', maxFile: 3 };
 const logging = { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } };
-/** Compose as an operator calls it: nothing but the folder says what is meant. */
-const byHand = (args: string[], cwd = dir) =>
+/** Runs compose as an operator would: only the directory selects the project and its files. */
+const plainCompose = (args: string[], cwd = dir) =>
   run('docker', ['compose', ...args], { cwd, env: { DOCKER_CONFIG: dockerConfig } });
-const configByHand = async () => JSON.parse((await byHand(['config', '--format', 'json'])).stdout);
+const plainComposeConfig = async () =>
+  JSON.parse((await plainCompose(['config', '--format', 'json'])).stdout);
 
 const image = `image: ${TINY_IMAGE}`;
 
 it.each<[string, Record<string, string>]>([
   [
-    'one file',
+    'a single file',
     { 'docker-compose.yml': `services: {web: {${image}}, own: {${image}, logging: {driver: none}}}` },
   ],
   [
-    'an override file of another kind',
+    'an override file with another base name',
     {
       'docker-compose.yml': `services: {web: {${image}}, own: {${image}}}`,
       'compose.override.yaml': 'services: {web: {environment: {A: b}}, own: {logging: {driver: none}}}',
     },
   ],
   [
-    'files that its .env names',
+    'files named by COMPOSE_FILE in .env',
     {
       'docker-compose.yml': 'services: {other: {image: other}}',
       'prod/app.yml': `services: {web: {${image}, volumes: [".:/here"]}, own: {${image}}}`,
@@ -43,14 +44,14 @@ it.each<[string, Record<string, string>]>([
     },
   ],
   [
-    'a file that is included',
+    'an included file',
     {
       'compose.yml': `include: [web.yml]\nservices: {own: {${image}, logging: {driver: none}}}`,
       'web.yml': `services: {web: {${image}}}`,
     },
   ],
   [
-    'all that compose files may say',
+    'a wide range of compose features',
     {
       '.env': 'WORD="a b"\nDOLLAR=a$$b\n',
       'more.env': 'FROM_FILE=$' + '{WORD}\n',
@@ -88,56 +89,65 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
 `.replaceAll('$\\{', '${'),
     },
   ],
-])('an app of %s means what it did, with its images by identity and bounded logs', async (_, files) => {
-  for (const [name, text] of Object.entries(files)) await write(name, text);
-  const before = await compose.config(dir, project);
-  await compose.seal(dir, project, { images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' }, logBounds });
-  expect(await compose.config(dir, project)).toEqual(before);
+])(
+  'pinning an app with %s preserves its configuration, pins its images and limits its logs',
+  async (_, files) => {
+    for (const [name, text] of Object.entries(files)) await write(name, text);
+    const before = await compose.config(dir, project);
+    await compose.seal(dir, project, { images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' }, logBounds });
+    expect(await compose.config(dir, project)).toEqual(before);
 
-  const { services, 'x-covey-source': _source, ...rest } = await configByHand();
-  const was = JSON.parse(JSON.stringify(before));
-  expect(rest).toEqual({ ...JSON.parse(JSON.stringify(was).replaceAll('$', '$$$$')), services: undefined });
-  expect(services.web).toMatchObject({ image: 'covey-kept/x:1', pull_policy: 'never', logging });
-  expect(services.own).toMatchObject({ image: 'covey-kept/x:2', logging: { driver: 'none' } });
-  expect(services.web.environment ?? {}).not.toHaveProperty('COMPOSE_PROJECT_NAME');
+    const { services, 'x-covey-source': _source, ...rest } = await plainComposeConfig();
+    const original = JSON.parse(JSON.stringify(before));
+    expect(rest).toEqual({
+      ...JSON.parse(JSON.stringify(original).replaceAll('$', '$$$$')),
+      services: undefined,
+    });
+    expect(services.web).toMatchObject({ image: 'covey-kept/x:1', pull_policy: 'never', logging });
+    expect(services.own).toMatchObject({ image: 'covey-kept/x:2', logging: { driver: 'none' } });
+    expect(services.web.environment ?? {}).not.toHaveProperty('COMPOSE_PROJECT_NAME');
 
-  // From a folder of the release, and from elsewhere.
-  await write('bin/tool', '');
-  for (const from of [path.join(dir, 'bin'), '/']) {
-    const { stdout } = await byHand(['--project-directory', dir, 'config', '--format', 'json'], from);
-    expect(JSON.parse(stdout).services).toEqual(services);
-  }
+    // Compose must load the same services from a subdirectory of the release and from outside it.
+    await write('bin/tool', '');
+    for (const from of [path.join(dir, 'bin'), '/']) {
+      const { stdout } = await plainCompose(['--project-directory', dir, 'config', '--format', 'json'], from);
+      expect(JSON.parse(stdout).services).toEqual(services);
+    }
 
-  await dropOwnLines(dir);
-  expect(await compose.config(dir, project)).toEqual(before);
-  expect(await readFile(path.join(dir, '.env'), 'utf8')).toBe(files['.env'] ?? '');
+    await dropOwnLines(dir);
+    expect(await compose.config(dir, project)).toEqual(before);
+    expect(await readFile(path.join(dir, '.env'), 'utf8')).toBe(files['.env'] ?? '');
 
-  const tenant = { name: 'alice', runtime: 'runsc' };
-  await compose.seal(dir, project, { images: { web: 'covey-kept/x:1' }, logBounds, tenant });
-  expect(await compose.config(dir, project)).toEqual(before);
-});
+    const tenant = { name: 'alice', runtime: 'runsc' };
+    await compose.seal(dir, project, { images: { web: 'covey-kept/x:1' }, logBounds, tenant });
+    expect(await compose.config(dir, project)).toEqual(before);
+  },
+);
 
-it('starts what was sealed, whatever the names of its images have come to mean, by hand too', async () => {
-  const runs = 'command: [/bin/sleep, "600"], stop_grace_period: 0s';
+it('covey and a manual `up` start the pinned image after its name has moved to another image', async () => {
+  const runKeys = 'command: [/bin/sleep, "600"], stop_grace_period: 0s';
   const name = `${project}-shared:1`;
   await write('Dockerfile', `FROM ${TINY_IMAGE}\nENV RELEASE=one\n`);
-  await write('compose.yml', `services: {web: {build: ., image: "${name}", pull_policy: always, ${runs}}}`);
+  await write(
+    'compose.yml',
+    `services: {web: {build: ., image: "${name}", pull_policy: always, ${runKeys}}}`,
+  );
   const alias = (service: string) => `covey-kept/${project}:built-${service}`;
   try {
     await compose.build(dir, project, { alias });
     const id = await engine.imageId(alias('web'));
     expect(id).toBe(await engine.imageId(name));
-    const kept = keptName(project, id ?? '');
-    await engine.tagImage(id ?? '', kept);
-    await compose.seal(dir, project, { images: { web: kept }, logBounds });
-    // Another app builds an image of the same name.
+    const pinnedName = keptName(project, id ?? '');
+    await engine.tagImage(id ?? '', pinnedName);
+    await compose.seal(dir, project, { images: { web: pinnedName }, logBounds });
+    // Simulate another app that builds an image with the same name.
     await run('docker', ['tag', TINY_IMAGE, name]);
 
     await compose.up(dir, project);
     const started = await engine.containers({ project });
     expect(started).toMatchObject([{ service: 'web', image: name, imageId: id }]);
-    await byHand(['up', '--detach']);
-    await byHand(['up', '--detach', '--build']);
+    await plainCompose(['up', '--detach']);
+    await plainCompose(['up', '--detach', '--build']);
     await compose.up(dir, project);
     expect(await engine.containers({ project })).toEqual(started);
     const logConfig = await run('docker', [
@@ -154,7 +164,7 @@ it('starts what was sealed, whatever the names of its images have come to mean, 
   }
 });
 
-it('goes by the driver that containers have which name none', async () => {
+it("loggingDriver returns Docker's default logging driver", async () => {
   const { stdout } = await run('docker', ['info', '--format', '{{.LoggingDriver}}']);
   expect(await engine.loggingDriver()).toBe(stdout.trim());
 });

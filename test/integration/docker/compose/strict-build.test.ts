@@ -6,16 +6,17 @@ import { dir, dockerConfig, project, useCompose, write } from '../one-compose.ts
 
 useCompose();
 
-it('a strict build loads nothing from the node itself, and builds all else', async () => {
+it("a tenant's build cannot ADD a URL from the node's network, but can ADD local files", async () => {
   await using stack = new AsyncDisposableStack();
-  // The policy came with Docker 24, and the machine's may be older.
+  // Source policies require Docker 24, and this machine's Docker may be older.
   const { host, engine, stop } = await startOwnEngine('containerd');
   stack.defer(stop);
   const socket = host.replace('unix://', '');
   await giveTools(dockerConfig, 'alice');
   const compose = makeCompose({ dockerConfig, socket, buildx: await buildx() });
   await write('compose.yaml', 'services: {web: {build: .}}\n');
-  // Nobody listens there: a build that may ask says that it was refused.
+  // Nothing listens on this port, so a build that may download the URL fails with a connection
+  // error instead of a policy error.
   for (const url of ['http://127.0.0.1:9/v1/kv', 'https://127.0.0.1:9/', 'http://127.0.0.1:9/a.git#main']) {
     await write('Dockerfile', `FROM scratch\nADD ${url} /found\n`);
     await expect(compose.build(dir, project, { tenant: 'alice' })).rejects.toThrow(/policy/);
