@@ -1,5 +1,5 @@
-// `npm run demo`: an app with a database on a lab of three machines: deployed, moved, lost with its
-// machine, taken over.
+// `npm run demo`: deploys an app with a database on three lab machines, moves it, powers off its
+// machine and fails over.
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -4,16 +4,16 @@ import { machineImages } from './host/images.ts';
 import { type Log, pipe, step, until } from './run.ts';
 import { images, label, names } from './settings.ts';
 
-// Sparse: what counts is what is used.
-const size = '200G';
-const template = 'covey-lab-template';
-/** Where the machines have what lab/images/machine holds. */
+// The disk file is sparse, so it occupies only the space in use.
+const DISK_SIZE = '200G';
+const TEMPLATE_CONTAINER = 'covey-lab-template';
+/** The directory on each machine that contains the scripts from lab/images/machine. */
 export const scripts = '/usr/local/lib/covey-lab';
-const marker = '/var/lib/docker/covey-images';
+const MARKER_FILE = '/var/lib/docker/covey-images';
 
 /**
- * The disk of the lab's engines, by `disk.sh` in a short-lived container: the host needs no BTRFS
- * tools and no mounts.
+ * Runs a `disk.sh` command on the disk that stores the engines' data. The script runs in a
+ * temporary container, so the host needs no BTRFS tools and no mounts.
  */
 export function disk(
   command: 'init' | 'clone' | 'drop' | 'images',
@@ -34,8 +34,7 @@ export function disk(
 }
 
 /**
- * What an engine holds of the images that every machine gets, as its marker file says: tag -> id on
- * the host.
+ * Parses an engine's marker file, which maps the tag of each loaded image to its ID on the host.
  */
 function parseMarker(text: string): Map<string, string> {
   return new Map(
@@ -46,42 +45,46 @@ function parseMarker(text: string): Map<string, string> {
   );
 }
 
-function wanted(ids: Map<string, string>): Map<string, string> {
+function requiredImages(ids: Map<string, string>): Map<string, string> {
   return new Map(machineImages.map((tag) => [tag, ids.get(tag) ?? '']));
 }
 
-function missing(held: Map<string, string>, ids: Map<string, string>): string[] {
-  return [...wanted(ids)].filter(([tag, id]) => held.get(tag) !== id).map(([tag]) => tag);
+function tagsToLoad(loaded: Map<string, string>, ids: Map<string, string>): string[] {
+  return [...requiredImages(ids)].filter(([tag, id]) => loaded.get(tag) !== id).map(([tag]) => tag);
 }
 
 /**
- * Loads those images that a running engine (a machine's, or the template's) lacks or has of another
- * make. Returns their tags.
+ * Loads the images that are missing or outdated in the running engine of a machine or of the
+ * template. Returns their tags.
  */
 export async function syncImages(
   container: string,
   ids: Map<string, string>,
   signal?: AbortSignal,
 ): Promise<string[]> {
-  const held = parseMarker((await execIn(container, ['cat', marker])).stdout);
-  const tags = missing(held, ids);
+  const loaded = parseMarker((await execIn(container, ['cat', MARKER_FILE])).stdout);
+  const tags = tagsToLoad(loaded, ids);
   if (tags.length === 0) return [];
-  // One stream, so that the layers they share go over once.
+  // Use a single stream so that shared layers are transferred only once.
   await pipe(
     ['docker', 'save', ...tags],
     ['docker', 'exec', '-i', container, 'docker', 'load', '--quiet'],
     signal,
   );
-  const text = [...wanted(ids)].map(([tag, id]) => `${tag} ${id}\n`).join('');
-  await mustExec(container, ['sh', '-c', `cat > ${marker}.new && mv ${marker}.new ${marker}`], {
-    input: text,
-  });
+  const text = [...requiredImages(ids)].map(([tag, id]) => `${tag} ${id}\n`).join('');
+  await mustExec(
+    container,
+    ['sh', '-c', `cat > ${MARKER_FILE}.new && mv ${MARKER_FILE}.new ${MARKER_FILE}`],
+    {
+      input: text,
+    },
+  );
   return tags;
 }
 
 /**
- * The disk with an up-to-date template: an engine's data with all images loaded, of which each new
- * machine gets a snapshot. Only what changed since is loaded.
+ * Creates the disk and updates its template, which is an engine's data directory with all images
+ * loaded. Each new machine gets a snapshot of the template. Only changed images are loaded.
  */
 export async function ensureTemplate(
   ids: Map<string, string>,
@@ -90,15 +93,15 @@ export async function ensureTemplate(
   signal?: AbortSignal,
 ): Promise<void> {
   await docker(['volume', 'create', '--label', `${label}=store`, names.store]);
-  await disk('init', cgroupVersion, [size]);
-  const tags = missing(parseMarker(await disk('images', cgroupVersion)), ids);
+  await disk('init', cgroupVersion, [DISK_SIZE]);
+  const tags = tagsToLoad(parseMarker(await disk('images', cgroupVersion)), ids);
   if (tags.length === 0) return;
   await step(log, `template: ${tags.length} images loaded`, async () => {
-    await docker(['rm', '-f', template]).catch(() => '');
+    await docker(['rm', '-f', TEMPLATE_CONTAINER]).catch(() => '');
     const options = [
       '--detach',
       '--name',
-      template,
+      TEMPLATE_CONTAINER,
       '--label',
       `${label}=template`,
       '--network',
@@ -117,26 +120,26 @@ export async function ensureTemplate(
       `${scripts}/template.sh`,
     ]);
     try {
-      await ready(template, signal);
-      await syncImages(template, ids, signal);
-      // A clean stop: machines start from what lies on the disk then.
-      await docker(['stop', '--time', '60', template]);
+      await ready(TEMPLATE_CONTAINER, signal);
+      await syncImages(TEMPLATE_CONTAINER, ids, signal);
+      // Stop cleanly, because machines start from the state that is left on the disk.
+      await docker(['stop', '--time', '60', TEMPLATE_CONTAINER]);
     } finally {
-      await docker(['rm', '-f', template]);
+      await docker(['rm', '-f', TEMPLATE_CONTAINER]);
     }
   });
 }
 
-/** Waits until the scripts in a machine (or the template) say that its engine is up. */
+/** Waits until the boot script of a machine or of the template reports that its engine is up. */
 export async function ready(container: string, signal?: AbortSignal): Promise<void> {
-  let last = '';
+  let logTail = '';
   await until(
     async () => {
       const { exitCode, stderr } = await execIn(container, ['test', '-e', '/run/lab-ready']);
       if (exitCode === 0) return true;
       if (stderr.includes('is not running')) {
-        last = await docker(['logs', '--tail', '20', container]).catch(String);
-        throw new Error(`${container} exited during startup:\n${last}`);
+        logTail = await docker(['logs', '--tail', '20', container]).catch(String);
+        throw new Error(`${container} exited during startup:\n${logTail}`);
       }
       return undefined;
     },

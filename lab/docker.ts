@@ -9,7 +9,10 @@ export function docker(args: readonly string[], options: RunOptions = {}): Promi
   return run(['docker', ...args], options);
 }
 
-/** One value of `docker TYPE inspect` by Go template, or undefined if there is no such object. */
+/**
+ * Returns one value from `docker TYPE inspect`, selected by a Go template, or undefined if the
+ * object does not exist.
+ */
 export async function inspect(
   type: 'image' | 'container' | 'network' | 'volume',
   name: string,
@@ -19,13 +22,15 @@ export async function inspect(
   return result.exitCode === 0 ? result.stdout.trim() : undefined;
 }
 
-/** Names of all containers (running or not) with this label. */
+/** Returns the names of all containers with this label, including stopped ones. */
 export async function containersLabelled(label: string): Promise<string[]> {
   const out = await docker(['ps', '-a', '--filter', `label=${label}`, '--format', '{{.Names}}']);
   return out.split('\n').filter(Boolean).sort();
 }
 
-/** On the lab's network; undefined: there is no such container. */
+/**
+ * Returns a container's address on the lab's network, or undefined if the container does not exist.
+ */
 export function addressOf(container: string): Promise<string | undefined> {
   const format = `{{(index .NetworkSettings.Networks "${names.network}").IPAMConfig.IPv4Address}}`;
   return inspect('container', container, format);

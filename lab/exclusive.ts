@@ -5,9 +5,9 @@ import type { Log } from './run.ts';
 const waiters = new Set<Socket>();
 
 /**
- * Runs something that two processes of this host may not do at once. The lock is a listening socket
- * in the kernel's abstract namespace: it goes with its process, however that ends. Whoever finds it
- * taken waits until the holder closes it.
+ * Runs `work` under a host-wide lock. The lock is a listening socket in the kernel's abstract
+ * namespace, so it is released however its process exits. If the lock is held, waits until the
+ * holder closes the socket.
  */
 export async function exclusive<T>(
   name: string,
@@ -34,9 +34,9 @@ async function acquire(path: string, onWait: () => void, signal?: AbortSignal): 
     const server = await tryListen(path);
     if (server) return server;
     if (first) onWait();
-    // Held open by whoever has the lock; its end is our turn to try.
+    // The holder keeps this connection open. Retry when it closes.
     const { promise: closed, resolve } = Promise.withResolvers<void>();
-    // It may be free again by now, and refuse.
+    // Ignore a refused connection: the lock may have been released in the meantime.
     const socket = connect(path).on('error', () => undefined);
     socket.once('close', () => resolve());
     try {

@@ -6,25 +6,23 @@ import { docker, inspect } from './docker.ts';
 import { pipe, until } from './run.ts';
 import { images, label, names } from './settings.ts';
 
-const keys = '/etc/covey-lab';
+const KEYS_DIR = '/etc/covey-lab';
 
-/**
- * What a machine needs to fetch over SSH: the private key, and the server's line for known_hosts.
- */
+/** The private key and the server's known_hosts line, which a machine needs to fetch over SSH. */
 export interface GitAccess {
   id: string;
   knownHosts: string;
 }
 
 /**
- * The git server, running; its repositories stay as long as its container. Returns how to reach it
- * over SSH.
+ * Starts the git server if necessary, and returns its SSH credentials. Its repositories last as
+ * long as its container.
  */
 export async function ensureGitServer(imageId: string, address: string): Promise<GitAccess> {
   const current = await inspect('container', names.git, '{{.Image}}');
   if (current !== undefined && current !== imageId) await docker(['rm', '-f', names.git]);
   if ((await status(names.git)) === undefined) {
-    const place = [
+    const networkOptions = [
       '--network',
       names.network,
       '--ip',
@@ -34,20 +32,20 @@ export async function ensureGitServer(imageId: string, address: string): Promise
       '--hostname',
       'git',
     ];
-    await docker(['create', '--name', names.git, '--label', `${label}=git`, ...place, images.git]);
+    await docker(['create', '--name', names.git, '--label', `${label}=git`, ...networkOptions, images.git]);
   }
   await docker(['start', names.git]);
   await until(
     async () => {
-      // Not ready is the answer while it starts; what is wrong in the end is in its log, which the
-      // error names.
+      // The probe fails while the server starts. The cause of a lasting failure is in the
+      // container's log, which the timeout error points to.
       const probe = await docker([
         'exec',
         names.git,
         'sh',
         '-c',
-        `test -s ${keys}/known_hosts && ss -ltn | grep -q :80`,
-      ]).catch(() => undefined); // asked again; the wait itself says when it takes too long
+        `test -s ${KEYS_DIR}/known_hosts && ss -ltn | grep -q :80`,
+      ]).catch(() => undefined); // Retried until the timeout.
       return probe === undefined ? undefined : true;
     },
     {
@@ -56,25 +54,25 @@ export async function ensureGitServer(imageId: string, address: string): Promise
     },
   );
   const [id, knownHosts] = await Promise.all([
-    mustExec(names.git, ['cat', `${keys}/id`]),
-    mustExec(names.git, ['cat', `${keys}/known_hosts`]),
+    mustExec(names.git, ['cat', `${KEYS_DIR}/id`]),
+    mustExec(names.git, ['cat', `${KEYS_DIR}/known_hosts`]),
   ]);
   return { id: `${id}\n`, knownHosts: `${knownHosts}\n` };
 }
 
 export interface Published {
-  /** Where the machines clone it from without a key. */
+  /** The HTTP URL, from which the machines clone without a key. */
   http: string;
-  /** The same repository over SSH, with the lab's key. */
+  /** The SSH URL of the same repository, which requires the lab's key. */
   ssh: string;
   commit: string;
 }
 
 /**
- * The content of a folder as a new commit on a branch of a repository, which is made if it is new.
- * Throws `invalid` for a bad name, branch or folder.
+ * Commits a directory's contents to a branch, and creates the repository if it is new.
+ * @throws CoveyError `invalid` for a bad name, branch or directory
  */
-export async function publishFolder(folder: string, name: string, branch = 'master'): Promise<Published> {
+export async function publishFolder(directory: string, name: string, branch = 'master'): Promise<Published> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.endsWith('.git')) {
     throw new CoveyError('invalid', `${name} is not a valid repository name.`, {
       hint: 'Use letters, digits, ".", "_" and "-", and omit the suffix ".git".',
@@ -82,9 +80,10 @@ export async function publishFolder(folder: string, name: string, branch = 'mast
   }
   if (!/^[A-Za-z0-9][A-Za-z0-9._+/-]*$/.test(branch))
     throw new CoveyError('invalid', `${branch} is not a valid branch name.`);
-  const path = resolve(folder);
-  const found = await stat(path).catch(() => undefined); // whatever keeps it from being looked at, it is no folder to publish
-  if (!found?.isDirectory()) throw new CoveyError('invalid', `${path} is not a directory.`);
+  const path = resolve(directory);
+  // A path that cannot be inspected is reported below as not a directory.
+  const stats = await stat(path).catch(() => undefined);
+  if (!stats?.isDirectory()) throw new CoveyError('invalid', `${path} is not a directory.`);
   if ((await status(names.git)) !== 'running') {
     throw new CoveyError('refused', 'The git server is not running.', { hint: 'Run `npm run lab -- up`.' });
   }

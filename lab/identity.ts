@@ -6,10 +6,7 @@ import { initCa, issue } from '../src/rpc/ca.ts';
 import type { GitAccess } from './git-server.ts';
 import { digest, root } from './settings.ts';
 
-/**
- * What the lab remembers on the host: its certificate authority, certificates, the key of Consul's
- * gossip.
- */
+/** The host directory with the lab's state: its CA, certificates and Consul gossip key. */
 export const stateFolder = join(root, '.lab');
 
 /** One machine of the lab. */
@@ -19,9 +16,9 @@ export interface Machine {
 }
 
 /**
- * Puts together the files that make a container the machine it is: `/opt/covey` (the node's
- * packaging) and `/etc/covey` (certificates, keys, settings for node/install.sh). Returns the
- * folder, to be copied onto the machine's `/`.
+ * Stages the files that turn a container into a specific machine: `/opt/covey` (the node's
+ * packaging) and `/etc/covey` (certificates, keys and the settings for node/install.sh). Returns
+ * the directory to copy to the machine's `/`.
  * @param checkout the version of covey whose `node/` and `docker-compose.yml` the machine gets
  */
 export async function machineFiles(
@@ -34,10 +31,10 @@ export async function machineFiles(
   await rm(stage, { recursive: true, force: true });
   const etc = join(stage, 'etc/covey');
   await stagePackaging(checkout, stage);
-  await cp(await certificates(machine), join(etc, 'tls'), { recursive: true });
+  await cp(await ensureCertificates(machine), join(etc, 'tls'), { recursive: true });
 
-  await secret(join(etc, 'ssh/id'), git.id);
-  await secret(join(etc, 'ssh/known_hosts'), git.knownHosts);
+  await writeSecretFile(join(etc, 'ssh/id'), git.id);
+  await writeSecretFile(join(etc, 'ssh/known_hosts'), git.knownHosts);
   const others = all.filter((other) => other.name !== machine.name).map((other) => other.address);
   const settings = {
     NAME: machine.name,
@@ -49,7 +46,7 @@ export async function machineFiles(
     CERTIFICATES: 'internal',
     STORE_FILE: `/store/${machine.name}.img`,
   };
-  await secret(
+  await writeSecretFile(
     join(etc, 'node.env'),
     Object.entries(settings)
       .map(([key, value]) => `${key}=${value}\n`)
@@ -66,13 +63,13 @@ export async function stagePackaging(checkout: string, stage: string): Promise<v
   await copyFile(join(checkout, 'docker-compose.yml'), join(opt, 'docker-compose.yml'));
 }
 
-async function secret(path: string, text: string): Promise<void> {
+async function writeSecretFile(path: string, text: string): Promise<void> {
   await mkdir(join(path, '..'), { recursive: true, mode: 0o700 });
   await writeFile(path, text, { mode: 0o600 });
 }
 
-/** A folder with the machine's certificate as a peer and one for its operator, issued once. */
-async function certificates(machine: Machine): Promise<string> {
+/** Returns a directory with the machine's peer and operator certificates. Issues them only once. */
+async function ensureCertificates(machine: Machine): Promise<string> {
   const dir = join(stateFolder, 'ca');
   const out = join(stateFolder, 'tls', `${machine.name}-${machine.address}`);
   if (existsSync(join(out, 'operator.pem'))) return out;
@@ -84,8 +81,8 @@ async function certificates(machine: Machine): Promise<string> {
 }
 
 /**
- * A hash of what the lab's machines trust each other by. Machines of another lab (its folder was
- * removed, or they came from another copy of the project) would not join this one.
+ * Returns a hash of the lab's CA and gossip key. Machines with another identity cannot join this
+ * lab: they belong to another checkout, or to a state directory that was removed.
  */
 export async function labIdentity(): Promise<string> {
   const dir = join(stateFolder, 'ca');
@@ -98,6 +95,6 @@ export async function labIdentity(): Promise<string> {
 
 async function gossipKey(): Promise<string> {
   const path = join(stateFolder, 'gossip.key');
-  if (!existsSync(path)) await secret(path, randomBytes(32).toString('base64'));
+  if (!existsSync(path)) await writeSecretFile(path, randomBytes(32).toString('base64'));
   return readFile(path, 'utf8');
 }

@@ -39,7 +39,10 @@ export interface NodeSoftware {
 
 const workingTree: NodeSoftware = { checkout: root, start: deploySources };
 
-/** Two that make or remove machines at once would undo each other's work. */
+/**
+ * Runs `work` under the lab's lock. Two processes that create or remove machines at once would undo
+ * each other's work.
+ */
 export function alone<T>({ log, signal }: LabOptions, work: () => Promise<T>): Promise<T> {
   return exclusive('covey-lab', log, signal, work);
 }
@@ -49,15 +52,15 @@ function machineList(prefix: string, count: number): Machine[] {
 }
 
 /**
- * A lab of `nodes` machines with the node's services up and serving. Whatever state the lab is in,
- * this leads there: what is missing is made, what is stopped is started, what is cut off is joined,
- * what changed is brought up to date. Returns the machines.
+ * Starts a lab of `nodes` machines, and returns them when their services are ready. Works from any
+ * state: it creates missing machines, starts stopped ones, reconnects partitioned ones and updates
+ * outdated ones.
  */
 export function up(nodes: number, options: LabOptions, software = workingTree): Promise<Machine[]> {
   return alone(options, () => bringUp(nodes, options, software));
 }
 
-/** Makes what machines are made of, for an `up` that is to come. */
+/** Builds the images and the machine template in advance, to speed up a later `up`. */
 export function prepare(options: LabOptions): Promise<void> {
   return alone(options, async () => {
     const { log, signal } = options;
@@ -77,8 +80,9 @@ async function bringUp(
   const { cgroupVersion } = await ensureDocker(log, signal);
   const ids = await step(log, 'images: ready', () => ensureImages(log, signal));
   const host = { imageId: ids.get(images.machine) ?? '', cgroupVersion, identity: await labIdentity() };
-  const others = await removeOthers(host);
-  if (others.length > 0) log(`Removed the machines of another checkout: ${others.join(', ')}`);
+  const foreignMachines = await removeOthers(host);
+  if (foreignMachines.length > 0)
+    log(`Removed the machines of another checkout: ${foreignMachines.join(', ')}`);
   const prefix = await ensureNetwork();
   const machines = machineList(prefix, nodes);
   const git = await step(log, 'git server: up', () =>
@@ -110,13 +114,13 @@ async function deploySources(
   options: LabOptions,
 ): Promise<void> {
   const { log, signal } = options;
-  const made = await step(log, 'package: built', () => peerPackage(signal));
-  await step(log, `services: started (peer ${made.digest.slice(0, 8)})`, () =>
+  const peerBuild = await step(log, 'package: built', () => peerPackage(signal));
+  await step(log, `services: started (peer ${peerBuild.digest.slice(0, 8)})`, () =>
     Promise.all(
       machines.map(async ({ name }) => {
         const container = names.machine(name);
         await syncImages(container, ids, signal);
-        await buildPeer(container, made, ids.get(images.peerDeps) ?? '');
+        await buildPeer(container, peerBuild, ids.get(images.peerDeps) ?? '');
         await shortenHealthWatch(container);
         await composeUp(name, signal);
       }),
@@ -125,13 +129,13 @@ async function deploySources(
 }
 
 /**
- * Brings changed sources of the peer to the running machines, and restarts those peers that differ.
+ * Loads the working tree's sources into the running machines, and restarts the peers that changed.
  */
 export function reload(options: LabOptions): Promise<void> {
-  return alone(options, () => bringSources(options));
+  return alone(options, () => reloadSources(options));
 }
 
-async function bringSources({ log, signal }: LabOptions): Promise<void> {
+async function reloadSources({ log, signal }: LabOptions): Promise<void> {
   const running: Machine[] = [];
   for (const name of await machineNames()) running.push({ name, address: await address(name) });
   if (running.length === 0)
@@ -146,43 +150,43 @@ async function bringSources({ log, signal }: LabOptions): Promise<void> {
 }
 
 /**
- * The content of a folder as a new commit on a branch of a repository, which is made if it is new.
- * The machines get the base images that not each lab has, if the folder's are built upon them.
+ * Commits a directory's contents to a branch, and creates the repository if it is new. If the
+ * directory's Dockerfiles use an on-demand base image, loads that image into the machines.
  */
 export async function publish(
-  folder: string,
+  directory: string,
   name: string,
   branch = 'master',
   options: LabOptions = { log: () => undefined },
 ): Promise<Published> {
-  const published = await publishFolder(folder, name, branch);
+  const published = await publishFolder(directory, name, branch);
   for (const base of [images.bookworm, images.forky])
-    if (await isBuiltUpon(base, folder)) await bringImage(base, options);
+    if (await usesBaseImage(base, directory)) await loadImage(base, options);
   return published;
 }
 
-async function isBuiltUpon(image: string, folder: string): Promise<boolean> {
-  const names = await readdir(folder, { recursive: true });
-  const recipes = names.filter((name) => basename(name) === 'Dockerfile');
-  const texts = await Promise.all(recipes.map((name) => readFile(join(folder, name), 'utf8')));
+async function usesBaseImage(image: string, directory: string): Promise<boolean> {
+  const names = await readdir(directory, { recursive: true });
+  const dockerfiles = names.filter((name) => basename(name) === 'Dockerfile');
+  const texts = await Promise.all(dockerfiles.map((name) => readFile(join(directory, name), 'utf8')));
   return texts.some((text) => text.includes(`FROM ${image}`));
 }
 
-function bringImage(tag: string, options: LabOptions): Promise<void> {
+function loadImage(tag: string, options: LabOptions): Promise<void> {
   return alone(options, async () => {
     const id = (await ensureImages(options.log, options.signal, tag)).get(tag);
     for (const name of await machineNames()) {
       const machine = names.machine(name);
-      const held = await execIn(machine, ['docker', 'image', 'inspect', '--format', '{{.Id}}', tag]);
-      if (held.stdout.trim() === id) continue;
+      const inspected = await execIn(machine, ['docker', 'image', 'inspect', '--format', '{{.Id}}', tag]);
+      if (inspected.stdout.trim() === id) continue;
       const load = ['docker', 'exec', '-i', machine, 'docker', 'load', '--quiet'];
       await pipe(['docker', 'save', tag], load, options.signal);
     }
   });
 }
 
-/** Gives one machine the peer that the Dockerfile of a commit builds; `reload` replaces it. */
-export function bringCommit(node: string, commit: string, options: LabOptions): Promise<void> {
+/** Installs the peer that a commit's Dockerfile builds on one machine. `reload` replaces it. */
+export function installCommit(node: string, commit: string, options: LabOptions): Promise<void> {
   return alone(options, async () => {
     const { log, signal } = options;
     const container = await mustExist(node);
@@ -196,13 +200,13 @@ export function bringCommit(node: string, commit: string, options: LabOptions): 
   });
 }
 
-/** Names of the lab's machines, running or not. */
+/** Returns the names of the lab's machines, including stopped ones. */
 export async function machineNames(): Promise<string[]> {
   const containers = await containersLabelled(`${label}=machine`);
   return containers.map((name) => name.replace(names.machine(''), ''));
 }
 
-/** A machine's address on the lab's network. */
+/** Returns a machine's address on the lab's network. */
 export async function address(node: string): Promise<string> {
   const found = await addressOf(names.machine(node));
   if (found === undefined) await mustExist(node);
@@ -210,7 +214,8 @@ export async function address(node: string): Promise<string> {
 }
 
 /**
- * Runs a command on a machine and returns what it printed and its exit status, which is no error.
+ * Runs a command on a machine and returns its output and exit status. A non-zero status is not an
+ * error.
  */
 export async function exec(
   node: string,
@@ -218,21 +223,21 @@ export async function exec(
   options: RunOptions = {},
 ): Promise<RunResult> {
   const result = await execIn(names.machine(node), argv, options);
-  // Only then is it asked for: a test runs thousands of commands.
+  // Check that the machine exists only after this failure, because a test runs thousands of
+  // commands.
   if (result.exitCode === 1 && result.stdout === '' && /No such container/i.test(result.stderr))
     await mustExist(node);
   return result;
 }
 
-/** A machine loses its power: everything on it dies at once. */
+/** Cuts a machine's power, which kills all its processes at once. */
 export async function kill(node: string): Promise<void> {
   const container = await mustExist(node);
   await docker(['kill', container]);
 }
 
 /**
- * A machine that was killed boots again; returns when its Docker Engine answers, its services may
- * take longer.
+ * Boots a killed machine. Returns when its Docker Engine responds; its services may take longer.
  */
 export async function start(node: string, signal?: AbortSignal): Promise<void> {
   const container = await mustExist(node);
@@ -240,7 +245,7 @@ export async function start(node: string, signal?: AbortSignal): Promise<void> {
   await ready(container, signal);
 }
 
-/** A machine is lost for good, with its disk. `up` makes a new one in its place. */
+/** Deletes a machine and its disk. The next `up` creates a replacement. */
 export function remove(node: string, options: LabOptions): Promise<void> {
   return alone(options, async () => {
     const container = await mustExist(node);
@@ -250,19 +255,19 @@ export function remove(node: string, options: LabOptions): Promise<void> {
   });
 }
 
-/** Cuts a machine off from all others; `exec` still reaches it. */
+/** Disconnects a machine from all others. `exec` still works on it. */
 export async function partition(node: string): Promise<void> {
   await setPartition(node, true);
 }
 
-/** Joins a machine again that was cut off. */
+/** Reconnects a partitioned machine. */
 export async function heal(node: string): Promise<void> {
   await setPartition(node, false);
 }
 
 /**
- * Removes the lab: containers, network, disks, state on the host. The images and the template that
- * machines start from stay, for a quick next `up`; `all` removes these too.
+ * Removes the lab's containers, network, disks and state on the host. Keeps the images and the
+ * machine template to speed up the next `up`, unless `all` is set.
  */
 export function down(options: LabOptions & { all?: boolean }): Promise<void> {
   return alone(options, () => takeDown(options));

@@ -8,12 +8,12 @@ import { digest, images, label, names } from './settings.ts';
 const configLabel = `${label}.config`;
 const ownerLabel = `${label}.of`;
 
-/** What all machines of a lab share. */
+/** The settings that all machines of a lab share. */
 export interface MachineHost {
-  /** Id of the machines' image. */
+  /** The ID of the machines' image. */
   imageId: string;
   cgroupVersion: string;
-  /** What tells this lab from another (see `labIdentity`). */
+  /** Distinguishes this lab from others (see `labIdentity`). */
   identity: string;
 }
 
@@ -34,8 +34,8 @@ function createArguments(machine: Machine, { cgroupVersion, identity }: MachineH
 }
 
 /**
- * Removes the machines of another copy of the project, and names them. They would go on talking to
- * ours, which have their addresses and other keys.
+ * Removes the machines of another checkout and returns their names. They would keep contacting this
+ * lab's machines, which have the same addresses but different keys.
  */
 export async function removeOthers({ identity, cgroupVersion }: MachineHost): Promise<string[]> {
   const format = `{{.Names}} {{.Label "${ownerLabel}"}}`;
@@ -52,16 +52,16 @@ export async function removeOthers({ identity, cgroupVersion }: MachineHost): Pr
 }
 
 /**
- * Removes machines that were made otherwise than they would be now, and gives those that are
- * missing a fresh engine. A machine that is as it should be keeps all it has.
+ * Removes the machines whose configuration has changed, and creates fresh engine data for every
+ * missing machine. An up-to-date machine keeps all its data.
  */
 export async function prepareMachines(machines: readonly Machine[], host: MachineHost): Promise<void> {
   const fresh: string[] = [];
   for (const machine of machines) {
-    const wanted = configOf(machine, host);
+    const desiredConfig = configDigest(machine, host);
     const container = names.machine(machine.name);
     const current = await inspect('container', container, `{{index .Config.Labels "${configLabel}"}}`);
-    if (current === wanted) continue;
+    if (current === desiredConfig) continue;
     if (current !== undefined) await docker(['rm', '-f', '-v', container]);
     fresh.push(machine.name);
   }
@@ -70,11 +70,14 @@ export async function prepareMachines(machines: readonly Machine[], host: Machin
   await disk('clone', host.cgroupVersion, fresh);
 }
 
-function configOf(machine: Machine, host: MachineHost): string {
+function configDigest(machine: Machine, host: MachineHost): string {
   return digest(host.imageId, host.identity, ...createArguments(machine, host));
 }
 
-/** A machine with these files on it, running and ready (its engine answers). */
+/**
+ * Creates or starts a machine, copies the directory `files` to it, and waits until its engine
+ * responds.
+ */
 export async function startMachine(
   machine: Machine,
   files: string,
@@ -82,9 +85,9 @@ export async function startMachine(
   signal?: AbortSignal,
 ): Promise<void> {
   const container = names.machine(machine.name);
-  const before = await status(container);
-  if (before === undefined) {
-    const config = configOf(machine, host);
+  const previousStatus = await status(container);
+  if (previousStatus === undefined) {
+    const config = configDigest(machine, host);
     await docker([
       'create',
       ...createArguments(machine, host),
@@ -94,9 +97,9 @@ export async function startMachine(
     ]);
   }
   await copyInto(container, files);
-  if (before !== 'running') await docker(['start', container]);
+  if (previousStatus !== 'running') await docker(['start', container]);
   await ready(container, signal);
-  if (before === 'running') {
+  if (previousStatus === 'running') {
     await setPartition(machine.name, false);
     await mustExec(container, ['/opt/covey/node/install.sh']);
   }
@@ -108,7 +111,7 @@ export async function shortenHealthWatch(container: string): Promise<void> {
   await mustExec(container, ['sh', '-c', script, 'sh', 'health: { steady: 1s }', '/etc/covey/covey.yml']);
 }
 
-/** Fails unless there is such a machine. */
+/** Returns the name of a machine's container. Throws `not-found` if the machine does not exist. */
 export async function mustExist(node: string): Promise<string> {
   const container = names.machine(node);
   if (!/^[a-z0-9]+$/.test(node) || (await status(container)) === undefined) {
@@ -120,11 +123,11 @@ export async function mustExist(node: string): Promise<string> {
 }
 
 /**
- * Cuts a machine off from every other, or joins it again. Packets are dropped silently, as by a
- * dead switch, and where the nested engine has no rules of its own, whatever containers they belong
- * to.
+ * Disconnects a machine from all others, or reconnects it. Packets are dropped silently, as by a
+ * dead switch. The rules are in the mangle table, which the nested engine does not use, so they
+ * apply to the traffic of all containers.
  */
-export async function setPartition(node: string, cut: boolean): Promise<void> {
+export async function setPartition(node: string, isPartitioned: boolean): Promise<void> {
   const container = await mustExist(node);
   const rules = [
     ['PREROUTING', '-i'],
@@ -133,10 +136,10 @@ export async function setPartition(node: string, cut: boolean): Promise<void> {
   for (const tool of ['iptables', 'ip6tables']) {
     for (const [chain, direction] of rules) {
       const rule = [chain, direction, 'eth0', '-j', 'DROP'];
-      // Deleting until there is none makes both commands safe to repeat.
+      // Deleting every copy of the rule first makes both directions idempotent.
       const script = `while ${tool} -w -t mangle -D "$@" 2>/dev/null; do :; done`;
       await mustExec(container, ['sh', '-c', script, 'sh', ...rule]);
-      if (cut) await mustExec(container, [tool, '-w', '-t', 'mangle', '-I', ...rule]);
+      if (isPartitioned) await mustExec(container, [tool, '-w', '-t', 'mangle', '-I', ...rule]);
     }
   }
 }

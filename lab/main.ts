@@ -1,4 +1,4 @@
-// `npm run lab -- COMMAND`: several whole machines on this one.
+// `npm run lab -- COMMAND`: runs several complete machines on this host.
 import { spawn } from 'node:child_process';
 import { Command, InvalidArgumentError } from 'commander';
 import { asCoveyError, CoveyError } from '../src/lib/errors.ts';
@@ -12,16 +12,16 @@ const log = (line: string): void => {
 const abort = new AbortController();
 const { signal } = abort;
 
-function count(text: string): number {
+function parseCount(text: string): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < 1) throw new InvalidArgumentError('Expected a positive integer.');
   return value;
 }
 
-async function showUp(nodes: number): Promise<void> {
-  const began = performance.now();
+async function upCommand(nodes: number): Promise<void> {
+  const startedAt = performance.now();
   const machines = await up(nodes, { log, signal });
-  log(`The lab is up (${((performance.now() - began) / 1000).toFixed(1)} s)`);
+  log(`The lab is up (${((performance.now() - startedAt) / 1000).toFixed(1)} s)`);
   const rows = [
     ['machine', 'address', 'try'],
     ...machines.map(({ name, address }) => [name, address, `npm run lab -- exec ${name} -- covey nodes`]),
@@ -32,16 +32,16 @@ async function showUp(nodes: number): Promise<void> {
 }
 
 /** Runs a command on a machine. */
-async function showExec(node: string, words: string[]): Promise<void> {
+async function execCommand(node: string, words: string[]): Promise<void> {
   const argv = words[0] === '--' ? words.slice(1) : words;
   if (argv.length === 0) throw new CoveyError('invalid', 'No command was specified.');
   const container = await mustExist(node);
   const terminal = process.stdin.isTTY && process.stdout.isTTY ? ['--tty'] : [];
-  await attached(['exec', '--interactive', ...terminal, container, ...argv]);
+  await runDockerAttached(['exec', '--interactive', ...terminal, container, ...argv]);
 }
 
-/** Runs the Docker client with our terminal and streams; its exit status is ours. */
-async function attached(args: readonly string[]): Promise<void> {
+/** Runs the Docker client with this process's terminal and streams, and adopts its exit status. */
+async function runDockerAttached(args: readonly string[]): Promise<void> {
   const child = spawn('docker', args, { stdio: 'inherit', signal });
   await new Promise<void>((resolve, reject) => {
     child.on('error', reject);
@@ -60,21 +60,21 @@ const program = new Command('lab')
 program
   .command('up')
   .description('start or update the lab (safe to repeat)')
-  .option('--nodes <n>', 'set the number of machines (default: 3)', count)
-  .action(async ({ nodes }: { nodes?: number }) => showUp(nodes ?? 3));
+  .option('--nodes <n>', 'set the number of machines (default: 3)', parseCount)
+  .action(async ({ nodes }: { nodes?: number }) => upCommand(nodes ?? 3));
 program
   .command('exec')
   .description('run a command on a machine')
   .argument('<node>')
   .argument('<command...>')
   .passThroughOptions()
-  .action(showExec);
+  .action(execCommand);
 program
   .command('once')
   .description('run a command in the project directory on a temporary machine')
   .argument('<command...>')
   .passThroughOptions()
-  .action(async (words: string[]) => attached(await onceArguments(words, log, signal)));
+  .action(async (words: string[]) => runDockerAttached(await onceArguments(words, log, signal)));
 program
   .command('publish')
   .description("commit a directory to the lab's git server and print the repository URL")
@@ -82,27 +82,27 @@ program
   .requiredOption('--name <name>', 'commit to this repository')
   .option('--branch <branch>', 'commit to this branch', 'master')
   .option('--ssh', 'print the SSH URL instead of the HTTP URL')
-  .action(async (folder: string, options: { name: string; branch: string; ssh?: boolean }) => {
-    const published = await publish(folder, options.name, options.branch, { log });
+  .action(async (directory: string, options: { name: string; branch: string; ssh?: boolean }) => {
+    const published = await publish(directory, options.name, options.branch, { log });
     log(`Created commit ${published.commit} on ${options.branch}`);
     process.stdout.write(`${options.ssh ? published.ssh : published.http}\n`);
   });
 
-const verbs = {
+const machineCommands = {
   kill: [kill, 'power off a machine without a shutdown'],
   start: [(node: string) => start(node, signal), 'boot a killed machine'],
   partition: [partition, 'disconnect a machine from the network'],
   heal: [heal, 'reconnect a partitioned machine'],
   remove: [(node: string) => remove(node, { log, signal }), 'delete a machine and its disk'],
 } as const;
-for (const [verb, [act, description]] of Object.entries(verbs)) {
+for (const [commandName, [action, description]] of Object.entries(machineCommands)) {
   program
-    .command(verb)
+    .command(commandName)
     .description(description)
     .argument('<node>')
     .action(async (node: string) => {
-      await act(node);
-      log(`${verb} ${node}: done`);
+      await action(node);
+      log(`${commandName} ${node}: done`);
     });
 }
 program

@@ -8,8 +8,8 @@ import type { Log } from './run.ts';
 import { images, label, root } from './settings.ts';
 
 /**
- * Arguments for `docker` that run a command in the project's folder on a machine of its own. That
- * has a Docker Engine with nothing in it, and goes with the command.
+ * Returns the `docker` arguments that run a command in the project directory on a temporary
+ * machine. The machine has an empty Docker Engine and is removed when the command exits.
  */
 export async function onceArguments(
   argv: readonly string[],
@@ -18,15 +18,15 @@ export async function onceArguments(
 ): Promise<string[]> {
   const { cgroupVersion } = await ensureDocker(log, signal);
   await ensureImages(log, signal, images.machine);
-  const folder = root.replace(/\/$/, '');
-  const programs = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+  const projectDir = root.replace(/\/$/, '');
+  const systemPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
   return [
     ...['run', '--rm', '--label', `${label}=once`, ...engineOptions(cgroupVersion)],
-    // An engine's data can't lie on a container's own layers, nor can what tests mount.
+    // Neither an engine's data nor the files that tests mount can be on a container's layers.
     ...['--volume', '/var/lib/docker', '--volume', '/tmp'],
-    ...['--volume', `${folder}:${folder}`, '--workdir', folder],
-    ...['--env', `PATH=${join(folder, 'node_modules/.bin')}:${programs}`],
-    // What tests have brought in for this machine, compose say, is not for that one.
+    ...['--volume', `${projectDir}:${projectDir}`, '--workdir', projectDir],
+    ...['--env', `PATH=${join(projectDir, 'node_modules/.bin')}:${systemPath}`],
+    // Hide the tools that tests have installed for the host, such as compose, from the machine.
     ...['--tmpfs', `${stateFolder}:exec`],
     ...['--entrypoint', 'tini', images.machine, '-g', '--', 'sh', `${scripts}/once.sh`, ...argv],
   ];

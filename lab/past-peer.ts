@@ -8,7 +8,7 @@ import { capture, pipe } from './run.ts';
 import { names, root } from './settings.ts';
 
 const pastPeer = 'covey/peer:past';
-/** On the lab's git server. */
+/** The name of the repository on the lab's git server. */
 const repository = 'covey';
 const branch = 'past';
 

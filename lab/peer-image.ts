@@ -6,19 +6,19 @@ import { stateFolder } from './identity.ts';
 import { pipe, run } from './run.ts';
 import { images, root } from './settings.ts';
 
-/** On a machine: what its peer's image was made of. */
-const marker = '/var/lib/docker/covey-peer';
+/** The file on a machine that identifies the inputs of its peer image. */
+const MARKER_FILE = '/var/lib/docker/covey-peer';
 
-/** The package as a build context, and a hash of it. */
+/** The npm package as a build context, with its hash. */
 export interface PeerPackage {
   context: string;
   digest: string;
 }
 
 /**
- * Makes the package of the present sources, for the last stage of the Dockerfile. What that is
- * based on is an image that every engine has; so a change of a source costs a build of a second on
- * each machine instead of moving hundreds of megabytes.
+ * Builds the npm package from the working tree, as input for the last stage of the Dockerfile.
+ * Every engine already has that stage's base image, so a source change costs a one-second build on
+ * each machine instead of a transfer of hundreds of megabytes.
  */
 export async function peerPackage(signal?: AbortSignal): Promise<PeerPackage> {
   const context = join(stateFolder, 'peer');
@@ -27,28 +27,29 @@ export async function peerPackage(signal?: AbortSignal): Promise<PeerPackage> {
   const options = { cwd: root, ...(signal && { signal }) };
   await run([join(root, 'node_modules/.bin/rolldown'), '--config', 'rolldown.config.ts'], options);
   await run(['npm', 'pack', '--ignore-scripts', '--pack-destination', context], options);
-  const packed = (await readdir(context)).find((name) => name.endsWith('.tgz')) ?? '';
-  await run(['tar', '-xzf', packed], { ...options, cwd: context });
-  await rm(join(context, packed));
+  const tarball = (await readdir(context)).find((name) => name.endsWith('.tgz')) ?? '';
+  await run(['tar', '-xzf', tarball], { ...options, cwd: context });
+  await rm(join(context, tarball));
   const dockerfile = await readFile(join(root, 'Dockerfile'), 'utf8');
-  const last = dockerfile
+  const lastStage = dockerfile
     .slice(dockerfile.lastIndexOf('FROM deps AS peer'))
     .replace('FROM deps', `FROM ${images.peerDeps}`)
     .replace('--from=package /covey/package', 'package');
-  await writeFile(join(context, 'Dockerfile'), last);
+  await writeFile(join(context, 'Dockerfile'), lastStage);
   return { context, digest: await folderDigest(context) };
 }
 
 /**
- * Builds the peer's image on a machine, unless it has this one. `depsId` is the id of the image
- * below it.
+ * Builds the peer's image on a machine, unless it is up to date. `depsId` is the ID of its base
+ * image.
  */
-export async function buildPeer(container: string, made: PeerPackage, depsId: string): Promise<void> {
-  const wanted = `${made.digest} ${depsId}`;
-  if ((await execIn(container, ['cat', marker])).stdout === wanted) return;
+export async function buildPeer(container: string, peerBuild: PeerPackage, depsId: string): Promise<void> {
+  const expectedMarker = `${peerBuild.digest} ${depsId}`;
+  if ((await execIn(container, ['cat', MARKER_FILE])).stdout === expectedMarker) return;
   await pipe(
-    ['tar', '-C', made.context, '--owner=0', '--group=0', '-cf', '-', '.'],
-    // The plain builder: it starts at once, and four copies need no cache but the engine's own.
+    ['tar', '-C', peerBuild.context, '--owner=0', '--group=0', '-cf', '-', '.'],
+    // Use the legacy builder: it starts immediately, and this small build needs no cache other
+    // than the engine's own.
     [
       'docker',
       'exec',
@@ -64,12 +65,12 @@ export async function buildPeer(container: string, made: PeerPackage, depsId: st
       '-',
     ],
   );
-  await mustExec(container, ['tee', marker], { input: wanted });
+  await mustExec(container, ['tee', MARKER_FILE], { input: expectedMarker });
 }
 
 /**
- * Gives a machine the image of the peer of another version: `image` is a tag on this engine,
- * `version` says which one it is.
+ * Loads the peer image of another version into a machine. `image` is a tag in the host's engine,
+ * and `version` identifies the version.
  */
 export async function bringPeer(
   container: string,
@@ -81,5 +82,5 @@ export async function bringPeer(
   await pipe(['docker', 'save', image], load, signal);
   await mustExec(container, ['docker', 'tag', image, images.peer]);
   await mustExec(container, ['docker', 'rmi', image]);
-  await mustExec(container, ['tee', marker], { input: version });
+  await mustExec(container, ['tee', MARKER_FILE], { input: version });
 }

@@ -2,19 +2,19 @@ import { createInterface } from 'node:readline';
 import { execa } from 'execa';
 import { CoveyError } from '../src/lib/errors.ts';
 
-/** Where progress goes, one line a call. */
+/** Receives one line of progress per call. */
 export type Log = (line: string) => void;
 
 export interface RunOptions {
-  /** Text or bytes for standard input; none is an empty one. */
+  /** Text or bytes for standard input, which is empty by default. */
   input?: string | Uint8Array;
   signal?: AbortSignal;
-  /** Milliseconds after which the command is killed. */
+  /** The time in milliseconds after which the command is killed. */
   timeout?: number;
   cwd?: string;
-  /** Gets standard output and error line by line while the command runs. */
+  /** Receives each line of standard output and standard error while the command runs. */
   onLine?: (line: string) => void;
-  /** Variables on top of the current ones. */
+  /** Environment variables to add to the current ones. */
   env?: Record<string, string>;
 }
 
@@ -25,8 +25,8 @@ export interface RunResult {
 }
 
 /**
- * Runs a command to its end and returns what it printed, whatever its exit code. A command that
- * cannot be started, is killed or times out throws.
+ * Runs a command and returns its output and exit code, whatever the code is. Throws if the command
+ * cannot be started, is killed or times out.
  */
 export async function capture(argv: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const [command, ...args] = argv;
@@ -63,28 +63,25 @@ export async function capture(argv: readonly string[], options: RunOptions = {})
 }
 
 /**
- * Like `capture`, but a non-zero exit throws with the end of what the command said. Returns
+ * Like `capture`, but a non-zero exit throws an error with the last lines of the output. Returns
  * standard output without its final newline.
  */
 export async function run(argv: readonly string[], options: RunOptions = {}): Promise<string> {
   const result = await capture(argv, options);
   if (result.exitCode !== 0) {
-    const said = `${result.stdout}\n${result.stderr}`.trim().split('\n').slice(-25).join('\n');
+    const outputTail = `${result.stdout}\n${result.stderr}`.trim().split('\n').slice(-25).join('\n');
     throw new CoveyError(
       'failed',
-      `\`${argv.slice(0, 4).join(' ')} …\` exited with status ${result.exitCode}:\n${said}`,
+      `\`${argv.slice(0, 4).join(' ')} …\` exited with status ${result.exitCode}:\n${outputTail}`,
     );
   }
   return result.stdout.replace(/\n$/, '');
 }
 
-/**
- * Does one step and logs its name with the seconds it took; a step that fails says so before it
- * throws.
- */
+/** Runs one step and logs its name and duration. Logs a failure before rethrowing it. */
 export async function step<T>(log: Log, name: string, work: () => Promise<T>): Promise<T> {
-  const began = performance.now();
-  const seconds = (): string => `${((performance.now() - began) / 1000).toFixed(1)} s`;
+  const startedAt = performance.now();
+  const seconds = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
   try {
     const value = await work();
     log(`${name} (${seconds()})`);
@@ -96,26 +93,26 @@ export async function step<T>(log: Log, name: string, work: () => Promise<T>): P
 }
 
 /**
- * Asks until the answer is something other than undefined, and returns that.
- * Throws `timeout`, with what `describe` says, after `timeout` milliseconds.
+ * Polls until the result is not undefined, and returns it. After `timeout` milliseconds, throws
+ * `timeout` with the message from `describe`.
  */
 export async function until<T>(
-  ask: () => Promise<T | undefined>,
+  poll: () => Promise<T | undefined>,
   options: { timeout: number; every?: number; signal?: AbortSignal; describe: () => string },
 ): Promise<T> {
-  const end = performance.now() + options.timeout;
+  const deadline = performance.now() + options.timeout;
   for (;;) {
     options.signal?.throwIfAborted();
-    const answer = await ask();
-    if (answer !== undefined) return answer;
-    if (performance.now() > end) throw new CoveyError('timeout', options.describe());
+    const result = await poll();
+    if (result !== undefined) return result;
+    if (performance.now() > deadline) throw new CoveyError('timeout', options.describe());
     await new Promise((resolve) => setTimeout(resolve, options.every ?? 200));
   }
 }
 
 /**
- * Runs the jobs with at most `limit` at once; the first failure throws, after the running ones have
- * ended.
+ * Runs the jobs, at most `limit` at a time. After a failure, waits for the running jobs and throws
+ * the first error.
  */
 export async function limited<T>(limit: number, jobs: (() => Promise<T>)[]): Promise<T[]> {
   const results: T[] = [];
@@ -139,8 +136,8 @@ export async function limited<T>(limit: number, jobs: (() => Promise<T>)[]): Pro
 }
 
 /**
- * Runs two commands, the output of the first into the second; either failing throws. Returns what
- * the second printed.
+ * Pipes the output of one command into another, and returns the second one's output. Throws if
+ * either fails.
  */
 export async function pipe(
   from: readonly string[],

@@ -4,37 +4,36 @@ import { fileURLToPath } from 'node:url';
 import { load } from 'js-yaml';
 import { CoveyError } from '../src/lib/errors.ts';
 
-/** The top folder of the project, with a trailing slash. */
+/** The project's root directory, with a trailing slash. */
 export const root = fileURLToPath(new URL('..', import.meta.url));
 
 /**
- * Everything the lab makes in Docker carries this label, so that `down` finds it whatever state it
- * is in.
+ * The label on every Docker object that the lab creates, so that `down` finds them in any state.
  */
 export const label = 'covey.lab';
 
 export const names = {
   network: 'covey-lab',
   /**
-   * Docker volume with the sparse BTRFS file that holds the engines' data, and the machines' own
-   * stores.
+   * The Docker volume that contains the machines' volume stores and the sparse BTRFS file with the
+   * engines' data.
    */
   store: 'covey-lab-store',
   git: 'covey-lab-git',
   machine: (node: string): string => `covey-lab-${node}`,
 } as const;
 
-/** The lab is not the peer: these few variables describe the host and its machines, not covey. */
+/** Settings of the host and its lab machines. They are not peer settings, so they are read here. */
 export const host = {
   isRoot: process.getuid?.() === 0,
   extraCa: process.env.NODE_EXTRA_CA_CERTS,
-  /** The Debian release of which the machines have Docker, compose and all else. */
+  /** The Debian release that provides Docker, compose and all other packages on the machines. */
   debian: process.env.COVEY_LAB_DEBIAN || 'trixie',
-  /** How their engines keep images: by the graph driver, or by containerd. */
+  /** The image store of the machines' engines: `graph` (the graph driver) or `containerd`. */
   store: process.env.COVEY_LAB_STORE || 'graph',
 } as const;
 
-/** Errors: `invalid` where a variable says what no machine can be. */
+/** Throws `invalid` if COVEY_LAB_DEBIAN or COVEY_LAB_STORE has an invalid value. */
 export function assertMachineKind({ debian, store }: { debian: string; store: string } = host): void {
   if (!/^[a-z]+$/.test(debian))
     throw new CoveyError('invalid', `COVEY_LAB_DEBIAN has the invalid value ${JSON.stringify(debian)}.`, {
@@ -47,11 +46,11 @@ export function assertMachineKind({ debian, store }: { debian: string; store: st
 }
 
 /**
- * What the template of these machines is called: an engine does not take the data of an older one,
- * or of another store.
+ * Each variant has its own template, because an engine cannot use the data of an older engine or of
+ * another image store.
  */
-const kind = [host.debian, host.store].filter((each) => each !== 'trixie' && each !== 'graph');
-export const template = ['template', ...kind].join('-');
+const variant = [host.debian, host.store].filter((each) => each !== 'trixie' && each !== 'graph');
+export const template = ['template', ...variant].join('-');
 
 type Service = 'haproxy' | 'caddy' | 'consul';
 
@@ -82,7 +81,7 @@ export const images = {
   pebble: 'covey-lab/pebble:latest',
 } as const;
 
-/** A short stable hash of several texts or buffers, for "has this changed since". */
+/** Returns a short, stable hash of several texts or buffers, for detecting changes. */
 export function digest(...parts: (string | Uint8Array)[]): string {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(part).update('\0');

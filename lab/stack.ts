@@ -3,7 +3,7 @@ import { execIn, mustExec } from './containers.ts';
 import { until } from './run.ts';
 import { names } from './settings.ts';
 
-const compose = [
+const COMPOSE_COMMAND = [
   'docker',
   'compose',
   '--project-directory',
@@ -11,25 +11,25 @@ const compose = [
   '-f',
   '/opt/covey/docker-compose.yml',
 ];
-const patience = 90_000;
+const READY_TIMEOUT_MS = 90_000;
 
 /**
- * Starts the node's services on a machine; those whose image or definition changed are made anew.
+ * Starts the node's services on a machine, and recreates those whose image or definition changed.
  */
 export async function composeUp(node: string, signal?: AbortSignal): Promise<void> {
   const options = signal && { signal };
   await mustExec(
     names.machine(node),
-    [...compose, 'up', '--detach', '--quiet-pull', '--remove-orphans'],
+    [...COMPOSE_COMMAND, 'up', '--detach', '--quiet-pull', '--remove-orphans'],
     options,
   );
 }
 
-/** What one probe found out: nothing wrong, or what. */
+/** Returns a description of the problem, or undefined if the service is ready. */
 type Probe = (node: string) => Promise<string | undefined>;
 
-/** Every server that `nodes` names is alive, and there is a leader, as this node sees it. */
-function consul(nodes: readonly string[]): Probe {
+/** Returns a probe that passes if the node sees a Consul leader and all of `nodes` as alive. */
+function consulProbe(nodes: readonly string[]): Probe {
   return async (node) => {
     const argv = ['consul-api', 'health/service/consul?passing'];
     const { stdout, stderr, exitCode } = await execIn(names.machine(node), argv);
@@ -43,7 +43,7 @@ function consul(nodes: readonly string[]): Probe {
   };
 }
 
-function http(...argv: string[]): Probe {
+function httpProbe(...argv: string[]): Probe {
   return async (node) => {
     const curl = ['curl', '-sS', '--max-time', '3', '-o', '/dev/null', '-w', '%{http_code}', ...argv];
     const { stdout, stderr } = await execIn(names.machine(node), curl);
@@ -62,19 +62,19 @@ const peer: Probe = async (node) => {
   return exitCode === 0 ? undefined : `${stdout}${stderr}`.trim().split('\n').slice(-3).join(' ');
 };
 
-/** The services of a node, and how each shows that it is there. */
+/** Returns the readiness probe of each service of a node. */
 export function probes(nodes: readonly string[]): Record<string, Probe> {
   return {
-    consul: consul(nodes),
-    haproxy: http('http://127.0.0.1/'),
-    caddy: http('--unix-socket', '/run/covey/caddy-admin.sock', '-H', 'Host:', 'http://caddy/config/'),
+    consul: consulProbe(nodes),
+    haproxy: httpProbe('http://127.0.0.1/'),
+    caddy: httpProbe('--unix-socket', '/run/covey/caddy-admin.sock', '-H', 'Host:', 'http://caddy/config/'),
     peer,
   };
 }
 
 /**
- * Waits until a service of a node answers as it should; throws `timeout` with its last word and the
- * end of its log.
+ * Waits until a node's service passes its probe. Throws `timeout` with the last probe result and
+ * the end of the service's log.
  */
 export async function waitFor(
   node: string,
@@ -82,19 +82,24 @@ export async function waitFor(
   probe: Probe,
   signal?: AbortSignal,
 ): Promise<void> {
-  let wrong: string | undefined;
-  const ask = async (): Promise<true | undefined> => {
-    wrong = await probe(node);
-    return wrong === undefined ? true : undefined;
+  let problem: string | undefined;
+  const poll = async (): Promise<true | undefined> => {
+    problem = await probe(node);
+    return problem === undefined ? true : undefined;
   };
   try {
-    await until(ask, { timeout: patience, every: 300, describe: () => '', ...(signal && { signal }) });
+    await until(poll, {
+      timeout: READY_TIMEOUT_MS,
+      every: 300,
+      describe: () => '',
+      ...(signal && { signal }),
+    });
   } catch (error) {
     if (!(error instanceof CoveyError) || error.code !== 'timeout') throw error;
     const log = await execIn(names.machine(node), ['docker', 'logs', '--tail', '15', `covey-${service}`]);
     throw new CoveyError(
       'timeout',
-      `Service ${service} on ${node} did not become ready: ${wrong}\n${log.stdout}${log.stderr}`.trim(),
+      `Service ${service} on ${node} did not become ready: ${problem}\n${log.stdout}${log.stderr}`.trim(),
     );
   }
 }

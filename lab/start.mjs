@@ -1,6 +1,6 @@
-// Plain JavaScript for whatever Node is installed: brings in the dependencies (a whole Node 24 is
-// one of them), then runs a TypeScript file of this project with that Node. `node lab/start.mjs
-// FILE [ARGUMENT...]`
+// Usage: `node lab/start.mjs FILE [ARGUMENT...]`
+// Installs the dependencies, which include Node.js 24, and runs a TypeScript file of this project
+// with that version. Written in plain JavaScript so that any installed Node.js can run it.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -13,16 +13,16 @@ const node = join(bin, 'node');
 const lockFile = join(root, 'package-lock.json');
 
 /**
- * Whether node_modules holds what the lock file asks for; npm's own record of what it installed is
- * written last.
+ * Returns whether node_modules matches the lock file. npm writes its record of the installed
+ * packages last, so an interrupted install does not match.
  */
 function isInstalled() {
   try {
-    const wanted = JSON.parse(readFileSync(lockFile, 'utf8')).packages;
+    const locked = JSON.parse(readFileSync(lockFile, 'utf8')).packages;
     const present = JSON.parse(readFileSync(join(root, 'node_modules/.package-lock.json'), 'utf8')).packages;
     return (
       existsSync(node) &&
-      Object.entries(wanted).every(([path, { version, optional }]) => {
+      Object.entries(locked).every(([path, { version, optional }]) => {
         const found = present[path]?.version;
         return path === '' || found === version || (optional && found === undefined);
       })
@@ -39,11 +39,11 @@ function fail(message) {
 }
 
 /**
- * npm's errors go to standard error. What it prints besides is a list of what `npm run build` made,
- * which nobody runs here.
+ * Runs `npm ci` and shows its errors. Its standard output is hidden, because it only lists the
+ * files from `npm run build`, which are not used here.
  */
 function install() {
-  const began = Date.now();
+  const startedAt = Date.now();
   process.stderr.write('dependencies: npm ci ...\n');
   const npm = spawnSync('npm', ['ci', '--no-progress', '--loglevel=error'], {
     cwd: root,
@@ -52,12 +52,12 @@ function install() {
   if (npm.error) fail(`Cannot start npm: ${npm.error.message}. Install Node.js and npm first.`);
   if (npm.status !== 0) fail('`npm ci` failed. See its output above.');
   if (!isInstalled()) fail('`npm ci` succeeded, but node_modules does not match package-lock.json.');
-  process.stderr.write(`dependencies: done (${((Date.now() - began) / 1000).toFixed(1)} s)\n`);
+  process.stderr.write(`dependencies: done (${((Date.now() - startedAt) / 1000).toFixed(1)} s)\n`);
 }
 
 /**
- * One at a time: a second start waits for the first one's `npm ci` instead of removing what it has
- * just installed.
+ * Installs under a lock, so that a second process waits for the first one's `npm ci` instead of
+ * removing the packages that it has just installed.
  */
 function installOnce() {
   const self = fileURLToPath(import.meta.url);
@@ -65,7 +65,7 @@ function installOnce() {
     stdio: ['ignore', 2, 2],
   });
   if (locked.error)
-    install(); // no util-linux here
+    install(); // flock (util-linux) is not available.
   else if (locked.status !== 0) process.exit(1);
 }
 
@@ -80,14 +80,15 @@ if (!isInstalled()) installOnce();
 const child = spawn(node, [file, ...rest], {
   stdio: 'inherit',
   env: {
-    // The tests start hundreds of processes, a third of whose work would be to compile the same
-    // again.
+    // The tests start hundreds of processes, which would spend a third of their time compiling the
+    // same code.
     NODE_COMPILE_CACHE: join(root, 'node_modules', '.cache', 'compiled'),
     ...process.env,
     PATH: `${bin}${delimiter}${process.env.PATH ?? ''}`,
   },
 });
-// The terminal sends these to the child as well; we only have to outlive it to pass on its status.
+// The terminal also sends SIGINT to the child, and the other signals are forwarded. This process
+// must outlive the child to pass on its exit status.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
   process.on(signal, () => {
     if (signal !== 'SIGINT') child.kill(signal);

@@ -2,20 +2,23 @@ import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 
 export interface Visit {
-  /** Address of the machine that is asked, whichever it is. */
+  /** The address of the machine that receives the request. */
   via: string;
-  /** Host of the site. */
+  /** The site's host name. */
   host: string;
   path?: string;
   method?: 'GET' | 'POST';
-  /** Sent as a form. */
+  /** Fields to send as a URL-encoded form. */
   form?: Record<string, string>;
-  /** Sent as it is; what it is stands in `headers`. */
+  /** A body to send unchanged. Set its content type in `headers`. */
   body?: Uint8Array;
   headers?: Record<string, string>;
-  /** PEM of the CA that the site's certificate must come from: HTTPS. Without it HTTP. */
+  /**
+   * The PEM certificate of the CA to trust. The request uses HTTPS if this is set, and HTTP
+   * otherwise.
+   */
   ca?: string;
-  /** Longest wait for a whole answer, in milliseconds. */
+  /** The timeout for the complete response, in milliseconds. */
   within?: number;
 }
 
@@ -25,10 +28,11 @@ export interface Page {
   body: string;
 }
 
-/** Of `within`, where nothing else is said. */
-const DEADLINE = 20_000;
+const DEFAULT_TIMEOUT_MS = 20_000;
 
-/** One request on a connection of its own, as a visitor whom DNS has sent to that machine. */
+/**
+ * Sends one request on a new connection, like a client that DNS has directed to the machine `via`.
+ */
 export function visit({
   via,
   host,
@@ -37,7 +41,7 @@ export function visit({
   form,
   headers,
   ca,
-  within = DEADLINE,
+  within = DEFAULT_TIMEOUT_MS,
   ...rest
 }: Visit): Promise<Page> {
   const body = form ? new URLSearchParams(form).toString() : rest.body;

@@ -3,9 +3,9 @@ import { expect } from './stage.ts';
 
 const USER = 'demo';
 
-/** How somebody looks at the lab in a browser: the address of a node, and a token to sign in. */
+/** Returns the URL of the lab's web UI and a token to sign in with. */
 export async function inBrowser(): Promise<{ url: string; token: string }> {
-  // An earlier demo may have made him.
+  // The exit status is ignored because an earlier demo may have created the user.
   await exec('node1', ['covey', 'user', 'add', USER, '--role', 'operator']);
   const { exitCode, stdout } = await exec('node1', ['covey', 'token', 'add', USER]);
   expect(exitCode === 0, 'to create a token for the web UI');

@@ -3,21 +3,21 @@ import { join } from 'node:path';
 import { publish, up } from '../lab.ts';
 import { act, ask, covey, expect, log, SITE, through } from './stage.ts';
 
-/** The guest book of this demo: where its source is, and what is known of it meanwhile. */
+/** The demo's guest book app: its source directory and its state so far. */
 export interface GuestBook {
   source: string;
   name: string;
-  /** URL of the repository, as the machines reach it. */
+  /** The repository URL that the machines use. */
   repo: string;
-  /** Every note that a visitor was told is kept. */
+  /** Every note that the app has acknowledged. */
   notes: string[];
 }
 
-/** `covey deploy` of the guest book, asked on one node. */
-export const deploy = (from: string, { repo }: GuestBook, master: string, ...more: string[]) =>
-  covey(from, 'deploy', repo, 'master', '--master', master, ...more);
+/** Runs `covey deploy` for the guest book on the node `from`. */
+export const deploy = (from: string, { repo }: GuestBook, master: string, ...extraArgs: string[]) =>
+  covey(from, 'deploy', repo, 'master', '--master', master, ...extraArgs);
 
-/** A visitor signs the book through a node. */
+/** Posts a note to the guest book through a node. Returns a line for the demo's output. */
 export async function sign(node: string, book: GuestBook, text: string): Promise<string> {
   const page = await through(node, '/notes', { text });
   expect(page.status === 201, 'the note to be saved', page);
@@ -25,21 +25,24 @@ export async function sign(node: string, book: GuestBook, text: string): Promise
   return `POST http://${SITE}/notes through ${node}: ${page.status} ${page.body.trim()}`;
 }
 
-/** All notes are there, through a node. */
+/** Checks that the page served through a node contains all the notes. */
 export async function expectNotes(node: string, notes: readonly string[]): Promise<void> {
   const page = await through(node, '/');
-  const whole = notes.every((note) => page.body.includes(note));
-  expect(page.status === 200 && whole, `all notes in the response from ${node}`, page);
+  const hasAllNotes = notes.every((note) => page.body.includes(note));
+  expect(page.status === 200 && hasAllNotes, `all notes in the response from ${node}`, page);
 }
 
-async function change(book: GuestBook, file: string, from: string, to: string): Promise<void> {
+async function replaceInFile(book: GuestBook, file: string, from: string, to: string): Promise<void> {
   const path = join(book.source, file);
   const text = await readFile(path, 'utf8');
   expect(text.includes(from), `"${from}" in ${file}`);
   await writeFile(path, text.replace(from, to));
 }
 
-/** The first half: an app is deployed, written to, deployed again, and survives a broken commit. */
+/**
+ * Runs the first half of the demo: deploy an app, write to it, redeploy it, and try to deploy a
+ * broken commit.
+ */
 export async function deploys(book: GuestBook): Promise<void> {
   await act(
     'Start three machines, each with its own Docker Engine, Consul, HAProxy, Caddy and volume store',
@@ -50,7 +53,7 @@ export async function deploys(book: GuestBook): Promise<void> {
   );
 
   await act('Deploy a web app with PostgreSQL from git to node1, with node2 as its slave', async () => {
-    await removeEarlier();
+    await destroyEarlierDemoApps();
     book.repo = (await publish(book.source, book.name, 'master')).http;
     const { exitCode } = await deploy('node1', book, 'node1', '--slave', 'node2');
     expect(exitCode === 0, 'the deploy to succeed');
@@ -62,7 +65,7 @@ export async function deploys(book: GuestBook): Promise<void> {
   );
 
   await act('Deploy a new commit through node3', async () => {
-    await change(book, 'web/guestbook.py', 'TITLE = "Guest book"', 'TITLE = "Golden book"');
+    await replaceInFile(book, 'web/guestbook.py', 'TITLE = "Guest book"', 'TITLE = "Golden book"');
     await publish(book.source, book.name, 'master');
     const { exitCode } = await deploy('node3', book, 'node1', '--slave', 'node2');
     expect(exitCode === 0, 'the second deploy to succeed');
@@ -79,7 +82,7 @@ export async function deploys(book: GuestBook): Promise<void> {
   await act('Try to deploy a broken commit', async () => {
     const before = await ask('node1', 'apps');
     const [good, broken] = ['import json', 'import json_that_does_not_exist'] as const;
-    await change(book, 'web/guestbook.py', good, broken);
+    await replaceInFile(book, 'web/guestbook.py', good, broken);
     await publish(book.source, book.name, 'master');
     const { exitCode } = await deploy('node2', book, 'node1', '--slave', 'node2');
     expect(exitCode !== 0, 'the broken deploy to fail');
@@ -88,13 +91,13 @@ export async function deploys(book: GuestBook): Promise<void> {
       "the app's record to be unchanged",
     );
     await expectNotes('node2', book.notes);
-    await change(book, 'web/guestbook.py', broken, good);
+    await replaceInFile(book, 'web/guestbook.py', broken, good);
     await publish(book.source, book.name, 'master');
     return `The deploy failed with exit status ${exitCode}. The previous release still runs, with its data.`;
   });
 }
 
-async function removeEarlier(): Promise<void> {
+async function destroyEarlierDemoApps(): Promise<void> {
   const { apps = [] } =
     (await ask<{ apps?: { repo: string; branch: string; urls: string[] }[] }>('node1', 'apps')) ?? {};
   for (const app of apps.filter(({ urls }) => urls.some((url) => url.includes(SITE)))) {

@@ -7,18 +7,18 @@ interface Volume {
   app: string;
   volume: string;
   slave: string;
-  /** Milliseconds since the epoch; 0: never. */
+  /** Unix time in milliseconds, or 0 if the volume was never replicated. */
   lastReplicatedAt: number;
 }
 
 /**
- * The second half: the app moves with its data, its machine is lost, its slave takes over, and the
- * machine comes back.
+ * Runs the second half of the demo: move the app with its data, power off its machine, fail over to
+ * its slave, and boot the machine again.
  */
 export async function moves(book: GuestBook): Promise<void> {
   await act('Move the app and its data to node2, with node1 as its slave', async () => {
-    const endWatch = watchGap('node3');
-    const { exitCode, said } = await covey(
+    const stopMeasuring = watchGap('node3');
+    const { exitCode, output } = await covey(
       'node3',
       'move',
       book.name,
@@ -27,11 +27,11 @@ export async function moves(book: GuestBook): Promise<void> {
       '--same-commit',
       '--verbose',
     );
-    const gap = await endWatch();
+    const longestWaitSeconds = await stopMeasuring();
     expect(exitCode === 0, 'the move to succeed');
-    const sent = [...said.matchAll(/running: (?:round \d+, )?([\d.]+) MB sent$/gm)];
-    const bytes = sent.reduce((sum, [, megabytes]) => sum + Number(megabytes), 0);
-    return `Transferred ${bytes.toFixed(1)} MB. A client of node3 waited at most ${gap.toFixed(1)} s.`;
+    const sent = [...output.matchAll(/running: (?:round \d+, )?([\d.]+) MB sent$/gm)];
+    const totalMegabytes = sent.reduce((sum, [, megabytes]) => sum + Number(megabytes), 0);
+    return `Transferred ${totalMegabytes.toFixed(1)} MB. A client of node3 waited at most ${longestWaitSeconds.toFixed(1)} s.`;
   });
 
   await act('Read the note through node3', async () => {
@@ -40,35 +40,35 @@ export async function moves(book: GuestBook): Promise<void> {
   });
 
   await act('Write another note and wait until it is replicated to node1', async () => {
-    const said = await sign('node3', book, `Hello again at ${new Date().toISOString()}`);
-    const written = Date.now();
+    const output = await sign('node3', book, `Hello again at ${new Date().toISOString()}`);
+    const writtenAt = Date.now();
     await until(
       'a replica on node1',
       () => ask<{ volumes: Volume[] }>('node3', 'volumes'),
       (found) => {
-        const mine = found?.volumes.filter(({ app }) => app.startsWith(book.name)) ?? [];
-        return mine.length > 0 && mine.every((each) => each.lastReplicatedAt > written);
+        const appVolumes = found?.volumes.filter(({ app }) => app.startsWith(book.name)) ?? [];
+        return appVolumes.length > 0 && appVolumes.every((each) => each.lastReplicatedAt > writtenAt);
       },
     );
-    return `${said}; \`covey volumes\` shows a newer replica on node1`;
+    return `${output}; \`covey volumes\` shows a newer replica on node1`;
   });
 
-  const late = `Written after the replica at ${new Date().toISOString()}`;
+  const unreplicatedNote = `Written after the replica at ${new Date().toISOString()}`;
   await act('Write one more note, then power off node2', async () => {
-    await sign('node3', book, late);
+    await sign('node3', book, unreplicatedNote);
     await kill('node2');
     await until('Consul to report node2 as failed', stateOf('node2'), (state) => state === 'failed');
-    const refused = await deploy('node3', book, 'node1');
-    expect(refused.exitCode !== 0, 'a deploy without `--from-replica` to be rejected');
+    const rejected = await deploy('node3', book, 'node1');
+    expect(rejected.exitCode !== 0, 'a deploy without `--from-replica` to be rejected');
     return 'Consul reports node2 as failed. covey rejects a deploy without `--from-replica`.';
   });
 
   await act('Fail over to the replica on node1', async () => {
-    const { exitCode, said } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
+    const { exitCode, output } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
     expect(exitCode === 0, 'the failover to succeed');
-    const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(said) ?? [];
-    const kept = book.notes.filter((note) => note !== late);
-    await expectNotes('node3', kept);
+    const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(output) ?? [];
+    const replicatedNotes = book.notes.filter((note) => note !== unreplicatedNote);
+    await expectNotes('node3', replicatedNotes);
     return `The app runs on node1 with data that is ${age} old. Later writes are only on node2.`;
   });
 

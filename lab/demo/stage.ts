@@ -9,90 +9,96 @@ export const log = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-/** What was done, and how long it took in seconds. */
-const done: { what: string; seconds: number; outcome: string }[] = [];
+/** The finished steps, for the summary. */
+const finishedSteps: { description: string; seconds: number; outcome: string }[] = [];
 
-/** One act of the demo; its outcome goes into the table. */
-export async function act(what: string, work: () => Promise<string>): Promise<void> {
-  log(`\n== ${what}`);
-  const began = performance.now();
+/** Runs one step of the demo, and records its outcome for the summary. */
+export async function act(description: string, work: () => Promise<string>): Promise<void> {
+  log(`\n== ${description}`);
+  const startedAt = performance.now();
   const outcome = await work();
-  done.push({ what, seconds: (performance.now() - began) / 1000, outcome });
+  finishedSteps.push({ description, seconds: (performance.now() - startedAt) / 1000, outcome });
   log(`   ${outcome}`);
 }
 
-export function expect(condition: boolean, what: string, page?: Page): void {
+export function expect(condition: boolean, description: string, page?: Page): void {
   if (condition) return;
   const got = page ? `, but got ${page.status} ${page.body.slice(0, 200)}` : '';
-  throw new CoveyError('failed', `The demo expected ${what}${got}.`);
+  throw new CoveyError('failed', `The demo expected ${description}${got}.`);
 }
 
-/** `covey` on a node, its progress shown as it comes. */
-export async function covey(node: string, ...args: string[]): Promise<{ exitCode: number; said: string }> {
-  const said: string[] = [];
+/** Runs `covey` on a node and prints each line of its output as it arrives. */
+export async function covey(node: string, ...args: string[]): Promise<{ exitCode: number; output: string }> {
+  const lines: string[] = [];
   const { exitCode } = await exec(node, ['covey', ...args], {
     onLine: (line) => {
-      said.push(line);
+      lines.push(line);
       log(`   ${node}$ ${line}`);
     },
   });
-  return { exitCode, said: said.join('\n') };
+  return { exitCode, output: lines.join('\n') };
 }
 
-/** The same in JSON, quietly; undefined where the node does not answer. */
+/**
+ * Runs `covey --json` on a node without printing. Returns undefined if the node does not respond.
+ */
 export async function ask<T>(node: string, ...args: string[]): Promise<T | undefined> {
   const { exitCode, stdout } = await exec(node, ['covey', ...args, '--json']);
-  // 1: it answers, and something is wrong in the cluster, if only with another app.
+  // Exit status 1 means that the node responded and reports a problem, possibly of another app.
   return exitCode === 0 || exitCode === 1 ? (JSON.parse(stdout) as T) : undefined;
 }
 
-/** A visitor's request to the guest book through a machine. */
+/** Sends an HTTP request to the guest book through a machine. */
 export async function through(node: string, path: string, form?: Record<string, string>): Promise<Page> {
   return visit({ via: await address(node), host: SITE, path, ...(form && { form }) });
 }
 
-/** Asks until the answer is what the demo waits for. */
+/** Polls until the result satisfies the condition, and returns that result. */
 export async function until<T>(
-  what: string,
-  look: () => Promise<T>,
-  satisfies: (found: T) => boolean,
+  description: string,
+  poll: () => Promise<T>,
+  satisfies: (result: T) => boolean,
   seconds = 120,
 ): Promise<T> {
-  const end = Date.now() + seconds * 1000;
+  const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const found = await look();
-    if (satisfies(found)) return found;
-    expect(Date.now() < end, `${what} within ${seconds} s (last result: ${JSON.stringify(found)})`);
+    const result = await poll();
+    if (satisfies(result)) return result;
+    expect(
+      Date.now() < deadline,
+      `${description} within ${seconds} s (last result: ${JSON.stringify(result)})`,
+    );
     await pause(200);
   }
 }
 
 /**
- * Visits through a machine all the time; the function that ends it gives the longest time without
- * an answer, in seconds.
+ * Sends requests through a machine continuously. The returned function stops them and returns the
+ * longest time without a successful response, in seconds.
  */
 export function watchGap(node: string): () => Promise<number> {
-  let going = true;
+  let isRunning = true;
   let longest = 0;
-  const ended = (async () => {
-    for (let last = performance.now(); going; await pause(50)) {
-      const page = await through(node, '/notes').catch(() => undefined); // no answer is what is measured
+  const finished = (async () => {
+    for (let last = performance.now(); isRunning; await pause(50)) {
+      // A failed request is part of the wait being measured.
+      const page = await through(node, '/notes').catch(() => undefined);
       const now = performance.now();
       longest = Math.max(longest, now - last);
       if (page?.status === 200) last = now;
     }
   })();
   return async () => {
-    going = false;
-    await ended;
+    isRunning = false;
+    await finished;
     return longest / 1000;
   };
 }
 
 export function table({ url, token }: { url: string; token: string }): void {
   log('\nSummary');
-  for (const { what, seconds, outcome } of done)
-    log(`${seconds.toFixed(1).padStart(7)} s  ${what}\n           ${outcome}`);
+  for (const { description, seconds, outcome } of finishedSteps)
+    log(`${seconds.toFixed(1).padStart(7)} s  ${description}\n           ${outcome}`);
   log(`
 Explore the lab, and remove it with the last command:
   npm run lab -- exec node2 -- covey status

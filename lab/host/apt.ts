@@ -4,27 +4,24 @@ import { CoveyError } from '../../src/lib/errors.ts';
 import { exclusive } from '../exclusive.ts';
 import { capture, run } from '../run.ts';
 
-/** One archive that the machine's own apt uses, as far as it is Debian's. */
+/** One package source in the host's apt configuration. */
 export interface AptSource {
   uri: string;
   suites: string[];
   components: string[];
-  /** Path of the keyring, if the source names one. */
+  /** The path of the keyring, if the source specifies one. */
   signedBy: string | undefined;
 }
 
-/** Where Debian's packages come from on this machine. */
+/** The Debian mirror that the host uses. */
 export interface Mirror {
-  /** The main archive's address. */
+  /** The URL of the main archive. */
   archive: string;
-  /** The security archive's address, if the machine uses one. */
+  /** The URL of the security archive, if the host uses one. */
   security: string | undefined;
   components: string[];
   keyring: string;
-  /**
-   * What this machine's apt is told about the age of release files (a frozen mirror's are old), as
-   * lines of an apt.conf.
-   */
+  /** The host's apt.conf lines about the age of release files, which are old on a frozen mirror. */
   aptConf: string[];
 }
 
@@ -74,8 +71,8 @@ export function parseOneLine(text: string): AptSource[] {
 }
 
 /**
- * The mirror among these sources: the one that serves a Debian release, and the one that serves its
- * security suite.
+ * Selects the source that serves a Debian release and the one that serves its security suite.
+ * Returns undefined if no source serves a Debian release.
  */
 export function chooseMirror(sources: readonly AptSource[]): Omit<Mirror, 'aptConf'> | undefined {
   const releases = /^(bullseye|bookworm|trixie|forky|sid|oldstable|stable|testing|unstable)$/;
@@ -91,7 +88,7 @@ export function chooseMirror(sources: readonly AptSource[]): Omit<Mirror, 'aptCo
 }
 
 /**
- * The mirror that this machine's apt uses. Throws `refused` on a machine that is not a Debian one.
+ * Returns the mirror that the host's apt uses. Throws `refused` if the host does not run Debian.
  */
 export async function machineMirror(etc = '/etc/apt'): Promise<Mirror> {
   const sources: AptSource[] = [];
@@ -118,7 +115,7 @@ export async function machineMirror(etc = '/etc/apt'): Promise<Mirror> {
   };
 }
 
-/** Which of these packages are not installed. */
+/** Returns the packages that are not installed. */
 async function missingPackages(packages: readonly string[]): Promise<string[]> {
   const missing: string[] = [];
   for (const name of packages) {
@@ -132,9 +129,8 @@ const lockWait = ['-o', 'DPkg::Lock::Timeout=300'];
 let listsAreFresh = false;
 
 /**
- * Installs what is missing of these packages (no recommended ones); returns the names of those that
- * were. Needs root on Debian. One at a time on this host: apt itself does not wait for another
- * `update` to end.
+ * Installs the missing packages, without recommended ones, and returns their names. Needs root on
+ * Debian. Holds a host-wide lock, because apt does not wait for another `update` to finish.
  */
 export async function aptInstall(packages: readonly string[], signal?: AbortSignal): Promise<string[]> {
   if ((await missingPackages(packages)).length === 0) return [];

@@ -4,14 +4,12 @@ import { docker, inspect } from '../docker.ts';
 import { capture } from '../run.ts';
 import { digest } from '../settings.ts';
 
-/**
- * The label that says from what an image of ours was made; an image without it came from a
- * registry.
- */
+/** The label that stores the hash of an image's build inputs. Pulled images do not have it. */
 export const recipeLabel = 'covey.recipe';
 
 /**
- * Id and recipe (undefined: not ours) of a local image; undefined if there is none with this tag.
+ * Returns the ID and recipe hash of a local image, or undefined if no image has this tag. `recipe`
+ * is undefined if the lab did not build the image.
  */
 export async function localImage(
   tag: string,
@@ -26,21 +24,21 @@ export async function localImage(
   return { id, recipe: recipe || undefined };
 }
 
-/** A hash over the names and contents of all files below a folder. */
-export async function folderDigest(folder: string): Promise<string> {
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true });
+/** Returns a hash of the names and contents of all files under a directory. */
+export async function folderDigest(directory: string): Promise<string> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
   const parts: (string | Uint8Array)[] = [];
-  for (const file of files.sort()) parts.push(file.slice(folder.length), await readFile(file));
+  for (const file of files.sort()) parts.push(file.slice(directory.length), await readFile(file));
   return digest(...parts);
 }
 
 export interface BuildOptions {
   tag: string;
   recipe: string;
-  /** Folder that is sent to the engine. */
+  /** The build context directory. */
   context: string;
-  /** Path of the Dockerfile; the context's own by default. */
+  /** The path of the Dockerfile. Defaults to the one in the context. */
   file?: string;
   target?: string;
   args?: Record<string, string>;
@@ -48,8 +46,8 @@ export interface BuildOptions {
 }
 
 /**
- * Builds an image with the host's network (where the package registries are) and labels it with its
- * recipe.
+ * Builds an image and labels it with its recipe hash. Uses the host's network, which can reach the
+ * package registries.
  */
 export async function build(options: BuildOptions): Promise<void> {
   const argv = [
@@ -68,28 +66,30 @@ export async function build(options: BuildOptions): Promise<void> {
   await docker([...argv, options.context], options.signal && { signal: options.signal });
 }
 
-// A registry that answers at all does so within this time; only then is a slow download worth
-// waiting for.
-const patience = 20_000;
+// A reachable registry responds within this time. Only then is a slow download worth waiting for.
+const REGISTRY_PROBE_TIMEOUT_MS = 20_000;
 
-/** Pulls images; after the first time that no registry answers it does not ask again. */
+/**
+ * Returns a function that pulls an image and reports success. If the first registry probe fails,
+ * all later pulls are skipped.
+ */
 export function puller(): (tag: string, signal?: AbortSignal) => Promise<boolean> {
-  let registryAnswers: Promise<boolean> | undefined;
+  let isRegistryReachable: Promise<boolean> | undefined;
   const probe = async (tag: string): Promise<boolean> => {
-    const asked = await capture(['docker', 'manifest', 'inspect', tag], { timeout: patience }).catch(
-      () => undefined,
-    );
-    return asked?.exitCode === 0;
+    const result = await capture(['docker', 'manifest', 'inspect', tag], {
+      timeout: REGISTRY_PROBE_TIMEOUT_MS,
+    }).catch(() => undefined);
+    return result?.exitCode === 0;
   };
   return async (tag, signal) => {
-    registryAnswers ??= probe(tag);
-    if (!(await registryAnswers)) return false;
+    isRegistryReachable ??= probe(tag);
+    if (!(await isRegistryReachable)) return false;
     const pulled = await capture(['docker', 'pull', '--quiet', tag], signal && { signal });
     return pulled.exitCode === 0;
   };
 }
 
-/** Removes what earlier recipes left behind, which nothing names any more. */
+/** Removes the untagged images that earlier recipes left behind. */
 export async function removeOldImages(): Promise<void> {
   await docker(['image', 'prune', '--force', '--filter', `label=${recipeLabel}`]);
 }

@@ -6,22 +6,22 @@ import { run } from '../run.ts';
 import { digest, host } from '../settings.ts';
 import { aptInstall, type Mirror } from './apt.ts';
 
-const extraCaFolder = '/usr/local/share/ca-certificates';
-const bundle = '/etc/ssl/certs/ca-certificates.crt';
+const EXTRA_CA_DIR = '/usr/local/share/ca-certificates';
+const CA_BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
 
 /**
- * Files of certificates that this host trusts beyond the usual ones; builds inside containers must
- * trust them too.
+ * Returns the files of the additional CA certificates that the host trusts. Builds inside
+ * containers must trust them too.
  */
 async function extraCertificates(): Promise<string[]> {
-  const files = (await readdir(extraCaFolder).catch(() => [] as string[]))
+  const files = (await readdir(EXTRA_CA_DIR).catch(() => [] as string[]))
     .filter((name) => name.endsWith('.crt'))
-    .map((name) => join(extraCaFolder, name));
-  if (files.length === 0 && host.extraCa && host.extraCa !== bundle) files.push(host.extraCa);
+    .map((name) => join(EXTRA_CA_DIR, name));
+  if (files.length === 0 && host.extraCa && host.extraCa !== CA_BUNDLE) files.push(host.extraCa);
   return files;
 }
 
-/** The apt sources of a release, as a file in deb822 form. */
+/** Returns the apt sources of a release in deb822 format. */
 function releaseSources(mirror: Mirror, release: string): string {
   const stanza = (uri: string, suites: string): string =>
     `Types: deb\nURIs: ${uri}\nSuites: ${suites}\nComponents: ${mirror.components.join(' ')}\nSigned-By: ${mirror.keyring}\n`;
@@ -30,8 +30,9 @@ function releaseSources(mirror: Mirror, release: string): string {
   return parts.join('\n');
 }
 
-// What the official slim images leave out, and that apt keeps no packages and starts no service.
-const options = [
+// Omit the same files as the official slim images, and stop apt from caching packages and starting
+// services.
+const MMDEBSTRAP_OPTIONS = [
   '--variant=minbase',
   '--include=ca-certificates',
   ...['doc', 'man', 'info', 'locale', 'groff', 'lintian'].map(
@@ -40,7 +41,7 @@ const options = [
   '--dpkgopt=force-unsafe-io',
   '--dpkgopt=path-include=/usr/share/doc/*/copyright',
   '--customize-hook=echo "APT::Keep-Downloaded-Packages \\"false\\";" > "$1/etc/apt/apt.conf.d/docker-clean"',
-  // apt cleans up only caches that it is told to have, so these go first.
+  // apt cleans up only the caches that are enabled, so delete these before disabling them.
   '--customize-hook=rm -f "$1"/var/cache/apt/*.bin',
   '--customize-hook=echo "Dir::Cache::pkgcache \\"\\"; Dir::Cache::srcpkgcache \\"\\";" >> "$1/etc/apt/apt.conf.d/docker-clean"',
   '--customize-hook=echo "Acquire::Languages \\"none\\";" > "$1/etc/apt/apt.conf.d/docker-no-languages"',
@@ -48,16 +49,20 @@ const options = [
 ];
 
 /**
- * All that `makeDebian` puts into an image besides the packages, as one hash: a change makes the
- * images anew.
+ * Returns a hash of everything that `buildDebianImage` puts into an image, except the packages. The
+ * image is rebuilt when the hash changes.
  */
 export async function debianContent(release: string): Promise<string> {
   const certificates = await extraCertificates();
-  return digest(release, ...options, ...(await Promise.all(certificates.map((file) => readFile(file)))));
+  return digest(
+    release,
+    ...MMDEBSTRAP_OPTIONS,
+    ...(await Promise.all(certificates.map((file) => readFile(file)))),
+  );
 }
 
 /**
- * Makes a base image of a Debian release from Debian's packages and tags it. Needs root on Debian.
+ * Builds and tags a base image of a Debian release from Debian's packages. Needs root on Debian.
  */
 export async function makeDebian(
   release: string,
@@ -67,31 +72,32 @@ export async function makeDebian(
   signal?: AbortSignal,
 ): Promise<void> {
   await aptInstall(['mmdebstrap'], signal);
-  const work = await mkdtemp(join(tmpdir(), 'covey-debian-'));
+  const workDir = await mkdtemp(join(tmpdir(), 'covey-debian-'));
   try {
-    const sources = join(work, 'debian.sources');
-    const tar = join(work, 'root.tar');
+    const sources = join(workDir, 'debian.sources');
+    const tar = join(workDir, 'root.tar');
     await writeFile(sources, releaseSources(mirror, release));
     const certificates = await extraCertificates();
-    const aptConf = join(work, 'host.conf');
+    const aptConf = join(workDir, 'host.conf');
     await writeFile(aptConf, `${mirror.aptConf.join('\n')}\n`);
     const hooks = certificates.map(
-      (file, index) => `--customize-hook=cp ${file} "$1${extraCaFolder}/extra-${index}.crt"`,
+      (file, index) => `--customize-hook=cp ${file} "$1${EXTRA_CA_DIR}/extra-${index}.crt"`,
     );
     if (certificates.length > 0) hooks.push('--customize-hook=chroot "$1" update-ca-certificates');
-    // It counts while the image is made too: a release that is still tested has lists that expire.
+    // The host's apt settings also apply during the build: the package lists of a testing release
+    // expire.
     const apt = `--aptopt=${aptConf}`;
     await run(
-      ['mmdebstrap', '--quiet', ...options, apt, ...hooks, release, tar, sources],
+      ['mmdebstrap', '--quiet', ...MMDEBSTRAP_OPTIONS, apt, ...hooks, release, tar, sources],
       signal && { signal },
     );
     const changes = ['CMD ["bash"]', `LABEL ${label}`];
-    if (certificates.length > 0) changes.push(`ENV NODE_EXTRA_CA_CERTS=${bundle}`);
+    if (certificates.length > 0) changes.push(`ENV NODE_EXTRA_CA_CERTS=${CA_BUNDLE}`);
     await docker(
       ['import', ...changes.flatMap((change) => ['--change', change]), tar, tag],
       signal && { signal },
     );
   } finally {
-    await rm(work, { recursive: true, force: true });
+    await rm(workDir, { recursive: true, force: true });
   }
 }

@@ -15,22 +15,23 @@ export interface Engine {
   cgroupVersion: string;
 }
 
-/** What `docker info` says, or undefined when no engine answers. */
-async function reach(): Promise<Engine | undefined> {
+/** Returns the versions from `docker info`, or undefined if no engine responds. */
+async function probeEngine(): Promise<Engine | undefined> {
   const argv = ['docker', 'info', '--format', '{{.ServerVersion}} {{.CgroupVersion}}'];
-  const result = await capture(argv, { timeout: 20_000 }).catch(() => undefined); // no command or no answer: no engine to use
+  // A missing command or a timeout means that no engine is usable.
+  const result = await capture(argv, { timeout: 20_000 }).catch(() => undefined);
   const [version, cgroupVersion] = (result?.stdout ?? '').trim().split(' ');
   if (result?.exitCode !== 0 || !version || !cgroupVersion) return undefined;
   return { version, cgroupVersion };
 }
 
 /**
- * A Docker Engine that answers. One that is there is used as it is. Else, as root on Debian, the
- * packages are installed and `dockerd` is started, detached, to stay after we end. Throws
- * `refused` if neither works.
+ * Returns a responding Docker Engine, and uses an existing one unchanged. Otherwise, as root on
+ * Debian, installs the packages and starts `dockerd` detached, so that it outlives this process.
+ * Throws `refused` if neither is possible.
  */
 export async function ensureDocker(log: Log, signal?: AbortSignal): Promise<Engine> {
-  const present = await reach();
+  const present = await probeEngine();
   if (present) return present;
   if (!host.isRoot || !existsSync('/usr/bin/apt-get')) {
     throw new CoveyError('refused', 'Cannot connect to Docker: `docker info` failed.', {
@@ -40,9 +41,9 @@ export async function ensureDocker(log: Log, signal?: AbortSignal): Promise<Engi
   await step(log, 'docker: packages docker.io and iptables installed', () =>
     aptInstall(['docker.io', 'iptables'], signal),
   );
-  // The package starts its service where an init system runs.
+  // If the host runs an init system, installing the package has already started the service.
   return (
-    (await reach()) ??
+    (await probeEngine()) ??
     (await step(log, `docker: engine started (log: ${logFile})`, () => startEngine(signal)))
   );
 }
@@ -55,34 +56,38 @@ async function startEngine(signal?: AbortSignal): Promise<Engine> {
     detached: true,
     stdio: ['ignore', out.fd, out.fd],
   });
-  let ended: string | undefined;
-  child.on('error', (error) => (ended = error.message));
-  child.on('exit', (code) => (ended = `exited with status ${code}`));
+  let exitReason: string | undefined;
+  child.on('error', (error) => (exitReason = error.message));
+  child.on('exit', (code) => (exitReason = `exited with status ${code}`));
   child.unref();
   await out.close();
-  const describe = (): string => `dockerd is not responding (${ended ?? 'still starting'}). See ${logFile}.`;
+  const describe = (): string =>
+    `dockerd is not responding (${exitReason ?? 'still starting'}). See ${logFile}.`;
   return until(
     async () => {
-      if (ended !== undefined) throw new CoveyError('failed', describe());
-      return reach();
+      if (exitReason !== undefined) throw new CoveyError('failed', describe());
+      return probeEngine();
     },
     { timeout: 60_000, describe, ...(signal && { signal }) },
   );
 }
 
 /**
- * dockerd refuses to start beside the pid file of one that was killed, if the pid belongs to
- * anything by now.
+ * Removes the PID file of a killed dockerd. dockerd refuses to start if another process has since
+ * reused that PID.
  */
 async function removeStalePidFile(): Promise<void> {
-  const text = await readFile(pidFile, 'utf8').catch(() => undefined); // none is usual; of one it cannot read dockerd complains
+  // The file is usually missing. If it is unreadable, dockerd reports that.
+  const text = await readFile(pidFile, 'utf8').catch(() => undefined);
   if (text === undefined) return;
-  // No process has that id any more, or it is just ending: it is not dockerd.
+  // The read fails if the process is gone or exiting, so it is not a running dockerd.
   const command = await readFile(`/proc/${Number(text)}/comm`, 'utf8').catch(() => '');
   if (command.trim() !== 'dockerd') await rm(pidFile, { force: true });
 }
 
-/** The smallest MTU of this machine's real interfaces: what containers send must fit through it. */
+/**
+ * Returns the smallest MTU of the host's real interfaces, which the containers' packets must fit.
+ */
 export async function hostMtu(): Promise<number> {
   const sizes = await Promise.all(
     Object.keys(networkInterfaces())

@@ -8,25 +8,25 @@ import { type Mirror, machineMirror } from './apt.ts';
 import { build, folderDigest, localImage, puller, recipeLabel, removeOldImages } from './build.ts';
 import { debianContent, makeDebian } from './debian.ts';
 
-const folder = join(root, 'lab/images');
+const IMAGES_DIR = join(root, 'lab/images');
 
-/** How one image comes to be here. */
+/** Describes how to pull or build one image. */
 interface Recipe {
   tag: string;
-  /** Tags of images that must be there first; their ids are part of what this one is made from. */
+  /** The tags of the images that must exist first. Their IDs are part of this image's hash. */
   needs: string[];
-  /** Whether a registry has it; then a pull is tried before it is made. */
+  /** Whether a registry has the image. If so, a pull is tried before a build. */
   pullable: boolean;
-  /** Only some tests need it: it is here once they have asked for it. */
+  /** The image is provided only on request, because only some tests need it. */
   onDemand?: true;
-  /** What the image is made from, besides `needs`, as a hash. */
+  /** Returns a hash of the build inputs other than `needs`. */
   content: () => Promise<string>;
   make: (recipe: string, mirror: () => Promise<Mirror>, signal?: AbortSignal) => Promise<void>;
 }
 
 const debianTag = (release: string) => `debian:${release}-slim`;
 
-function debian(release: string): Recipe {
+function debianRecipe(release: string): Recipe {
   const tag = debianTag(release);
   return {
     tag,
@@ -38,9 +38,11 @@ function debian(release: string): Recipe {
   };
 }
 
-/** A stand-in for a registry's image, made from `lab/images/NAME.Dockerfile`. */
-function standIn(tag: string, name: string): Recipe {
-  const file = join(folder, `${name}.Dockerfile`);
+/**
+ * Returns the recipe of a substitute for a public image, built from `lab/images/NAME.Dockerfile`.
+ */
+function substituteRecipe(tag: string, name: string): Recipe {
+  const file = join(IMAGES_DIR, `${name}.Dockerfile`);
   return {
     tag,
     needs: [images.trixie],
@@ -49,7 +51,7 @@ function standIn(tag: string, name: string): Recipe {
     make: async (recipe, mirror, signal) => {
       const context = await mkdtemp(join(tmpdir(), `covey-${name}-`));
       try {
-        if (name === 'node') await nodeContext(context, signal);
+        if (name === 'node') await addNodeToContext(context, signal);
         const args = { ARCHIVE: (await mirror()).archive };
         const usesArchive = (await readFile(file, 'utf8')).includes('ARG ARCHIVE');
         await build({ tag, recipe, context, file, ...(usesArchive && { args }), ...(signal && { signal }) });
@@ -60,8 +62,8 @@ function standIn(tag: string, name: string): Recipe {
   };
 }
 
-/** Node's binary as npm brought it, and npm itself. */
-async function nodeContext(context: string, signal?: AbortSignal): Promise<void> {
+/** Adds the Node.js binary from node_modules and an npm tarball to a build context. */
+async function addNodeToContext(context: string, signal?: AbortSignal): Promise<void> {
   const binary = join(root, 'node_modules/node/bin/node');
   await link(binary, join(context, 'node')).catch(() => copyFile(binary, join(context, 'node')));
   await run(['npm', 'pack', 'npm@11', '--silent', '--pack-destination', context], {
@@ -72,9 +74,9 @@ async function nodeContext(context: string, signal?: AbortSignal): Promise<void>
   await rename(join(context, tarball ?? 'npm.tgz'), join(context, 'npm.tgz'));
 }
 
-/** An image of the lab's own, from a folder with a Dockerfile. */
-function own(tag: string, name: string, needs: string[], args: Record<string, string> = {}): Recipe {
-  const context = join(folder, name);
+/** Returns the recipe of a lab-specific image, built from a directory with a Dockerfile. */
+function labRecipe(tag: string, name: string, needs: string[], args: Record<string, string> = {}): Recipe {
+  const context = join(IMAGES_DIR, name);
   return {
     tag,
     needs,
@@ -84,38 +86,38 @@ function own(tag: string, name: string, needs: string[], args: Record<string, st
   };
 }
 
-/** All of the peer's image but covey itself, which each machine adds (see `peer-image.ts`). */
+/** The peer's image without covey, which each machine adds (see `peer-image.ts`). */
 const peerDeps: Recipe = {
   tag: images.peerDeps,
   needs: [images.node, images.compose],
   pullable: false,
-  // The first stage takes no file.
+  // Only the text of the first stage is hashed, because that stage copies no source files.
   content: async () => digest((await readFile(join(root, 'Dockerfile'), 'utf8')).split(/^FROM /m)[1] ?? ''),
   make: (recipe, _mirror, signal) =>
     build({ tag: images.peerDeps, recipe, context: root, target: 'deps', ...(signal && { signal }) }),
 };
 
-// In this order; two are made at a time.
+// The images are provided in this order, two at a time.
 const recipes: Recipe[] = [
-  ...[...new Set(['trixie', host.debian])].map(debian),
+  ...[...new Set(['trixie', host.debian])].map(debianRecipe),
   ...['bookworm', 'forky']
     .filter((release) => release !== host.debian)
-    .map((release) => ({ ...debian(release), onDemand: true }) as const),
-  standIn(images.consul, 'consul'),
-  standIn(images.node, 'node'),
-  standIn(images.compose, 'compose'),
-  own(images.machine, 'machine', [debianTag(host.debian), images.consul], {
+    .map((release) => ({ ...debianRecipe(release), onDemand: true }) as const),
+  substituteRecipe(images.consul, 'consul'),
+  substituteRecipe(images.node, 'node'),
+  substituteRecipe(images.compose, 'compose'),
+  labRecipe(images.machine, 'machine', [debianTag(host.debian), images.consul], {
     DEBIAN: host.debian,
     CONSUL: images.consul,
   }),
   peerDeps,
-  standIn(images.caddy, 'caddy'),
-  standIn(images.haproxy, 'haproxy'),
-  own(images.git, 'git', [images.trixie]),
-  { ...own(images.pebble, 'pebble', [images.trixie]), onDemand: true },
+  substituteRecipe(images.caddy, 'caddy'),
+  substituteRecipe(images.haproxy, 'haproxy'),
+  labRecipe(images.git, 'git', [images.trixie]),
+  { ...labRecipe(images.pebble, 'pebble', [images.trixie]), onDemand: true },
 ];
 
-/** The images that every machine's engine gets, besides the peer's own. */
+/** The images that are loaded into every machine's engine, in addition to the peer's image. */
 export const machineImages = [
   images.trixie,
   images.haproxy,
@@ -125,8 +127,9 @@ export const machineImages = [
 ] as const;
 
 /**
- * Every image that the lab needs, or this one and those below it, here and current: what is there
- * is used, else pulled, else made from Debian's and npm's packages. Returns tag -> image id.
+ * Provides up-to-date versions of all images that the lab needs, or of `only` and its dependencies.
+ * An image is reused if it exists, otherwise pulled, otherwise built from Debian and npm packages.
+ * Returns the image IDs by tag.
  */
 export async function ensureImages(
   log: Log,
@@ -134,44 +137,44 @@ export async function ensureImages(
   only?: string,
 ): Promise<Map<string, string>> {
   assertMachineKind();
-  // Tests make images too; what one is making the other would make again beside it.
+  // Tests build images too. The lock prevents two processes from building the same image at once.
   return exclusive('covey-images', log, signal, () => provide(recipesFor(only), log, signal));
 }
 
 function recipesFor(only: string | undefined): Recipe[] {
   if (only === undefined) return recipes.filter(({ onDemand }) => !onDemand);
-  const wanted = new Set([only]);
+  const requiredTags = new Set([only]);
   for (const { tag, needs } of recipes.toReversed())
-    if (wanted.has(tag)) for (const need of needs) wanted.add(need);
-  return recipes.filter(({ tag }) => wanted.has(tag));
+    if (requiredTags.has(tag)) for (const need of needs) requiredTags.add(need);
+  return recipes.filter(({ tag }) => requiredTags.has(tag));
 }
 
 async function provide(
-  wanted: readonly Recipe[],
+  selected: readonly Recipe[],
   log: Log,
   signal?: AbortSignal,
 ): Promise<Map<string, string>> {
   const pull = puller();
-  let found: Promise<Mirror> | undefined;
-  let made = 0;
-  const mirror = (): Promise<Mirror> => (found ??= machineMirror());
-  const done = new Map<string, Promise<string>>();
-  const settle = new Map<string, (id: Promise<string>) => void>();
-  for (const { tag } of wanted) {
-    const promise = new Promise<string>((resolve) => settle.set(tag, resolve));
-    promise.catch(() => undefined); // whoever makes it reports the failure
-    done.set(tag, promise);
+  let cachedMirror: Promise<Mirror> | undefined;
+  let builtCount = 0;
+  const mirror = (): Promise<Mirror> => (cachedMirror ??= machineMirror());
+  const idsByTag = new Map<string, Promise<string>>();
+  const resolvers = new Map<string, (id: Promise<string>) => void>();
+  for (const { tag } of selected) {
+    const promise = new Promise<string>((resolve) => resolvers.set(tag, resolve));
+    promise.catch(() => undefined); // The job that builds the image reports the failure.
+    idsByTag.set(tag, promise);
   }
 
   const provideOne = async (recipe: Recipe): Promise<string> => {
-    const bases = await Promise.all(recipe.needs.map((tag) => done.get(tag) ?? ''));
+    const bases = await Promise.all(recipe.needs.map((tag) => idsByTag.get(tag) ?? ''));
     const hash = digest(await recipe.content(), ...bases);
     const local = await localImage(recipe.tag);
     if (local && (local.recipe === hash || (recipe.pullable && !local.recipe))) return local.id;
     if (recipe.pullable && !local && (await pull(recipe.tag, signal))) {
       log(`image ${recipe.tag}: pulled`);
     } else {
-      made++;
+      builtCount++;
       await step(log, `image ${recipe.tag}: built`, () => recipe.make(hash, mirror, signal));
     }
     return (await localImage(recipe.tag))?.id ?? '';
@@ -179,12 +182,12 @@ async function provide(
 
   await limited(
     2,
-    wanted.map((recipe) => () => {
+    selected.map((recipe) => () => {
       const id = provideOne(recipe);
-      settle.get(recipe.tag)?.(id);
+      resolvers.get(recipe.tag)?.(id);
       return id;
     }),
   );
-  if (made > 0) await removeOldImages();
-  return new Map(await Promise.all([...done].map(async ([tag, id]) => [tag, await id] as const)));
+  if (builtCount > 0) await removeOldImages();
+  return new Map(await Promise.all([...idsByTag].map(async ([tag, id]) => [tag, await id] as const)));
 }

@@ -1,4 +1,5 @@
-# Stand-in for Caddy's own image. Debian 13's own is too old (no PROXY protocol), so this one package comes from sid.
+# Substitute for the official Caddy image. The Caddy of Debian 13 is too old (no PROXY protocol), so
+# this one package comes from sid.
 FROM debian:trixie-slim
 ARG ARCHIVE
 RUN echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $ARCHIVE sid main" > /etc/apt/sources.list.d/sid.list \

@@ -1,4 +1,4 @@
-# Stand-in for docker/compose-bin. Debian 13's compose is too old, so this package comes from forky.
+# Substitute for docker/compose-bin. Debian 13's compose is too old, so this one comes from forky.
 FROM debian:trixie-slim AS unpacked
 ARG ARCHIVE
 RUN rm -f /etc/apt/sources.list /etc/apt/sources.list.d/* \

@@ -1,4 +1,4 @@
-# Stand-in for hashicorp/consul: the last version that Debian packaged, in Debian 11.
+# Substitute for hashicorp/consul, with the last version that Debian packaged (in Debian 11).
 FROM debian:trixie-slim
 ARG ARCHIVE
 RUN echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $ARCHIVE bullseye main" > /etc/apt/sources.list.d/bullseye.list \

@@ -1,4 +1,5 @@
-# Stand-in for node:24-trixie-slim: the Node of npm's package "node" (the one this project runs on), and npm.
+# Substitute for node:24-trixie-slim. It contains npm and the Node.js binary from the npm package
+# "node", which this project runs on.
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 libstdc++6 && rm -rf /var/lib/apt/lists/*
 COPY node /usr/local/bin/node

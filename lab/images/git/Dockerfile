@@ -1,4 +1,4 @@
-# The lab's git server: smart HTTP to read, SSH with the lab's key to read and write.
+# The lab's git server. Smart HTTP is read-only. SSH with the lab's key can also write.
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends git openssh-server lighttpd iproute2 tini \
  && rm -rf /var/lib/apt/lists/* /etc/ssh/ssh_host_* \

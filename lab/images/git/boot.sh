@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts both servers; the keys are made once and stay with the container.
+# Starts the SSH and HTTP servers. The keys are generated once and last as long as the container.
 set -eu
 keys=/etc/covey-lab
 [ -e /etc/ssh/ssh_host_ed25519_key ] || ssh-keygen -q -t ed25519 -N '' -C 'lab git server' -f /etc/ssh/ssh_host_ed25519_key

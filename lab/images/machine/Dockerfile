@@ -1,4 +1,4 @@
-# One machine of the lab: a Docker host with what a node's operator has at hand.
+# A lab machine: a Docker host with the tools that an operator has on a node.
 ARG CONSUL
 ARG DEBIAN=trixie
 FROM ${CONSUL} AS consul
@@ -8,7 +8,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends \
       docker.io docker-cli docker-compose docker-buildx iptables btrfs-progs git git-lfs jq openssl curl ca-certificates procps psmisc \
       iproute2 openssh-client dnsmasq-base e2fsprogs tini xz-utils \
  && rm -rf /var/lib/apt/lists/*
-# The same path in Consul's own image and in ours.
+# The binary has this path in both the official Consul image and the lab's substitute.
 COPY --from=consul /bin/consul /usr/local/lib/covey-lab/consul
 COPY *.sh /usr/local/lib/covey-lab/
 RUN cd /usr/local/lib/covey-lab && chmod +x consul.sh consul-api.sh \

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What Consul's HTTP API says here: consul-api PATH [OPTION OF curl...]
+# Calls this node's Consul HTTP API: consul-api PATH [CURL_OPTION...]
 path=$1
 shift
 token=$(cat /etc/covey/consul/token 2> /dev/null)

@@ -1,16 +1,17 @@
 #!/bin/sh
-# The lab's disk: a sparse BTRFS file with one subvolume for each kind of template and one for each machine's engine.
-#   disk.sh init SIZE    make what is missing
-#   disk.sh clone NODE...   a fresh engine for machines that have none
-#   disk.sh drop NODE...    remove machines' engines and stores
-#   disk.sh images       what the template holds, one "tag id" a line
+# Manages the lab's disk: a sparse BTRFS file with one subvolume for each template variant and one
+# for each machine's engine data.
+#   disk.sh init SIZE       create the disk and the template if they are missing
+#   disk.sh clone NODE...   copy the template for the machines that have no engine data
+#   disk.sh drop NODE...    remove the machines' engine data and volume stores
+#   disk.sh images          list the template's images, one "TAG ID" per line
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
 command=$1
 shift
 if [ "$command" = init ] && [ ! -e $disk ]; then
   truncate -s "$1" $disk.new
-  chattr +C $disk.new 2> /dev/null || true # a host on BTRFS itself
+  chattr +C $disk.new 2> /dev/null || true # only needed if the host uses BTRFS
   mkfs.btrfs -q -m single $disk.new
   mv $disk.new $disk
 fi
@@ -26,7 +27,7 @@ case $command in
     for node in "$@"; do
       [ -d "machines/$node" ] && continue
       btrfs subvolume snapshot "$LAB_TEMPLATE" "machines/$node" > /dev/null
-      rm -f "machines/$node/engine-id" # every engine makes its own
+      rm -f "machines/$node/engine-id" # each engine generates its own ID
     done
     ;;
   drop)

@@ -1,7 +1,8 @@
 # Shared by the scripts of a lab machine.
 disk=/store/store.img
 
-# Loop devices that other machines (or the host) use have no node in this container's /dev.
+# Creates the loop device nodes. Those that the host or other machines use are missing from this
+# container's /dev.
 loop_nodes() {
   [ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237
   for i in $(seq 0 127); do
@@ -9,19 +10,20 @@ loop_nodes() {
   done
 }
 
-# mount_disk TARGET [SUBVOLUME]: one loop device serves all machines, since two on one BTRFS would be two disks with one identity.
-# mount(8) finds the one in use; the lock keeps two machines from not finding it at once. It goes with the last mount.
+# mount_disk TARGET [SUBVOLUME]: mounts the lab's disk. All machines must share one loop device,
+# because BTRFS would see two as different disks with the same identity. mount(8) reuses an existing
+# device, and the lock stops two machines from each creating one. The last unmount releases it.
 mount_disk() {
   loop_nodes
   mkdir -p "$1"
   flock /store/lock mount -o "loop,noatime,subvol=${2:-/}" $disk "$1"
 }
 
-# A place in the cgroups for nested containers; prints the parent to give to dockerd.
+# Prepares a cgroup for nested containers, and prints the value for dockerd's --cgroup-parent.
 prepare_cgroups() {
   if [ -f /sys/fs/cgroup/cgroup.controllers ]; then
     mount -o remount,rw /sys/fs/cgroup
-    # A cgroup with processes of its own cannot hand its controllers on.
+    # A cgroup that contains processes cannot delegate its controllers.
     mkdir -p /sys/fs/cgroup/machine
     for pid in $(cat /sys/fs/cgroup/cgroup.procs); do
       echo "$pid" > /sys/fs/cgroup/machine/cgroup.procs 2> /dev/null || true
@@ -29,19 +31,20 @@ prepare_cgroups() {
     sed 's/ / +/g; s/^/+/' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
     echo /nested
   else
-    # Below our own, so that they go when this container goes.
+    # Nest under this container's cgroup, so that the nested ones are removed with it.
     echo "$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)/nested"
   fi
 }
 
-# A kernel without nf_tables still has the older interface.
+# Switches to legacy iptables if the kernel has no nf_tables.
 prepare_iptables() {
   iptables -w -L -n > /dev/null 2>&1 && return
   update-alternatives --set iptables /usr/sbin/iptables-legacy > /dev/null
   update-alternatives --set ip6tables /usr/sbin/ip6tables-legacy > /dev/null
 }
 
-# start_engine OPTION...: dockerd, which keeps images as LAB_STORE says; $engine is its process. Returns when it answers.
+# start_engine OPTION...: starts dockerd with the image store in LAB_STORE, sets $engine to its PID,
+# and returns when it responds.
 start_engine() {
   if [ "$LAB_STORE" = containerd ]; then
     mkdir -p /etc/docker

@@ -1,5 +1,5 @@
 #!/bin/sh
-# A machine for one command, with an engine that has nothing yet.
+# Boots a temporary machine with an empty Docker Engine, and runs one command.
 #   once.sh COMMAND...
 set -eu
 . /usr/local/lib/covey-lab/lib.sh

@@ -1,5 +1,6 @@
 #!/bin/sh
-# The engine whose data every machine starts from a snapshot of: only there to load images into.
+# Runs the template's engine, only to load images into it. Every machine starts from a snapshot of
+# its data.
 set -eu
 . /usr/local/lib/covey-lab/lib.sh
 parent=$(prepare_cgroups)

@@ -1,4 +1,4 @@
-# An ACME server for tests: the one with which Let's Encrypt has clients tested.
+# Pebble, the ACME server that Let's Encrypt provides for testing clients.
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends pebble && rm -rf /var/lib/apt/lists/*
 USER nobody
