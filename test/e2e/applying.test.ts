@@ -20,25 +20,25 @@ let app: PublishedApp;
 let ca: string;
 
 const key = () => `app/${app.name}`;
-const read = () => must('node1', 'consul', 'kv', 'get', key());
-const write = (text: string) => must('node3', 'consul', 'kv', 'put', key(), text.trim());
+const readRecord = () => must('node1', 'consul', 'kv', 'get', key());
+const writeRecord = (text: string) => must('node3', 'consul', 'kv', 'put', key(), text.trim());
 
-/** The app answers through every node, over HTTP and HTTPS. */
-async function expectServed(host = HOST, within = 60_000): Promise<void> {
+/** Waits until the app responds through every node, over HTTP and HTTPS. */
+async function expectServed(host = HOST, timeoutMs = 60_000): Promise<void> {
   await Promise.all(
     NODES.flatMap((node) =>
       [{}, { ca }].map((scheme) =>
         eventually(
           () => through(node, { host, path: '/release', ...scheme }),
           ({ status, body }) => status === 200 && body === 'one\n',
-          within,
+          timeoutMs,
         ),
       ),
     ),
   );
 }
 
-/** Kills the main process of a container, as a crash or the kernel would: Docker is not asked. */
+/** Kills a container's main process without involving Docker, as a crash or the kernel would. */
 async function crash(node: NodeName, container: string): Promise<void> {
   const pid = await must(node, 'docker', 'inspect', '--format', '{{.State.Pid}}', container);
   await must(node, 'kill', '-9', pid.trim());
@@ -52,22 +52,22 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-describe('a hand edit', () => {
-  it('is live on every node, mostly within a second', async () => {
-    const good = await read();
+describe('a manual edit of a record', () => {
+  it('takes effect on every node, with a median delay under one second', async () => {
+    const good = await readRecord();
     const times: number[] = [];
     try {
       for (let round = 0; round < 7; round++) {
         const host = `edit${round}.applying.lab`;
-        await write(good.replaceAll(HOST, host));
-        const began = performance.now();
+        await writeRecord(good.replaceAll(HOST, host));
+        const startedAt = performance.now();
         await expectServed(host);
-        times.push(performance.now() - began);
-        const gone = await through('node2', { host: HOST, path: '/release' });
-        expect(gone.status).toBe(503);
+        times.push(performance.now() - startedAt);
+        const oldHostResponse = await through('node2', { host: HOST, path: '/release' });
+        expect(oldHostResponse.status).toBe(503);
       }
     } finally {
-      await write(good);
+      await writeRecord(good);
     }
     await expectServed();
     const median = times.toSorted((a, b) => a - b)[3];
@@ -75,20 +75,20 @@ describe('a hand edit', () => {
     expect(median).toBeLessThan(1_000);
   });
 
-  it('that cannot be served changes nothing live, and is named with its line', async () => {
-    const good = await read();
+  it('leaves the routes unchanged if it is invalid, and status reports the bad directive', async () => {
+    const good = await readRecord();
     const broken = { ...JSON.parse(good), caddyfile: `http://${HOST} {\n    no_such_directive\n}\n` };
-    await write(JSON.stringify(broken));
+    await writeRecord(JSON.stringify(broken));
     try {
-      const told = await eventually(
+      const statusResult = await eventually(
         () => covey('node2', 'status'),
         ({ stdout }) => stdout.includes('no_such_directive'),
       );
-      expect(told.stdout).toContain(app.name);
-      expect(told.exitCode).not.toBe(0);
+      expect(statusResult.stdout).toContain(app.name);
+      expect(statusResult.exitCode).not.toBe(0);
       await expectServed();
     } finally {
-      await write(good);
+      await writeRecord(good);
     }
     await eventually(
       () => covey('node2', 'status'),
@@ -97,31 +97,31 @@ describe('a hand edit', () => {
   });
 });
 
-describe('a proxy that dies', () => {
+describe('a proxy that crashes', () => {
   it.each([
     ['covey-haproxy', 'node1'],
     ['covey-haproxy', 'node2'],
     ['covey-caddy', 'node1'],
-  ] as const)('%s on %s comes back with what is asked for meanwhile', async (container, node) => {
-    const good = await read();
+  ] as const)('%s on %s restarts with the routes that changed while it was down', async (container, node) => {
+    const good = await readRecord();
     const host = `${container}.${node}.lab`;
     await crash(node, container);
     try {
-      await write(good.replaceAll(HOST, host));
+      await writeRecord(good.replaceAll(HOST, host));
       await expectServed(host);
     } finally {
-      await write(good);
+      await writeRecord(good);
     }
     await expectServed();
   });
 });
 
-describe('without a majority of Consul', () => {
-  const consul = async (what: 'kill' | 'start') => {
-    for (const node of ['node2', 'node3']) await must(node, 'docker', what, 'covey-consul');
+describe('a cluster without a Consul majority', () => {
+  const consul = async (command: 'kill' | 'start') => {
+    for (const node of ['node2', 'node3']) await must(node, 'docker', command, 'covey-consul');
   };
 
-  it('routes and apps stay, also over a reboot, and all goes on when it is back', async () => {
+  it('keeps serving its apps, even across a reboot, and deploys again once the majority returns', async () => {
     const { status } = await through('node2', { host: HOST, path: '/notes', form: { text: 'kept' } });
     expect(status).toBe(201);
     await consul('kill');

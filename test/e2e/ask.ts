@@ -7,14 +7,14 @@ import { loadTls } from '../../src/rpc/tls.ts';
 import { must, type NodeName } from './support.ts';
 
 /**
- * A talk with a machine's peer from here, as that machine's own command has: for what is too quick
- * to start a command for.
+ * Connects to a machine's peer from the test process, with that node's certificate. Use it for
+ * events that are over before a CLI process could start.
  */
 export async function talkTo(node: NodeName): Promise<Connection> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
   try {
     const read = async (name: string) => {
-      const path = join(folder, name);
+      const path = join(directory, name);
       await writeFile(path, await must(node, 'cat', `/etc/covey/tls/${name}`), { mode: 0o600 });
       return path;
     };
@@ -22,6 +22,6 @@ export async function talkTo(node: NodeName): Promise<Connection> {
     const host = await lab.address(node);
     return connect({ host, port: 7700, name: node }, { tls: await loadTls(paths) });
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }

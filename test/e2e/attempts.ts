@@ -1,9 +1,9 @@
 import { composeFile } from './support.ts';
 
-/** What somebody writes, and what is said of it. */
-type Attempt = readonly [lines: string, told: string];
+/** Forbidden configuration lines, and the error that they must cause. */
+type Attempt = readonly [lines: string, error: string];
 
-const toGetOut: readonly Attempt[] = [
+const containerEscapes: readonly Attempt[] = [
   ['cap_add: [SYS_ADMIN]', 'cap_add: this setting is not allowed for tenants'],
   ['devices: ["/dev/sda:/dev/sda"]', 'devices: this setting is not allowed for tenants'],
   ['pid: host', 'pid: host is not allowed for tenants'],
@@ -19,7 +19,7 @@ const toGetOut: readonly Attempt[] = [
   ['labels: { com.docker.compose.project: other }', 'this label is reserved for the cluster'],
 ];
 
-const toRead: readonly Attempt[] = [
+const readsOutsideRepository: readonly Attempt[] = [
   ['env_file: [/etc/covey/covey.yml]', 'env_file: /etc/covey/covey.yml is outside the repository'],
   [
     'extends: { file: ../x/compose.yaml, service: web }',
@@ -28,7 +28,7 @@ const toRead: readonly Attempt[] = [
   ['label_file: ["~/.ssh/id"]', 'label_file: ~/.ssh/id is not a local path'],
 ];
 
-const toReachOthers: readonly Attempt[] = [
+const accessThroughCaddy: readonly Attempt[] = [
   ['reverse_proxy /a neighbour:8000', 'neighbour:8000 is not a container of this app'],
   ['reverse_proxy /b unix//run//covey/x.sock', 'unix//run//covey/x.sock is not a container of this app'],
   ['root * {query.dir}', '{query.dir} is a path on the node'],
@@ -37,8 +37,8 @@ const toReachOthers: readonly Attempt[] = [
   ['metrics /metrics', 'metrics exposes data about all apps'],
 ];
 
-/** Nobody may have them, whoever deploys the app. */
-const toTakeCaddy: readonly Attempt[] = [
+/** These directives are forbidden for everyone, not only for tenants. */
+const nodeWideCaddyDirectives: readonly Attempt[] = [
   ['templates', '"templates" is not allowed because it could access resources'],
   ['acme_server', '"acme_server" is not allowed because it could access resources'],
   [
@@ -55,12 +55,12 @@ const inSite = (host: string, all: readonly Attempt[]) =>
   );
 
 /**
- * What a tenant tries by his repository: one compose file for each purpose, since all that is wrong
- * with one is told at once.
+ * Forbidden settings in a tenant's repository, grouped by purpose. Each group is one compose file,
+ * because a deploy reports all of a file's violations at once.
  */
 export const attempts = [
-  ['to get out of its container', inService, toGetOut],
-  ['to read what is not in the repository', inService, toRead],
-  ['to reach other apps and the node by Caddy', inSite, toReachOthers],
-  ['to do with Caddy what would be for all apps', inSite, toTakeCaddy],
+  ['to escape its container', inService, containerEscapes],
+  ['to read files outside the repository', inService, readsOutsideRepository],
+  ['to reach other apps and the node through Caddy', inSite, accessThroughCaddy],
+  ['to use Caddy directives that affect all apps', inSite, nodeWideCaddyDirectives],
 ] as const;

@@ -15,7 +15,7 @@ import {
 } from './support.ts';
 
 const HOST = 'contents.lab';
-/** Only node2 sees it, so all that is asked of backups is asked there. */
+/** This directory exists only on node2, so all backup commands run there. */
 const BACKUPS = '/var/lib/buttervolume/contents';
 const PASSWORD = 'RESTIC_PASSWORD=correct horse battery';
 
@@ -28,7 +28,7 @@ x-covey:
     after: { command: [rm, /data/dump] }
 `.replace('  data:\n    driver', '  cache:\n    driver: anybox/buttervolume:latest\n  data:\n    driver');
 
-/** No two builds of it are the same. */
+/** Every build produces a different image. */
 const DOCKERFILE = `FROM debian:trixie-slim
 COPY server.pl /srv/
 RUN head -c 16 /dev/urandom | sha256sum > /srv/release
@@ -58,9 +58,9 @@ const release = () =>
     ({ status }) => status === 200,
   );
 
-it('an app comes back as it was backed up, with its very image, and users with it', async () => {
+it('a restore from backup brings back the app’s data, its exact image and the cluster’s users', async () => {
   await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
-  const { body: built } = await release();
+  const { body: originalRelease } = await release();
   await through('node3', { host: HOST, path: '/notes', method: 'POST', form: { text: 'kept' } });
   await must('node2', 'mkdir', BACKUPS);
   const set = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
@@ -82,9 +82,9 @@ it('an app comes back as it was backed up, with its very image, and users with i
   await must('node2', 'covey', 'restore', '--consul', '--from-backup', '--yes');
   expect((await covey('node2', 'user', 'list')).stdout).toMatch(/contents-anna +viewer/);
 
-  const back = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
-  expect(back).toContain('Restored 1 of 1 apps.');
-  expect((await release()).body).toBe(built);
+  const restoreOutput = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
+  expect(restoreOutput).toContain('Restored 1 of 1 apps.');
+  expect((await release()).body).toBe(originalRelease);
   expect(await must('node2', 'covey', 'exec', app.name, '--', 'ls', '/data', '/cache')).toBe(
     '/cache:\n\n/data:\ndump\nnotes\n',
   );

@@ -14,11 +14,11 @@ import { visiting } from './visiting.ts';
 
 const REPO = 'beside-data';
 const HOST = `${REPO}.lab`;
-const PLACE = ['--master', 'node1', '--slave', 'node2'];
+const PLACEMENT = ['--master', 'node1', '--slave', 'node2'];
 let app: PublishedApp;
 
-/** What keeps the data: it counts who has asked, in a file. `$` is doubled for compose. */
-const STORE = `
+/** The service with data. It counts its connections in a file. `$` is doubled for compose. */
+const DB_SCRIPT = `
   use strict; use IO::Socket::INET; $$SIG{TERM} = sub { exit 0 };
   my $$server = IO::Socket::INET->new(LocalPort => 7000, Listen => 64, ReuseAddr => 1) or die;
   while (my $$client = $$server->accept) {
@@ -27,8 +27,8 @@ const STORE = `
     print {$$client} $$count; close $$client;
   }`;
 
-/** What serves: GET /release, and GET /count, for which it asks the store by its name. */
-const SERVER = `
+/** The web service. It serves GET /release, and GET /count by calling the `db` service by name. */
+const WEB_SCRIPT = `
   use strict; use IO::Socket::INET; $SIG{TERM} = sub { exit 0 };
   open my $file, '<', '/srv/release'; my $release = <$file>;
   my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 64, ReuseAddr => 1) or die;
@@ -61,7 +61,7 @@ ${web}
   db:
     image: debian:trixie-slim
     restart: unless-stopped
-    command: ["perl", "-e", ${JSON.stringify(STORE)}]
+    command: ["perl", "-e", ${JSON.stringify(DB_SCRIPT)}]
     volumes: ["data:/data"]
 ${db}
 volumes:
@@ -72,11 +72,14 @@ networks:
     external: true
 `;
 
-const release = (name: string, more?: { web?: string; db?: string }) =>
-  publish(REPO, { compose: compose(more), release: name, files: { 'server.pl': SERVER } });
+const publishRelease = (name: string, more?: { web?: string; db?: string }) =>
+  publish(REPO, { compose: compose(more), release: name, files: { 'server.pl': WEB_SCRIPT } });
 
-/** The only container of a service on the master, with its name. */
-async function only(service: string): Promise<string> {
+/**
+ * Returns the ID and name of a service's container on the master, and checks that it is the only
+ * one.
+ */
+async function onlyContainer(service: string): Promise<string> {
   const filters = [`project=${app.project}`, `service=${service}`].flatMap((label) => [
     '--filter',
     `label=com.docker.compose.${label}`,
@@ -97,60 +100,60 @@ async function expectRelease(name: string): Promise<void> {
   }
 }
 
-/** How often the store was asked, this time included. */
+/** Returns the number of requests to the `db` service, including this one. */
 const count = async () => Number((await through('node2', { host: HOST, path: '/count' })).body);
 
 beforeAll(async () => {
-  app = await release('one');
+  app = await publishRelease('one');
   await destroy(app.http);
   await dropSnapshots(app);
-  await deploy('node3', app.http, ...PLACE);
+  await deploy('node3', app.http, ...PLACEMENT);
 });
 afterAll(() => destroy(app.http));
 
-it('a service without data is replaced while the others go on, and nobody waits or fails', async () => {
-  const [web, db] = [await only('web'), await only('db')];
+it('a start-first deploy replaces only the stateless service, and no request is held or fails', async () => {
+  const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
   const before = await count();
-  await release('two');
-  const visitors = visiting(HOST, '/count');
-  const { stdout } = await deploy('node3', app.http, ...PLACE);
-  expect((await visitors.end()).failed).toEqual([]);
+  await publishRelease('two');
+  const traffic = visiting(HOST, '/count');
+  const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+  expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('start the new containers of web alongside the old ones');
   expect(stdout).not.toContain('hold new requests');
   await expectRelease('two');
-  expect(await only('db')).toBe(db);
-  expect(await only('web')).not.toBe(web);
+  expect(await onlyContainer('db')).toBe(db);
+  expect(await onlyContainer('web')).not.toBe(web);
   expect(await count()).toBeGreaterThan(before);
 });
 
-it('one that does not come up costs nothing: what was there goes on, and keeps what it was told', async () => {
-  const [web, db] = [await only('web'), await only('db')];
-  await release('broken', { web: '    command: "false"' });
-  const visitors = visiting(HOST, '/count');
+it('a start-first deploy that fails leaves the old containers running and loses no write', async () => {
+  const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
+  await publishRelease('broken', { web: '    command: "false"' });
+  const traffic = visiting(HOST, '/count');
   const before = await count();
-  const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACE);
+  const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACEMENT);
   const after = await count();
-  expect((await visitors.end()).failed).toEqual([]);
+  expect((await traffic.end()).failed).toEqual([]);
   expect(exitCode).not.toBe(0);
   expect(stderr).toContain('The operation was undone.');
-  expect([await only('web'), await only('db')]).toEqual([web, db]);
+  expect([await onlyContainer('web'), await onlyContainer('db')]).toEqual([web, db]);
   expect(after).toBeGreaterThan(before);
 });
 
-it('goes back so too, where the data stays', async () => {
-  const db = await only('db');
-  const visitors = visiting(HOST, '/count');
-  const back = await covey('node2', 'rollback', app.name, '--code-only', '--yes');
-  expect(`${back.exitCode} ${back.stderr}`).toMatch(/^0 /);
-  expect(back.stdout).toContain('start the new containers of web alongside the old ones');
-  expect((await visitors.end()).failed).toEqual([]);
+it('a code-only rollback also starts the new containers first and leaves the database running', async () => {
+  const db = await onlyContainer('db');
+  const traffic = visiting(HOST, '/count');
+  const rollback = await covey('node2', 'rollback', app.name, '--code-only', '--yes');
+  expect(`${rollback.exitCode} ${rollback.stderr}`).toMatch(/^0 /);
+  expect(rollback.stdout).toContain('start the new containers of web alongside the old ones');
+  expect((await traffic.end()).failed).toEqual([]);
   await expectRelease('one');
-  expect(await only('db')).toBe(db);
+  expect(await onlyContainer('db')).toBe(db);
 });
 
-it('its data goes back to what was kept before the release came', async () => {
+it('a rollback with data holds requests and restores the data of the target release', async () => {
   const before = await count();
-  // Of the release "two": what its volumes held when it ended.
+  // The rollback restores the volumes as they were when release "two" was replaced.
   const { exitCode, stderr, stdout } = await covey('node2', 'rollback', app.name, '--yes');
   expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
   expect(stdout).toContain('hold new requests');
@@ -158,16 +161,16 @@ it('its data goes back to what was kept before the release came', async () => {
   expect(await count()).toBeLessThanOrEqual(before);
 });
 
-it('all are stopped where one that keeps data is another one', async () => {
-  const db = await only('db');
+it('a deploy that changes a service with data holds requests and replaces that service', async () => {
+  const db = await onlyContainer('db');
   const before = await count();
-  await release('three', { db: '    environment: { CHANGED: "1" }' });
-  const visitors = visiting(HOST, '/count');
-  const { stdout } = await deploy('node3', app.http, ...PLACE);
-  expect((await visitors.end()).failed).toEqual([]);
+  await publishRelease('three', { db: '    environment: { CHANGED: "1" }' });
+  const traffic = visiting(HOST, '/count');
+  const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+  expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('hold new requests');
   expect(stdout).toContain('db may change too');
   await expectRelease('three');
-  expect(await only('db')).not.toBe(db);
+  expect(await onlyContainer('db')).not.toBe(db);
   expect(await count()).toBeGreaterThan(before);
 });

@@ -18,10 +18,10 @@ import { visiting } from './visiting.ts';
 
 const REPO = 'beside';
 const HOST = `${REPO}.lab`;
-const PLACE = ['--master', 'node1', '--slave', 'node2'];
+const PLACEMENT = ['--master', 'node1', '--slave', 'node2'];
 let app: PublishedApp;
 
-/** One service without data; `extra`: lines of the service. */
+/** Returns a compose file with one stateless service. `extra` adds lines to the service. */
 const compose = (extra = '') => `services:
   web:
     build: .
@@ -38,9 +38,10 @@ networks:
     external: true
 `;
 
-const release = (name: string, extra?: string) => publish(REPO, { compose: compose(extra), release: name });
+const publishRelease = (name: string, extra?: string) =>
+  publish(REPO, { compose: compose(extra), release: name });
 
-/** The containers of the app on its master, each by its id and its name. */
+/** Returns the ID and name of each of the app's containers on its master. */
 async function containers(): Promise<string[]> {
   const filter = `label=com.docker.compose.project=${app.project}`;
   const format = '{{.ID}} {{.Names}}';
@@ -48,8 +49,11 @@ async function containers(): Promise<string[]> {
   return listed.trim().split('\n');
 }
 
-/** One container, by the name that people know, which answers through each node. */
-async function expectAlone(name: string): Promise<string> {
+/**
+ * Checks that the app has one container, with the usual compose name, and that every node serves
+ * the release `name`. Returns the container's ID and name.
+ */
+async function expectSingleContainer(name: string): Promise<string> {
   const [only = '', ...others] = await containers();
   expect(others).toEqual([]);
   expect(only.split(' ')[1]).toBe(`${app.project}-web-1`);
@@ -61,9 +65,9 @@ async function expectAlone(name: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  app = await release('one');
+  app = await publishRelease('one');
   await destroy(app.http);
-  await deploy('node3', app.http, ...PLACE);
+  await deploy('node3', app.http, ...PLACEMENT);
   const ca = await rootCertificate('node1');
   await eventually(
     () => through('node1', { host: HOST, path: '/release', ca }),
@@ -72,96 +76,96 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-describe('a release without data', () => {
-  it('takes the place of the one before, and nobody waits or fails', async () => {
-    const before = await expectAlone('one');
-    await release('two');
-    const visitors = visiting(HOST, '/release');
-    const { stdout } = await deploy('node3', app.http, ...PLACE);
-    expect((await visitors.end()).failed).toEqual([]);
+describe('a start-first deploy of an app without data', () => {
+  it('replaces the previous release without holding or failing a request', async () => {
+    const before = await expectSingleContainer('one');
+    await publishRelease('two');
+    const traffic = visiting(HOST, '/release');
+    const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+    expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('start the new containers alongside the old ones');
     expect(stdout).not.toContain('hold new requests');
-    expect(await expectAlone('two')).not.toBe(before);
+    expect(await expectSingleContainer('two')).not.toBe(before);
   });
 
-  it('does so on the way back too', async () => {
-    const visitors = visiting(HOST, '/release');
+  it('also applies to rollbacks, and no request fails', async () => {
+    const traffic = visiting(HOST, '/release');
     for (const name of ['one', 'two']) {
       const { stdout, stderr, exitCode } = await covey('node2', 'rollback', app.name, '--yes');
       expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
       expect(stdout).toContain('start the new containers alongside the old ones');
-      await expectAlone(name);
+      await expectSingleContainer(name);
     }
-    expect((await visitors.end()).failed).toEqual([]);
+    expect((await traffic.end()).failed).toEqual([]);
   });
 
-  it('does so by HTTP and HTTPS, on kept connections and on new ones, by every node', async () => {
+  it('fails no request in a drill over HTTP and HTTPS through every node', async () => {
     expectUnnoticed(await drill(app, 'node2', ['--redeploy-only']), HOST);
-    await expectAlone('two');
+    await expectSingleContainer('two');
   });
 
-  it('that does not come up costs nothing: the one before has gone on', async () => {
-    const before = await expectAlone('two');
-    await release('broken', '    command: "false"');
-    const visitors = visiting(HOST, '/release');
-    const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACE);
+  it('leaves the previous release running if the new one does not start', async () => {
+    const before = await expectSingleContainer('two');
+    await publishRelease('broken', '    command: "false"');
+    const traffic = visiting(HOST, '/release');
+    const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACEMENT);
     expect(exitCode).not.toBe(0);
     expect(stderr).toContain('The operation was undone.');
-    expect((await visitors.end()).failed).toEqual([]);
-    expect(await expectAlone('two')).toBe(before);
+    expect((await traffic.end()).failed).toEqual([]);
+    expect(await expectSingleContainer('two')).toBe(before);
   });
 
-  it('of which no two may run takes the place of a stopped one, by the same name', async () => {
-    await release('three', '    labels:\n      covey.beside: "false"');
-    const visitors = visiting(HOST, '/release');
-    const { stdout } = await deploy('node3', app.http, ...PLACE);
-    expect((await visitors.end()).failed).toEqual([]);
+  it('is not used if `covey.beside` is false: requests are held and the container keeps its name', async () => {
+    await publishRelease('three', '    labels:\n      covey.beside: "false"');
+    const traffic = visiting(HOST, '/release');
+    const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
+    expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('hold new requests');
-    await expectAlone('three');
+    await expectSingleContainer('three');
   });
 });
 
-describe('when the coordinator dies', () => {
-  const dies = (point: string, node: 'node1' | 'node2' = 'node2') =>
+describe('the coordinator of a start-first deploy dies', () => {
+  const killCoordinatorAt = (point: string, node: 'node1' | 'node2' = 'node2') =>
     coordinatorDies({
       node,
       point,
-      command: ['deploy', app.http, 'master', ...PLACE],
+      command: ['deploy', app.http, 'master', ...PLACEMENT],
       of: app,
     });
 
-  it('before the release is recorded, the one before has gone on', async () => {
-    const before = await expectAlone('three');
-    await release('four');
-    const visitors = visiting(HOST, '/release');
-    await dies('begin:commit@node2');
-    expect((await visitors.end()).failed).toEqual([]);
-    expect(await expectAlone('three')).toBe(before);
+  it('the previous release keeps running if it dies before the commit', async () => {
+    const before = await expectSingleContainer('three');
+    await publishRelease('four');
+    const traffic = visiting(HOST, '/release');
+    await killCoordinatorAt('begin:commit@node2');
+    expect((await traffic.end()).failed).toEqual([]);
+    expect(await expectSingleContainer('three')).toBe(before);
   });
 
-  it('after it, the one before is ended by another', async () => {
-    const visitors = visiting(HOST, '/release');
-    await dies('begin:retire@node1');
-    expect((await visitors.end()).failed).toEqual([]);
-    await expectAlone('four');
+  it('the previous release is still retired if it dies after the commit', async () => {
+    const traffic = visiting(HOST, '/release');
+    await killCoordinatorAt('begin:retire@node1');
+    expect((await traffic.end()).failed).toEqual([]);
+    await expectSingleContainer('four');
   });
 
-  it('after it, on the very node of the app, requests still go to one that is there', async () => {
-    await release('five');
-    const visitors = visiting(HOST, '/release');
-    await dies('begin:retire@node1', 'node1');
-    expect((await visitors.end()).failed).toEqual([]);
-    await expectAlone('five');
+  it('no request fails if it dies after the commit on the app’s own master', async () => {
+    await publishRelease('five');
+    const traffic = visiting(HOST, '/release');
+    await killCoordinatorAt('begin:retire@node1', 'node1');
+    expect((await traffic.end()).failed).toEqual([]);
+    await expectSingleContainer('five');
   });
 });
 
-it('what compose makes anew by hand gets the name that routes know', async () => {
-  const before = await expectAlone('five');
-  const folder = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+it('a container recreated manually with compose gets the name that the routes use', async () => {
+  const before = await expectSingleContainer('five');
+  const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
   const script = 'cd "$1"; docker compose --project-name "$2" up --detach --force-recreate';
-  await must('node1', 'env', 'CONTAINER=$CONTAINER', 'sh', '-ec', script, 'sh', folder, app.project);
+  await must('node1', 'env', 'CONTAINER=$CONTAINER', 'sh', '-ec', script, 'sh', directory, app.project);
   await eventually(
-    () => expectAlone('five'),
+    () => expectSingleContainer('five'),
     (now) => now !== before,
   );
 });

@@ -14,25 +14,28 @@ import {
   rootCertificate,
 } from './support.ts';
 
-/** Names that no earlier run has left certificates of. */
-const run = Date.now().toString(36);
-const MOVING = `moving-${run}.lab`;
-const OTHER = `other-${run}.lab`;
+/** Makes the host names unique, so that no certificates from earlier runs exist for them. */
+const runId = Date.now().toString(36);
+const MOVING = `moving-${runId}.lab`;
+const OTHER = `other-${runId}.lab`;
 const STORAGE = '/data/caddy';
 
 let moving: PublishedApp;
 let other: PublishedApp;
-/** The cluster's root, PEM. */
+/** The cluster's root certificate, in PEM format. */
 let root: string;
 
-interface Shown {
+interface PresentedCertificate {
   serial: string;
-  /** SHA-256 of the root that it ends in. */
+  /** The SHA-256 fingerprint of the chain's root. */
   root: string;
 }
 
-/** The certificate that a visitor is shown through a machine, whose root he trusts and no other. */
-async function shown(node: string, host: string): Promise<Shown> {
+/**
+ * Returns the certificate presented through a machine to a client that trusts only the cluster's
+ * root.
+ */
+async function presentedCertificate(node: string, host: string): Promise<PresentedCertificate> {
   const via = await lab.address(node);
   return new Promise((resolve, reject) => {
     const socket = connect({ host: via, port: 443, servername: host, ca: root, timeout: 10_000 });
@@ -47,10 +50,10 @@ async function shown(node: string, host: string): Promise<Shown> {
   });
 }
 
-/** What every machine shows, once it is the same. */
-const shownBy = (host: string) =>
+/** Waits until all machines present the same certificate, and returns each machine's result. */
+const presentedByAllNodes = (host: string) =>
   eventually(
-    () => Promise.all(NODES.map((node) => shown(node, host))),
+    () => Promise.all(NODES.map((node) => presentedCertificate(node, host))),
     (all) => new Set(all.map(({ serial }) => serial)).size === 1,
   );
 
@@ -70,7 +73,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await lab.start('node3');
-  // It comes up with its own apps before it takes part in anything.
+  // The node must start its own apps before it can take part in an operation.
   await eventually(
     () => covey('node3', 'health'),
     ({ exitCode }) => exitCode === 0,
@@ -80,13 +83,13 @@ afterAll(async () => {
 });
 
 describe('internal certificates', () => {
-  it('end in one root, whichever node has issued them', async () => {
-    const all = [...(await shownBy(MOVING)), ...(await shownBy(OTHER))];
+  it('chain to the same root, whichever node issued them', async () => {
+    const all = [...(await presentedByAllNodes(MOVING)), ...(await presentedByAllNodes(OTHER))];
     expect(new Set(all.map((each) => each.root)).size).toBe(1);
     expect(new Set(all.map(({ serial }) => serial)).size).toBe(2);
   });
 
-  it('have a root that any node tells, and whose key only nodes have', async () => {
+  it('have a root that every node prints, and whose key only the root user on a node can read', async () => {
     for (const node of NODES) {
       expect((await must(node, 'covey', 'ca', 'root')).trim()).toBe(root.trim());
       const key = `${STORAGE}/pki/authorities/local/root.key`;
@@ -97,7 +100,7 @@ describe('internal certificates', () => {
   });
 });
 
-describe('the certificate of a site', () => {
+describe('a site’s certificate', () => {
   let serial: string;
   const inStorage = (node: string) =>
     must(
@@ -109,8 +112,8 @@ describe('the certificate of a site', () => {
       `${STORAGE}/certificates/local/${MOVING}/${MOVING}.crt`,
     );
 
-  it('is with the slave too', async () => {
-    serial = (await shownBy(MOVING))[0]?.serial ?? '';
+  it('is copied to the slave', async () => {
+    serial = (await presentedByAllNodes(MOVING))[0]?.serial ?? '';
     const issued = await inStorage('node1');
     await eventually(
       () => inStorage('node2'),
@@ -119,17 +122,17 @@ describe('the certificate of a site', () => {
     );
   });
 
-  it('goes along when the app moves to another node', async () => {
+  it('stays the same when the app moves to another node', async () => {
     const moved = await covey('node2', 'move', moving.name, '--to', 'node3', '--slave', 'node2');
     expect([moved.stderr, moved.exitCode]).toEqual(['', 0]);
-    expect((await shownBy(MOVING)).map((each) => each.serial)).toEqual(NODES.map(() => serial));
+    expect((await presentedByAllNodes(MOVING)).map((each) => each.serial)).toEqual(NODES.map(() => serial));
   });
 
-  it('is there after a reboot', async () => {
+  it('stays the same after the master reboots', async () => {
     await lab.kill('node3');
     await lab.start('node3');
     const all = await eventually(
-      () => Promise.all(NODES.map((node) => shown(node, MOVING))),
+      () => Promise.all(NODES.map((node) => presentedCertificate(node, MOVING))),
       (each) => each.length === NODES.length,
       180_000,
     );

@@ -2,31 +2,31 @@ import { arm } from './faulty.ts';
 import { covey, eventually, must, type NodeName, on, type PublishedApp } from './support.ts';
 
 export interface Death {
-  /** Who coordinates, and dies. */
+  /** The coordinator, whose peer is killed. */
   node: NodeName;
-  /** Where: a fault point of its peer. */
+  /** The fault point at which the peer is killed. */
   point: string;
-  /** What it is told to do there. */
+  /** The arguments of the `covey` command that starts the operation. */
   command: string[];
-  /** The app whose operation it leaves. */
+  /** The app whose operation is interrupted. */
   of: Pick<PublishedApp, 'name'>;
   /**
-   * What has to come true while its peer stays away: another one waits for its lock. Without it the
-   * peer is back at once.
+   * Runs while the peer is down, for example to wait until another peer has acquired the lock.
+   * Without it, the peer restarts immediately.
    */
   meanwhile?: () => Promise<unknown>;
 }
 
 /**
- * A coordinator's peer dies in the middle of an operation; returns when nothing of it is left to
- * undo.
+ * Kills a coordinator's peer in the middle of an operation and restarts it. Returns when the
+ * operation's journal is gone.
  */
 export async function coordinatorDies({ node, point, command, of, meanwhile }: Death): Promise<void> {
   const fault = await arm(node, point, 'wait');
-  const going = covey(node, ...command);
+  const operation = covey(node, ...command);
   await fault.reached();
   await must(node, 'docker', 'kill', 'covey-peer');
-  await going;
+  await operation;
   await meanwhile?.();
   await must(node, 'docker', 'start', 'covey-peer');
   await eventually(

@@ -29,13 +29,13 @@ afterAll(async () => {
   await destroy(app.http);
 });
 
-/** Id and state of the app's container on the new master. */
+/** Returns the ID and state of the app's container on the new master. */
 const container = async () => {
   const format = '{{.ID}} {{.State}}';
   const filter = `label=com.docker.compose.project=${app.project}`;
   const list = ['docker', 'ps', '--all', '--no-trunc'];
-  const said = await must('node2', ...list, '--filter', filter, '--format', format);
-  return said.trim().split(' ');
+  const output = await must('node2', ...list, '--filter', filter, '--format', format);
+  return output.trim().split(' ');
 };
 const volumes = async () =>
   (await must('node2', 'ls', '-A', VOLUMES))
@@ -46,14 +46,14 @@ const volumes = async () =>
 const MOVE = ['--master', 'node2', '--slave', 'node1', '--wait'];
 const volume = () => `${app.project}_data`;
 
-it('a move starts the containers that it made while the app still ran', async () => {
+it('a move creates the new containers while the app still runs, and starts those same containers', async () => {
   const point = await arm('node3', 'begin:hold@node1', 'wait');
   const moving = deploy('node3', app.http, ...MOVE);
   await point.reached();
   const [id = '', state] = await container();
   expect(state).toBe('created');
   expect(await volumes()).toEqual([`.provisional@${volume()}`, volume()]);
-  // Nothing may run on it before the data is there.
+  // The container must not be able to start before its data has arrived.
   await expect(must('node2', 'docker', 'start', id)).rejects.toThrow('whose master is node1');
   await sign('node3', HOST, 'two');
   await point.release();
@@ -66,22 +66,23 @@ it('a move starts the containers that it made while the app still ran', async ()
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
 });
 
-const stays = () => expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one', 'two'] });
-const refused = async (moving: Promise<{ exitCode: number }>) => expect((await moving).exitCode).not.toBe(0);
+const expectNotMoved = () => expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one', 'two'] });
+const expectFailure = async (moving: Promise<{ exitCode: number }>) =>
+  expect((await moving).exitCode).not.toBe(0);
 const move = () => covey('node3', 'deploy', app.http, 'master', ...MOVE);
 
-it('one that is undone afterwards leaves nothing of it', async () => {
+it('a move that is undone after the create step leaves nothing on the new master', async () => {
   await arm('node3', 'end:create@node2', 'fail');
-  await refused(move());
-  await stays();
+  await expectFailure(move());
+  await expectNotMoved();
 });
 
-it('nor does one whose new master loses its peer at that', async () => {
+it('a move whose new master loses its peer during the create step leaves nothing on that node', async () => {
   const point = await arm('node2', 'ran:create', 'wait');
   const moving = move();
   await point.reached();
   await must('node2', 'docker', 'kill', 'covey-peer');
-  await refused(moving);
+  await expectFailure(moving);
   await point.release();
   await must('node2', 'docker', 'start', 'covey-peer');
   await eventually(
@@ -89,5 +90,5 @@ it('nor does one whose new master loses its peer at that', async () => {
     ({ exitCode }) => exitCode === 0,
     180_000,
   );
-  await stays();
+  await expectNotMoved();
 });

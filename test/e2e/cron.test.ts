@@ -10,7 +10,7 @@ import {
   publish,
 } from './support.ts';
 
-/** Each run writes the minute, where it was and on which node, into the app's own volume. */
+/** One job appends the current minute to a file in the app's volume. The other always fails. */
 const CRON = `
 x-covey:
   cron:
@@ -28,16 +28,16 @@ afterAll(() => destroy(app.http));
 
 const minutes = async () =>
   (await must('node3', 'covey', 'exec', app.name, '--', 'cat', '/data/minutes')).trim().split('\n');
-const ran = (count: number) =>
+const waitForRuns = (count: number) =>
   eventually(minutes, (all) => all.length >= count, 180_000, 2_000).catch((error) => {
     throw new Error(`the command has not run ${count} times: ${error}`);
   });
 
-it('runs each minute once, on whichever node the app is, and is told', async () => {
+it('a cron job runs once a minute across a move, and history and status report the runs', async () => {
   await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
-  await ran(1);
+  await waitForRuns(1);
   await must('node3', 'covey', 'move', app.name, '--to', 'node2', '--slave', 'node1');
-  await ran(2);
+  await waitForRuns(2);
   const all = await minutes();
   expect(new Set(all).size).toBe(all.length);
   const history = await must('node1', 'covey', 'history', app.name);

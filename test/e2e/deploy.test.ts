@@ -16,10 +16,10 @@ import {
 } from './support.ts';
 
 const HOST = 'deploy.lab';
-/** Only node2 sees it, so all that is asked of backups is asked there. */
+/** This directory exists only on node2, so all backup commands run there. */
 const BACKUPS = '/var/lib/buttervolume/elsewhere';
 let app: PublishedApp;
-let first: Record<string, unknown>;
+let firstRecord: Record<string, unknown>;
 
 beforeAll(async () => {
   app = await publish('deploy', { release: 'one' });
@@ -32,7 +32,7 @@ afterAll(async () => {
 });
 
 describe('a new app', () => {
-  it('shows its plan and changes nothing when only asked for the plan', async () => {
+  it('is not deployed by `--plan`, which only prints the plan', async () => {
     const { exitCode, stdout } = await covey(
       'node2',
       'deploy',
@@ -50,10 +50,10 @@ describe('a new app', () => {
     expect(await must('node1', 'ls', '/deploy')).not.toContain(app.name);
   });
 
-  it('is deployed by asking a node that has no part in it', async () => {
+  it('is deployed through a node that is neither its master nor its slave', async () => {
     await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-    first = (await record(app.name)) ?? {};
-    expect(first).toMatchObject({
+    firstRecord = (await record(app.name)) ?? {};
+    expect(firstRecord).toMatchObject({
       repo_url: app.http.replace(/\.git$/, ''),
       branch: 'master',
       master: 'node1',
@@ -65,20 +65,20 @@ describe('a new app', () => {
       previous_deploy_id: null,
       commit: app.commit,
     });
-    expect(first.deploy_date).toMatch(/^\d{4}-\d\d-\d\dT\d{6}\.\d{6}$/);
+    expect(firstRecord.deploy_date).toMatch(/^\d{4}-\d\d-\d\dT\d{6}\.\d{6}$/);
   });
 
-  it('is looked into from any node: by a command in it, and by what it says', async () => {
+  it('is reachable with `covey exec` and `covey logs` from other nodes', async () => {
     const command = ['sh', '-c', 'cat; echo seen > /proc/1/fd/1; exit 7'];
-    const asked = await on('node3', ['covey', 'exec', app.name, '--', ...command], { input: 'given' });
-    expect([asked.exitCode, asked.stdout]).toEqual([7, 'given']);
+    const result = await on('node3', ['covey', 'exec', app.name, '--', ...command], { input: 'given' });
+    expect([result.exitCode, result.stdout]).toEqual([7, 'given']);
     await eventually(
       () => covey('node2', 'logs', app.name),
       ({ stdout }) => stdout.includes('seen'),
     );
   });
 
-  it.each(NODES)('answers HTTP and HTTPS through %s', async (node) => {
+  it.each(NODES)('is served over HTTP and HTTPS through %s', async (node) => {
     const ca = await rootCertificate('node1');
     expect(await through(node, { host: HOST, path: '/release' })).toMatchObject({
       status: 200,
@@ -91,19 +91,19 @@ describe('a new app', () => {
     expect(tls.body).toBe('one\n');
   });
 
-  it.each(NODES)('sees the address of a visitor who came through %s', async (node) => {
-    const own = (await must(node, 'hostname', '-i')).trim().split(' ')[0];
-    const page = await must(node, 'curl', '-s', '-H', `Host: ${HOST}`, `http://${own}/peer`);
-    expect(page).toContain(`x-forwarded-for: ${own}`);
-    expect(page).toContain(`x-real-ip: ${own}`);
+  it.each(NODES)('receives the address of a client that connects through %s', async (node) => {
+    const nodeAddress = (await must(node, 'hostname', '-i')).trim().split(' ')[0];
+    const page = await must(node, 'curl', '-s', '-H', `Host: ${HOST}`, `http://${nodeAddress}/peer`);
+    expect(page).toContain(`x-forwarded-for: ${nodeAddress}`);
+    expect(page).toContain(`x-real-ip: ${nodeAddress}`);
     expect(page).toContain('x-forwarded-proto: http');
   });
 
-  it('lies where an operator looks for it', async () => {
-    const folder = `/deploy/${app.name}-${first.deploy_id}`;
-    expect(await must('node1', 'cat', `${folder}/.env`)).toContain(`COMPOSE_PROJECT_NAME=${app.project}`);
+  it('has its directory, container, volume and Consul service in the documented locations', async () => {
+    const directory = `/deploy/${app.name}-${firstRecord.deploy_id}`;
+    expect(await must('node1', 'cat', `${directory}/.env`)).toContain(`COMPOSE_PROJECT_NAME=${app.project}`);
     expect(
-      await must('node1', 'sh', '-c', `cd ${folder} && docker compose ps --format '{{.Name}}'`),
+      await must('node1', 'sh', '-c', `cd ${directory} && docker compose ps --format '{{.Name}}'`),
     ).toContain(`${app.project}-web-1`);
     expect(
       await must(
@@ -115,8 +115,8 @@ describe('a new app', () => {
         `${app.project}-web-1`,
       ),
     ).toContain('max-size:10m');
-    expect(await must('node2', 'ls', folder)).toContain('docker-compose.yml');
-    expect((await on('node3', ['ls', folder])).exitCode).not.toBe(0);
+    expect(await must('node2', 'ls', directory)).toContain('docker-compose.yml');
+    expect((await on('node3', ['ls', directory])).exitCode).not.toBe(0);
     expect(
       await must('node1', 'btrfs', 'subvolume', 'show', `/var/lib/buttervolume/volumes/${app.project}_data`),
     ).toContain('UUID');
@@ -126,20 +126,20 @@ describe('a new app', () => {
     expect(await must('node1', 'consul-api', 'agent/services')).toContain(app.name);
   });
 
-  it("answers with HAProxy's 503 for a host that nobody declared", async () => {
+  it("does not receive requests for an undeclared host, which get HAProxy's 503", async () => {
     expect((await through('node2', { host: 'nobody.lab' })).status).toBe(503);
   });
 });
 
-describe('the same again', () => {
-  it('keeps the data, and a snapshot of it from before', async () => {
+describe('a redeploy', () => {
+  it('keeps the data, snapshots it first, and removes the previous release directory', async () => {
     expect((await through('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(201);
     app = await publish('deploy', { release: 'two' });
     await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
     expect((await through('node2', { host: HOST, path: '/release' })).body).toBe('two\n');
     expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
-    const now = await record(app.name);
-    expect(now).toMatchObject({ previous_deploy_id: first.deploy_id, commit: app.commit });
+    const current = await record(app.name);
+    expect(current).toMatchObject({ previous_deploy_id: firstRecord.deploy_id, commit: app.commit });
     const snapshots = await must('node1', 'ls', '/var/lib/buttervolume/snapshots');
     const newest = snapshots
       .split('\n')
@@ -148,14 +148,14 @@ describe('the same again', () => {
       .at(-1);
     expect(await must('node1', 'cat', `/var/lib/buttervolume/snapshots/${newest}/notes`)).toBe('text=kept\n');
     for (const node of ['node1', 'node2']) {
-      const folders = (await must(node, 'ls', '/deploy'))
+      const directories = (await must(node, 'ls', '/deploy'))
         .split('\n')
         .filter((name) => name.startsWith(app.name));
-      expect(folders).toEqual([`${app.name}-${now?.deploy_id}`]);
+      expect(directories).toEqual([`${app.name}-${current?.deploy_id}`]);
     }
   });
 
-  it('does its work once for one request id', async () => {
+  it('runs only once for the same request ID', async () => {
     const id = `once-${Date.now()}`;
     await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2', '--request-id', id);
     const before = await record(app.name);
@@ -164,7 +164,7 @@ describe('the same again', () => {
   });
 });
 
-describe('a release that does not work', () => {
+describe('a broken release', () => {
   interface Broken {
     compose?: string | ((good: string) => string);
     files?: Record<string, string | null>;
@@ -175,16 +175,16 @@ describe('a release that does not work', () => {
       { files: { Dockerfile: 'FROM debian:trixie-slim\nRUN exit 7\n' } },
       /exit code: 7|exited with|did not complete/,
     ],
-    ['dies at its start', { files: { 'server.pl': 'die "no luck\\n";' } }, /no luck/],
+    ['exits at startup', { files: { 'server.pl': 'die "no luck\\n";' } }, /no luck/],
     ['has no compose file', { files: { 'docker-compose.yml': null } }, /compose/],
-    ['has a compose file that is none', { compose: 'services: [' }, /yaml|compose/i],
+    ['has an invalid compose file', { compose: 'services: [' }, /yaml|compose/i],
     [
       'has an invalid CADDYFILE',
       { compose: (text: string) => text.replace('reverse_proxy http', 'reverse_proxy { http') },
       /CADDYFILE/,
     ],
     [
-      'has a directive that Caddy does not know',
+      'has an unknown Caddy directive',
       { compose: (text: string) => text.replace('reverse_proxy', 'no_such_directive') },
       /no_such_directive/,
     ],
@@ -201,8 +201,8 @@ describe('a release that does not work', () => {
   ];
 
   it.each(broken)(
-    'that %s changes nothing',
-    async (_what, { compose = composeFile(HOST), files = {} }, message) => {
+    'is not deployed and changes nothing if it %s',
+    async (_label, { compose = composeFile(HOST), files = {} }, message) => {
       const before = await record(app.name);
       const text = typeof compose === 'string' ? compose : compose(composeFile(HOST));
       await publish('deploy', { release: 'broken', compose: text, files });
@@ -225,10 +225,10 @@ describe('a release that does not work', () => {
       });
       expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
       for (const node of ['node1', 'node2']) {
-        const folders = (await must(node, 'ls', '/deploy'))
+        const directories = (await must(node, 'ls', '/deploy'))
           .split('\n')
           .filter((name) => name.startsWith(app.name));
-        expect(folders).toEqual([`${app.name}-${before?.deploy_id}`]);
+        expect(directories).toEqual([`${app.name}-${before?.deploy_id}`]);
       }
     },
   );
@@ -242,10 +242,10 @@ describe('an app that follows its branch', () => {
       180_000,
     );
 
-  it('gets what was pushed, and what the git server tells any node of', async () => {
+  it('deploys the latest commit, and deploys again when any node receives a webhook', async () => {
     await publish('deploy', { release: 'three' });
-    const made = await must('node3', 'covey', 'follow', app.name, '--webhook', '--json');
-    const { url, secret } = JSON.parse(made) as { url: string; secret: string };
+    const output = await must('node3', 'covey', 'follow', app.name, '--webhook', '--json');
+    const { url, secret } = JSON.parse(output) as { url: string; secret: string };
     await expectRelease('three');
     const { commit } = await publish('deploy', { release: 'four' });
     const hook = `https://127.0.0.1:7700${new URL(url).pathname}`;
@@ -254,7 +254,7 @@ describe('an app that follows its branch', () => {
     await expectRelease('four');
     await eventually(
       () => record(app.name),
-      (now) => now?.commit === commit,
+      (current) => current?.commit === commit,
     );
     expect(await record(app.name)).toMatchObject({ master: 'node1', slave: 'node2' });
     expect(await must('node1', 'covey', 'history', app.name)).toContain('(follow)');
@@ -262,8 +262,8 @@ describe('an app that follows its branch', () => {
   });
 });
 
-it('a backup goes from the slave to a place that was tried', async () => {
-  // What an earlier run has left is another cluster's by now.
+it('the slave sends a backup to the configured backup store', async () => {
+  // A repository left by an earlier run would belong to another cluster.
   await must('node2', 'sh', '-c', `rm -rf ${BACKUPS} && mkdir ${BACKUPS}`);
   const input = 'RESTIC_PASSWORD=correct horse battery staple\n';
   const set = await on('node2', ['covey', 'backup-store', BACKUPS], { input });
@@ -274,10 +274,10 @@ it('a backup goes from the slave to a place that was tried', async () => {
 });
 
 describe('destroy', () => {
-  let last: Record<string, unknown> | undefined;
+  let lastRecord: Record<string, unknown> | undefined;
 
-  it('leaves nothing of the app but its snapshots', async () => {
-    last = await record(app.name);
+  it('removes everything of the app except its snapshots', async () => {
+    lastRecord = await record(app.name);
     const { exitCode } = await covey('node2', 'destroy', app.http, 'master', '--yes');
     expect(exitCode).toBe(0);
     expect(await record(app.name)).toBeUndefined();
@@ -292,11 +292,11 @@ describe('destroy', () => {
     expect(await must('node1', 'ls', '/var/lib/buttervolume/snapshots')).toContain(`${app.project}_data@`);
   });
 
-  it('is no loss where there is a backup', async () => {
-    const back = ['restore', '--all', '--from-backup', '--yes'];
-    const { exitCode, stderr } = await covey('node2', ...back);
+  it('can be reverted by restoring the app from its backup', async () => {
+    const restoreArgs = ['restore', '--all', '--from-backup', '--yes'];
+    const { exitCode, stderr } = await covey('node2', ...restoreArgs);
     expect([exitCode, stderr]).toEqual([0, '']);
-    expect(await record(app.name)).toMatchObject({ master: 'node2', commit: last?.commit });
+    expect(await record(app.name)).toMatchObject({ master: 'node2', commit: lastRecord?.commit });
     expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
   });
 });

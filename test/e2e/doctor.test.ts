@@ -9,8 +9,11 @@ interface Finding {
   hint: string;
 }
 
-/** What the doctor finds, asked of one node, and its exit status. */
-async function examine(node: string, ...args: string[]): Promise<{ exitCode: number; findings: Finding[] }> {
+/** Runs `covey doctor` on a node and returns its findings and exit status. */
+async function runDoctor(
+  node: string,
+  ...args: string[]
+): Promise<{ exitCode: number; findings: Finding[] }> {
   const { exitCode, stdout, stderr } = await covey(node, 'doctor', ...args, '--json');
   if (stdout === '') throw new Error(`covey doctor on ${node} ended with ${exitCode}: ${stderr}`);
   return { exitCode, findings: (JSON.parse(stdout) as { findings: Finding[] }).findings };
@@ -18,11 +21,13 @@ async function examine(node: string, ...args: string[]): Promise<{ exitCode: num
 
 const notOk = (findings: readonly Finding[]) => findings.filter(({ state }) => state !== 'ok');
 
-/** All is well on all nodes; what a test before has stopped may still be on its way up. */
-const allWell = () =>
+/**
+ * Waits until no node has a finding. A service that an earlier test stopped may still be starting.
+ */
+const waitUntilHealthy = () =>
   eventually(
     async () => {
-      const { exitCode, findings } = await examine('node1', '--all');
+      const { exitCode, findings } = await runDoctor('node1', '--all');
       return { exitCode, wrong: notOk(findings), nodes: [...new Set(findings.map(({ node }) => node))] };
     },
     ({ exitCode, wrong }) => exitCode === 0 && wrong.length === 0,
@@ -35,8 +40,8 @@ describe('covey doctor', () => {
     for (const name of ['covey-caddy', 'covey-peer']) await must('node2', 'docker', 'start', name);
   });
 
-  it('finds nothing on nodes that are well', async () => {
-    expect((await allWell()).nodes).toEqual([...NODES]);
+  it('reports no problems on healthy nodes', async () => {
+    expect((await waitUntilHealthy()).nodes).toEqual([...NODES]);
     const { exitCode, stdout } = await covey('node3', 'doctor');
     expect({ exitCode, stdout }).toEqual({
       exitCode: 0,
@@ -47,9 +52,9 @@ describe('covey doctor', () => {
     );
   });
 
-  it('names a key that others can read, and its mend mends it', async () => {
+  it('reports a key that other users can read, and the command in its hint fixes it', async () => {
     await must('node2', 'chmod', '644', '/etc/covey/tls/node.key');
-    const { exitCode, findings } = await examine('node1', 'node2');
+    const { exitCode, findings } = await runDoctor('node1', 'node2');
     expect({ exitCode, wrong: notOk(findings) }).toEqual({
       exitCode: 1,
       wrong: [
@@ -64,12 +69,12 @@ describe('covey doctor', () => {
     });
     const [, command = ''] = /`(.+)`/.exec(notOk(findings)[0]?.hint ?? '') ?? [];
     await must('node2', ...command.split(' '));
-    await allWell();
+    await waitUntilHealthy();
   });
 
-  it('names a Caddy that is stopped, and what starts it', async () => {
+  it('reports a stopped Caddy, and the command in its hint starts it', async () => {
     await must('node2', 'docker', 'stop', 'covey-caddy');
-    const { exitCode, findings } = await examine('node1', '--all');
+    const { exitCode, findings } = await runDoctor('node1', '--all');
     expect(exitCode).toBe(1);
     const wrong = notOk(findings);
     expect(wrong.map(({ node, check }) => `${node} ${check}`)).toEqual([
@@ -79,12 +84,12 @@ describe('covey doctor', () => {
     expect(wrong[0]).toMatchObject({ found: 'covey-caddy is exited' });
     const command = /^Run `(docker start covey-caddy)`/.exec(wrong[0]?.hint ?? '')?.[1] ?? '';
     await must('node2', ...command.split(' '));
-    await allWell();
+    await waitUntilHealthy();
   });
 
-  it('names a peer that does not answer: by itself, and as the others see it', async () => {
+  it('reports an unreachable peer, both for that node and from the other nodes', async () => {
     await must('node2', 'docker', 'stop', 'covey-peer');
-    const { exitCode, findings } = await examine('node1', '--all');
+    const { exitCode, findings } = await runDoctor('node1', '--all');
     expect(exitCode).toBe(1);
     const wrong = notOk(findings);
     expect(wrong.map(({ node, check }) => `${node} ${check}`)).toEqual([
@@ -95,6 +100,6 @@ describe('covey doctor', () => {
     for (const { hint } of wrong)
       expect(hint).toMatch(/On node2, run `docker start covey-peer`|Run `docker start covey-peer` on node2/);
     await must('node2', 'docker', 'start', 'covey-peer');
-    await allWell();
+    await waitUntilHealthy();
   });
 });

@@ -9,19 +9,19 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-describe('no request fails by any node, by HTTP and by HTTPS,', () => {
-  it('while an app is deployed again, and changes places with its slave and back', async () => {
+describe('a drill over HTTP and HTTPS through every node', () => {
+  it('fails no request while the app is redeployed, moved to its slave and moved back', async () => {
     expectUnnoticed(await drill(app, 'node1'));
     await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
   });
 
-  it('while it is moved to a third node and back', async () => {
+  it('fails no request while the app is moved to a third node and back', async () => {
     expectUnnoticed(await drill(app, 'node2', ['--to', 'node3']));
     await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
   });
 });
 
-it('the plan of a move says what it will take, as the last one did', async () => {
+it('the plan of a move estimates the transfer size and the hold time from the last move', async () => {
   const { stdout } = await covey('node3', 'move', app.name, '--to', 'node2', '--plan');
   expect(stdout).toMatch(
     /^Expected: about \d+\.\d MB to transfer; requests held for about \d+ s, as measured last time$/m,

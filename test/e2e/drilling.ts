@@ -15,7 +15,7 @@ import {
   through,
 } from './support.ts';
 
-/** Site of the app that is drilled. */
+/** The host name of the drill's app. */
 export const HOST = 'drill.lab';
 const OPTIONS = ['--yes', '--json', '--path', '/release', '--rate', '60'];
 
@@ -27,7 +27,7 @@ const drillSchema = z.object({
   failures: z.array(z.unknown()),
 });
 
-/** The app, on node1 with its replica on node2, with a note `one` in its data. */
+/** Deploys the app with master node1 and slave node2, and writes the note `one`. */
 export async function drilledApp(): Promise<PublishedApp> {
   const app = await publish('drill');
   await destroy(app.http);
@@ -50,22 +50,22 @@ export async function allAreBack(): Promise<void> {
     );
 }
 
-/** A drill by the command of one machine, which tells each line of its progress. */
+/** Runs `covey drill` on a node. `onLine` receives each line of its progress. */
 export async function drill(
   app: PublishedApp,
   node: NodeName,
-  more: readonly string[] = [],
+  extraArgs: readonly string[] = [],
   onLine?: (line: string) => void,
 ) {
-  const argv = ['covey', 'drill', app.name, ...OPTIONS, ...more];
+  const argv = ['covey', 'drill', app.name, ...OPTIONS, ...extraArgs];
   const { stdout, stderr, exitCode } = await on(node, argv, onLine && { onLine });
   const last = stdout.trim().split('\n').at(-1) ?? '';
-  // A drill that did not even begin says only why.
+  // A drill that fails to start prints only the error.
   if (!last.includes('"phases"')) throw new Error(`${exitCode}: ${stdout}${stderr}`);
   return { report: drillSchema.parse(JSON.parse(last)), stderr, exitCode };
 }
 
-/** All was done, and no request failed, by none of the nodes. */
+/** Checks that every phase finished and that no request failed through any node. */
 export function expectUnnoticed(
   { report, stderr, exitCode }: Awaited<ReturnType<typeof drill>>,
   host = HOST,

@@ -17,27 +17,29 @@ import {
 const LOG = '/deploy/.events-test';
 
 /**
- * Each deploy says so, with the id of its event in the name of its folder, on the node that does
- * it.
+ * The app's update.sh. It logs the time and the release directory, whose name contains the event
+ * ID, on the node that deploys.
  */
 const script = `echo "$(date +%s.%N) $(basename "$PWD")" >> ${LOG}\n`;
-const plain = (host: string) =>
+const statelessCompose = (host: string) =>
   composeFile(host)
     .replace('    volumes: ["data:/data"]\n', '')
     .replace(/volumes:\n {2}data:\n {4}driver: .*\n/, '');
 
-async function begin(count: number): Promise<PublishedApp[]> {
+async function publishApps(count: number): Promise<PublishedApp[]> {
   for (const node of NODES) await must(node, 'rm', '-f', LOG);
   const apps: PublishedApp[] = [];
   for (let i = 0; i < count; i++) {
     const name = `events-${i}`;
-    apps.push(await publish(name, { compose: plain(`${name}.lab`), files: { 'update.sh': script } }));
+    apps.push(
+      await publish(name, { compose: statelessCompose(`${name}.lab`), files: { 'update.sh': script } }),
+    );
   }
   await Promise.all(apps.map(({ http }) => destroy(http)));
   return apps;
 }
 
-async function end(apps: readonly PublishedApp[]): Promise<void> {
+async function cleanUp(apps: readonly PublishedApp[]): Promise<void> {
   for (const node of NODES) {
     await must(node, 'docker', 'start', 'covey-consul', 'covey-peer');
     await eventually(
@@ -48,30 +50,30 @@ async function end(apps: readonly PublishedApp[]): Promise<void> {
   await Promise.all(apps.map(({ http }) => destroy(http)));
 }
 
-const stored = z.object({
+const claimSchema = z.object({
   node: z.string(),
   state: z.string(),
   event: z.object({ id: z.string(), ltime: z.number() }),
 });
 
-/** What the cluster knows of our events, by a node whose Consul runs. */
+/** Returns the stored state of these events, read through any node whose Consul is running. */
 async function claims(ids: readonly string[]) {
   for (const node of NODES) {
     const { stdout, exitCode } = await on(node, [...['consul-api', 'kv/covey/event/?recurse=1&stale=1']]);
     if (exitCode !== 0 || !stdout.startsWith('[')) continue;
     const entries = JSON.parse(stdout) as { Value: string }[];
     return entries
-      .map(({ Value }) => stored.parse(JSON.parse(Buffer.from(Value, 'base64').toString())))
+      .map(({ Value }) => claimSchema.parse(JSON.parse(Buffer.from(Value, 'base64').toString())))
       .filter(({ event }) => ids.includes(event.id));
   }
   return [];
 }
 
 /**
- * What the deploys of an app wrote down, in the order of time: ids of events. One that was begun
- * anew stands there once.
+ * Returns the IDs of the events that were deployed for an app, in chronological order. An event
+ * whose deploy was restarted is listed once.
  */
-async function acted(app: PublishedApp): Promise<string[]> {
+async function handledEventIds(app: PublishedApp): Promise<string[]> {
   const lines: string[] = [];
   for (const node of NODES) lines.push(...(await on(node, ['cat', LOG])).stdout.split('\n'));
   return lines
@@ -82,62 +84,63 @@ async function acted(app: PublishedApp): Promise<string[]> {
 }
 
 /**
- * Events from three nodes are each acted on once, and those of an app in order, whoever restarts
- * meanwhile.
- * @param rounds events an app
+ * Fires deploy events from three nodes while peers and Consul restart. Checks that each event is
+ * handled once, and that each app's events are handled in order.
+ * @param count the number of apps
+ * @param rounds the number of events per app
  */
 export async function eventful(count: number, rounds: number): Promise<void> {
-  const apps = await begin(count);
+  const apps = await publishApps(count);
   try {
-    await actOnAll(apps, rounds);
+    await fireAndCheck(apps, rounds);
   } finally {
-    await end(apps);
+    await cleanUp(apps);
   }
 }
 
-async function actOnAll(apps: readonly PublishedApp[], rounds: number): Promise<void> {
+async function fireAndCheck(apps: readonly PublishedApp[], rounds: number): Promise<void> {
   const total = apps.length * rounds;
   const fired = await Promise.all(
     NODES.map(async (from, at) => {
-      const mine: { app: PublishedApp; id: string }[] = [];
+      const firedByNode: { app: PublishedApp; id: string }[] = [];
       for (let i = at; i < total; i += NODES.length) {
         const app = apps[i % apps.length] as PublishedApp;
         const master = NODES[i % NODES.length];
         const payload = { repo: app.http, branch: 'master', master, update: true };
-        const said = await must(from, 'consul', 'event', '-name=deploy', JSON.stringify(payload));
-        mine.push({ app, id: /Event ID: (\S+)/.exec(said)?.[1] ?? '' });
+        const output = await must(from, 'consul', 'event', '-name=deploy', JSON.stringify(payload));
+        firedByNode.push({ app, id: /Event ID: (\S+)/.exec(output)?.[1] ?? '' });
       }
-      return mine;
+      return firedByNode;
     }),
   );
   const events = fired.flat();
   const ids = events.map(({ id }) => id);
   expect(new Set(ids).size).toBe(total);
-  const done = (count: number) =>
+  const waitForFinished = (count: number) =>
     eventually(
       () => claims(ids),
       (all) => all.filter(({ state }) => state === 'done' || state === 'failed').length >= count,
       280_000,
     );
 
-  await done(1);
+  await waitForFinished(1);
   await must('node1', 'docker', 'restart', '--time', '0', 'covey-peer');
-  await done(total * 0.2);
+  await waitForFinished(total * 0.2);
   await must(await leaderOf(), 'docker', 'restart', '--time', '0', 'covey-consul');
-  await done(total * 0.4);
+  await waitForFinished(total * 0.4);
   await must('node2', 'docker', 'restart', '--time', '0', 'covey-peer');
-  await done(total * 0.6);
+  await waitForFinished(total * 0.6);
   await must('node3', 'docker', 'restart', '--time', '0', 'covey-peer');
-  const all = await done(events.length);
+  const all = await waitForFinished(events.length);
 
   expect(all.filter(({ state }) => state !== 'done')).toEqual([]);
   for (const app of apps) {
     const idsOf = (some: typeof events) => some.filter((each) => each.app === app).map(({ id }) => id);
-    const order = await acted(app);
+    const order = await handledEventIds(app);
     expect(order.toSorted()).toEqual(idsOf(events).toSorted());
-    // What was fired at the same time from two nodes has no order but the one in which it was
-    // begun.
-    for (const mine of fired) expect(order.filter((id) => idsOf(mine).includes(id))).toEqual(idsOf(mine));
+    // Only the events fired from the same node have a defined order.
+    for (const firedByNode of fired)
+      expect(order.filter((id) => idsOf(firedByNode).includes(id))).toEqual(idsOf(firedByNode));
     expect((await record(app.name))?.deploy_id).toBe(order.at(-1));
   }
 }

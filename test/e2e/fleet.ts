@@ -1,5 +1,5 @@
-// Many small apps at once, each with a volume, a slave, and a visitor who counts what it has
-// acknowledged.
+// A fleet of small apps. Each has a volume, a slave, and a client that tracks the rows that the app
+// has acknowledged.
 import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { identify } from '../../src/app/identity.ts';
@@ -23,14 +23,15 @@ import {
 } from './support.ts';
 import { FOLDER } from './writing.ts';
 
-/** Between two rows of a visitor, in milliseconds. */
-const PACE = 1_000;
+/** The pause between two writes of a client. */
+const WRITE_INTERVAL_MS = 1_000;
 
 /**
- * As long as it runs it writes down the time, beside its data: so two copies that run at once are
- * found. Those with automatic takeover are replicated more often.
+ * Returns the compose file of a fleet app. While it runs, the app logs timestamps outside its
+ * volume, which reveals two copies running at once. Apps with automatic failover are replicated
+ * more often.
  */
-const compose = (name: string, takesOver: boolean): string => `services:
+const compose = (name: string, hasFailover: boolean): string => `services:
   web:
     build: .
     restart: unless-stopped
@@ -57,16 +58,17 @@ volumes:
   data:
     driver: anybox/buttervolume:latest
     labels:
-      covey.replicate: ${takesOver ? '20s' : '5m'}
+      covey.replicate: ${hasFailover ? '20s' : '5m'}
 networks:
   cluster_default:
     external: true
-${takesOver ? 'x-covey: { takeover: { after: 10s, max-age: 1h } }\n' : ''}`;
+${hasFailover ? 'x-covey: { takeover: { after: 10s, max-age: 1h } }\n' : ''}`;
 
 type Named = Pick<PublishedApp, 'name' | 'project' | 'http'>;
 
 /**
- * Something that is done to an app: `old` is its master, `next` is to be it, `third` coordinates.
+ * An operation on an app, with the label `what`. In `roles`, `old` is the current master, `next`
+ * the future master, and `third` the coordinator.
  */
 export interface Work {
   member: Member;
@@ -75,14 +77,14 @@ export interface Work {
   roles: Roles;
 }
 
-const moved = (app: Named, { old, next }: Roles): string[] => [
+const moveArgs = (app: Named, { old, next }: Roles): string[] => [
   ...['deploy', app.http, 'master', '--master', next, '--slave', old],
 ];
 
-/** What may be under way, as words of the command. The app stays unless it `goes` somewhere. */
+/** The possible operations, as CLI arguments. `goes` is the destination if the app moves. */
 const OPERATIONS = {
-  'goes to its slave': { goes: 'slave', argv: (app, roles) => [...moved(app, roles), '--update'] },
-  'goes to the third node': { goes: 'third', argv: moved },
+  'goes to its slave': { goes: 'slave', argv: (app, roles) => [...moveArgs(app, roles), '--update'] },
+  'goes to the third node': { goes: 'third', argv: moveArgs },
   'goes with its commit': {
     goes: 'slave',
     argv: ({ name }, { old, next }) => ['move', name, '--to', next, '--slave', old, '--same-commit'],
@@ -94,51 +96,57 @@ const OPERATIONS = {
 export type OperationName = keyof typeof OPERATIONS;
 export const operations = Object.keys(OPERATIONS) as OperationName[];
 
-/** Where an app is, and where it is not. */
+/** An app's nodes, and a node that it does not use. */
 export interface Place {
   master: NodeName;
   slave: NodeName | null;
-  /** Neither, and the slave's place if there is none. */
+  /** A node that is neither master nor slave. It becomes the slave if the app has none. */
   free: NodeName;
 }
 
-/** Where each of these apps is. Fails for one without a record. */
+/** Returns the placement of each app. Throws if an app has no record. */
 export async function places(members: readonly Member[]): Promise<Place[]> {
   const all = await records();
   return members.map(({ app }) => {
-    const now = all.get(app.name);
-    if (now === undefined) throw new Error(`Consul has no record of ${app.name}`);
-    const { master, slave } = now as unknown as Place;
+    const current = all.get(app.name);
+    if (current === undefined) throw new Error(`Consul has no record of ${app.name}`);
+    const { master, slave } = current as unknown as Place;
     return { master, slave, free: NODES.find((node) => node !== master && node !== slave) as NodeName };
   });
 }
 
-/** An operation on an app that is there. */
-export function workOn(member: Member, place: Place, what: OperationName, third: NodeName): Work {
-  const { master: old, slave, free } = place;
+/** Returns an operation on a deployed app. */
+export function workOn(member: Member, placement: Place, what: OperationName, third: NodeName): Work {
+  const { master: old, slave, free } = placement;
   const operation: { goes?: 'slave' | 'third'; argv(app: Named, roles: Roles): string[] } = OPERATIONS[what];
   const next = { slave: slave ?? free, third: free, stays: old }[operation.goes ?? 'stays'];
   const roles = { old, next, third };
   return { member, what, argv: operation.argv(member.app, roles), roles };
 }
 
-/** Undefined where it is done; else what went wrong. */
-export async function perform({ argv, roles }: Work, ...more: string[]): Promise<string | undefined> {
-  const { exitCode, stdout, stderr } = await covey(roles.third, ...argv, ...more);
+/** Runs an operation. Returns undefined on success, and otherwise the error. */
+export async function perform({ argv, roles }: Work, ...extraArgs: string[]): Promise<string | undefined> {
+  const { exitCode, stdout, stderr } = await covey(roles.third, ...argv, ...extraArgs);
   return exitCode === 0 ? undefined : `${exitCode}: ${stderr.trim() || stdout.trim().split('\n').at(-1)}`;
 }
 
-/** The same once more, wherever the app is by now: a move may have been finished. */
+/**
+ * Returns a repeatable form of an operation. A move becomes a deploy, because the interrupted move
+ * may have been finished.
+ */
 export const again = (work: Work): Work =>
-  work.argv[0] === 'move' ? { ...work, argv: moved(work.member.app, work.roles) } : work;
+  work.argv[0] === 'move' ? { ...work, argv: moveArgs(work.member.app, work.roles) } : work;
 
-/** Lets a step at the operation's coordinator wait or fail, of whichever app comes to it first. */
-export async function armStep({ roles }: Work, step: StepName, how: 'wait' | 'fail'): Promise<void> {
+/**
+ * Arms a step's fault point on the operation's coordinator. It triggers for whichever app reaches
+ * it first.
+ */
+export async function armStep({ roles }: Work, step: StepName, mode: 'wait' | 'fail'): Promise<void> {
   const [kind, role] = step.split('@') as [string, keyof Roles];
-  await arm(roles.third, `begin:${kind}@${roles[role]}`, how);
+  await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
 }
 
-const past = z.object({
+const historySchema = z.object({
   operations: z.array(
     z.object({
       app: z.string(),
@@ -150,57 +158,63 @@ const past = z.object({
     }),
   ),
 });
-type Past = z.infer<typeof past>['operations'];
+type PastOperations = z.infer<typeof historySchema>['operations'];
 
-/** That an undo has put aside what an app had written, once its requests had waited long enough. */
-const UNDONE = 'before the undo';
+/**
+ * Appears in an error if an undo saved the app's new writes in a safety snapshot. The app can have
+ * such writes if the hold on its requests had expired.
+ */
+const SAVED_BY_UNDO = 'before the undo';
 
-/** What was done to apps, or undone so, since a time in unix milliseconds. */
-export async function doneSince(time: number): Promise<Past> {
-  const { operations } = past.parse(
+/**
+ * Returns the operations since `time`, in Unix milliseconds, that succeeded or whose undo saved
+ * writes in a safety snapshot.
+ */
+export async function doneSince(time: number): Promise<PastOperations> {
+  const { operations } = historySchema.parse(
     JSON.parse(await must('node3', 'covey', 'history', '--limit', '1000', '--json')),
   );
   return operations
     .filter(({ begun }) => begun >= time)
-    .filter(({ outcome, errorMessage }) => outcome === 'done' || errorMessage.includes(UNDONE));
+    .filter(({ outcome, errorMessage }) => outcome === 'done' || errorMessage.includes(SAVED_BY_UNDO));
 }
 
 export type Member = Awaited<ReturnType<typeof join>>;
 
 /**
- * An app of this name: the one that an earlier run has left, if it is the same, or a new one, which
- * is in git alone.
+ * Returns a fleet app and its client. Reuses the app of an earlier run if its compose file is the
+ * same. Otherwise publishes a new app, without deploying it.
  */
-export async function join(name: string, takesOver: boolean) {
+export async function join(name: string, hasFailover: boolean) {
   const host = `${name}.lab`;
   const http = `http://git/${name}.git`;
   const app = { ...identify(http, 'master'), http };
-  const text = compose(name, takesOver);
-  const isNew = !(await runs(app, text));
+  const text = compose(name, hasFailover);
+  const isNew = !(await isDeployedWith(app, text));
   if (isNew) {
     await destroy(http);
     await dropSnapshots(app);
     await publish(name, { compose: text, files: { 'update.sh': 'exit 0\n' } });
   }
-  /** No other run has written rows of this name. */
-  const run = Date.now().toString(36);
+  /** Makes the rows of this run unique. */
+  const runId = Date.now().toString(36);
   const acknowledged = new Set<string>();
   let written = 0;
   let sent = 0;
-  let going = true;
-  let visits = Promise.resolve();
+  let isWriting = true;
+  let writerLoop = Promise.resolve();
 
   async function write(): Promise<void> {
-    while (going) {
+    while (isWriting) {
       const node = NODES[sent % NODES.length] as NodeName;
-      const text = `${run}-${sent++}`;
+      const text = `${runId}-${sent++}`;
       const form = { host, path: '/notes', form: { text }, within: 10_000 };
-      const page = await through(node, form).catch(() => undefined); // then it is not acknowledged
+      const page = await through(node, form).catch(() => undefined); // A failed request is not acknowledged.
       if (page?.status === 201) {
         acknowledged.add(text);
         written += 1;
       }
-      await pause(PACE); // the pace of a visitor
+      await pause(WRITE_INTERVAL_MS); // The delay sets the client's write rate.
     }
   }
 
@@ -208,51 +222,51 @@ export async function join(name: string, takesOver: boolean) {
     app,
     name,
     isNew,
-    visit: () => {
-      visits = write();
+    startWriting: () => {
+      writerLoop = write();
     },
-    leave: async () => {
-      going = false;
-      await visits;
+    stopWriting: async () => {
+      isWriting = false;
+      await writerLoop;
     },
     written: () => written,
     /**
-     * Looks for all that was acknowledged until now. What a restore or a takeover has put aside has
-     * to be in some snapshot; the rest in the app.
+     * Searches for every row acknowledged so far. Rows replaced by a restore, a failover or an undo
+     * must be in a snapshot, and are counted in `aside`. All other rows must be in the app.
      */
-    judge: async (done: Past): Promise<{ lost: string[]; aside: number }> => {
-      const told = [...acknowledged];
+    checkRows: async (done: PastOperations): Promise<{ lost: string[]; aside: number }> => {
+      const expectedRows = [...acknowledged];
       const page = await eventually(
         () => through('node3', { host, path: '/notes' }),
         ({ status }) => status === 200,
         300_000,
       );
-      const missing = without(told, page.body);
+      const missing = missingRows(expectedRows, page.body);
       for (const row of missing) acknowledged.delete(row);
-      const mayBeAside = done.some(
+      const mayBeInSnapshot = done.some(
         (each) =>
           each.app === app.name &&
-          (each.takeover || each.operation === 'restore' || each.errorMessage.includes(UNDONE)),
+          (each.takeover || each.operation === 'restore' || each.errorMessage.includes(SAVED_BY_UNDO)),
       );
-      if (missing.length === 0 || !mayBeAside) return { lost: missing, aside: 0 };
+      if (missing.length === 0 || !mayBeInSnapshot) return { lost: missing, aside: 0 };
       const script = 'for each in "$1"_data@*/notes; do [ ! -e "$each" ] || cat "$each"; done';
       const path = `/var/lib/buttervolume/snapshots/${app.project}`;
-      const kept = await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', path)));
-      const lost = without(missing, kept.join('\n'));
+      const stored = await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', path)));
+      const lost = missingRows(missing, stored.join('\n'));
       return { lost, aside: missing.length - lost.length };
     },
   };
 }
 
-/** Whether an app is deployed with this compose file. */
-async function runs({ name }: Named, text: string): Promise<boolean> {
+/** Returns whether the app is deployed with this compose file. */
+async function isDeployedWith({ name }: Named, text: string): Promise<boolean> {
   const found = await record(name);
   if (found === undefined) return false;
   const path = `/deploy/${name}-${found.deploy_id}/docker-compose.yml`;
   return (await on(`${found.master}`, ['cat', path])).stdout === text;
 }
 
-function without(rows: readonly string[], notes: string): string[] {
-  const kept = new Set(notes.split('\n').map((line) => line.replace('text=', '')));
-  return rows.filter((row) => !kept.has(row));
+function missingRows(rows: readonly string[], notes: string): string[] {
+  const stored = new Set(notes.split('\n').map((line) => line.replace('text=', '')));
+  return rows.filter((row) => !stored.has(row));
 }

@@ -17,8 +17,8 @@ import {
   publish,
 } from './support.ts';
 
-/** What the issue asks: a container that dies shows on every node by then. */
-const SHOWN = 2_000;
+/** The required maximum time until every node shows that a container has died. */
+const MAX_PROPAGATION_MS = 2_000;
 
 let app: PublishedApp;
 const peers = new Map<NodeName, Connection>();
@@ -32,16 +32,16 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const peer of peers.values()) peer.close();
   await lab.heal('node3');
-  await allAreBack();
-  // One that was cut off may have Consul elect another leader.
+  await waitUntilHealthy();
+  // Retry, because the reconnected node may trigger a Consul leader election.
   await eventually(
     () => covey('node1', 'destroy', app.http, 'master', '--yes', '--wait'),
     ({ exitCode }) => exitCode === 0,
   );
 });
 
-/** Until each node says so. */
-async function allAreBack(): Promise<void> {
+/** Waits until every node reports a healthy cluster. */
+async function waitUntilHealthy(): Promise<void> {
   for (const node of NODES)
     await eventually(
       () => covey(node, 'status'),
@@ -49,63 +49,70 @@ async function allAreBack(): Promise<void> {
     );
 }
 
-/** What `asked` says of another node. */
-async function told(asked: NodeName, of: NodeName): Promise<NodeStatus> {
-  const reply = await (peers.get(asked) as Connection).call(clusterMethods.Status, {});
+/** Returns the status of the node `of`, as reported by `observer`. */
+async function statusSeenBy(observer: NodeName, of: NodeName): Promise<NodeStatus> {
+  const reply = await (peers.get(observer) as Connection).call(clusterMethods.Status, {});
   const found = reply.nodes.find(({ name }) => name === of);
-  if (!found) throw new Error(`${asked} does not know ${of}`);
+  if (!found) throw new Error(`${observer} does not know ${of}`);
   return found;
 }
 
 /**
- * Until each node says that of the app's only container, in milliseconds from the start of what was
- * done.
+ * Waits until the app's only container matches on every node. Returns the milliseconds from
+ * `startedAt` until the last node matched.
  */
-async function untilAllSay(begun: number, is: (container: Container) => boolean, within: number) {
-  const times = NODES.map(async (asked) => {
-    const end = Date.now() + within;
+async function waitUntilAllReport(
+  startedAt: number,
+  matches: (container: Container) => boolean,
+  timeoutMs: number,
+) {
+  const times = NODES.map(async (observer) => {
+    const deadline = Date.now() + timeoutMs;
     for (;;) {
-      const its = (await told(asked, 'node1')).containers.find((each) => each.app === app.name);
-      if (its && is(its)) return Date.now() - begun;
-      if (Date.now() > end) throw new Error(`${asked} still says ${JSON.stringify(its)} after ${within} ms`);
+      const container = (await statusSeenBy(observer, 'node1')).containers.find(
+        (each) => each.app === app.name,
+      );
+      if (container && matches(container)) return Date.now() - startedAt;
+      if (Date.now() > deadline)
+        throw new Error(`${observer} still says ${JSON.stringify(container)} after ${timeoutMs} ms`);
     }
   });
   return Math.max(...(await Promise.all(times)));
 }
 
-it('a container that dies shows on every node within two seconds, and when it is back', async () => {
+it('every node shows a dead container within two seconds, and shows it running after a restart', async () => {
   const container = `${app.project}-web-1`;
   const times: number[] = [];
   for (let round = 0; round < 3; round++) {
-    const begun = Date.now();
+    const startedAt = Date.now();
     await must('node1', 'docker', 'kill', container);
-    times.push(await untilAllSay(begun, ({ state }) => state === 'exited', 10_000));
+    times.push(await waitUntilAllReport(startedAt, ({ state }) => state === 'exited', 10_000));
     await must('node1', 'docker', 'start', container);
-    await untilAllSay(Date.now(), ({ state }) => state === 'running', 10_000);
+    await waitUntilAllReport(Date.now(), ({ state }) => state === 'running', 10_000);
   }
   console.log(`a container that died showed on every node after ${times.join(', ')} ms`);
-  for (const time of times) expect(time).toBeLessThan(SHOWN);
+  for (const time of times) expect(time).toBeLessThan(MAX_PROPAGATION_MS);
 });
 
-it('what Docker restarts is counted on every node', async () => {
+it('every node counts the restarts of a container that Docker restarts', async () => {
   const container = `${app.project}-web-1`;
   await must('node1', 'docker', 'exec', container, 'sh', '-c', 'kill -9 -1; kill 1');
-  await untilAllSay(Date.now(), ({ restarts, state }) => restarts > 0 && state === 'running', 30_000);
+  await waitUntilAllReport(Date.now(), ({ restarts, state }) => restarts > 0 && state === 'running', 30_000);
   expect((await covey('node3', 'status')).stdout).toMatch(/running \(restarted \d+ times\)/);
 });
 
-it('a snapshot and its replica are told to every node', async () => {
+it('every node learns of a new snapshot', async () => {
   await must('node3', 'covey', 'snapshot', app.name);
-  const [newest] = (await told('node1', 'node1')).volumes.map((volume) => volume.newest);
+  const [newest] = (await statusSeenBy('node1', 'node1')).volumes.map((volume) => volume.newest);
   expect(newest).toMatch(/@/);
-  for (const asked of NODES)
+  for (const observer of NODES)
     await eventually(
-      () => told(asked, 'node1'),
+      () => statusSeenBy(observer, 'node1'),
       ({ volumes }) => volumes[0]?.newest === newest,
     );
 });
 
-it('a node that is cut off answers from what it knew, and the others say that it is away', async () => {
+it('a partitioned node responds from its cached state, and the others report it as unreachable', async () => {
   await lab.partition('node3');
   await eventually(
     () => must('node1', 'covey', 'nodes'),
@@ -118,5 +125,5 @@ it('a node that is cut off answers from what it knew, and the others say that it
     ({ stdout }) => /(is not alive|is unreachable)/.test(stdout) && /^node1 +unreachable/m.test(stdout),
   );
   await lab.heal('node3');
-  await allAreBack();
+  await waitUntilHealthy();
 });

@@ -17,13 +17,13 @@ const HOST = `${REPO}.lab`;
 export const STAYS = ['--master', 'node1', '--slave', 'node2'];
 export const MOVES = ['--master', 'node2', '--slave', 'node1'];
 
-/** A release of an app with data, so that the one before is stopped for it. */
-const release = (name: string, change: (compose: string) => string = (it) => it) =>
+/** Publishes a release of an app with data, so a deploy stops the previous release first. */
+const publishRelease = (name: string, change: (compose: string) => string = (it) => it) =>
   publish(REPO, { compose: change(composeFile(HOST)), release: name });
 
-/** The app, which answers. */
+/** Deploys the app and waits until it responds. */
 export async function answeringApp(): Promise<PublishedApp> {
-  const app = await release('one');
+  const app = await publishRelease('one');
   await destroy(app.http);
   await deploy('node3', app.http, ...STAYS);
   await eventually(
@@ -34,18 +34,18 @@ export async function answeringApp(): Promise<PublishedApp> {
 }
 
 /**
- * A deploy of a release that fails, while people visit all nodes: none of them is turned away. What
- * it said.
+ * Deploys a broken release while clients send requests through all nodes. Checks that the deploy is
+ * undone and no request fails. Returns the error output.
  */
 export async function failsUnnoticed(
   { http }: PublishedApp,
   change: (compose: string) => string,
-  place: readonly string[],
+  placement: readonly string[],
 ): Promise<string> {
-  await release('two', change);
-  const visitors = visiting(HOST, '/release');
-  const { exitCode, stderr } = await covey('node3', 'deploy', http, 'master', ...place);
-  const { failed, served } = await visitors.end();
+  await publishRelease('two', change);
+  const traffic = visiting(HOST, '/release');
+  const { exitCode, stderr } = await covey('node3', 'deploy', http, 'master', ...placement);
+  const { failed, served } = await traffic.end();
   expect(exitCode).not.toBe(0);
   expect(stderr).toContain('The operation was undone.');
   expect(failed).toEqual([]);
@@ -55,6 +55,6 @@ export async function failsUnnoticed(
   return stderr;
 }
 
-/** Its server listens, where nobody asks it. */
+/** Points the site to a port on which the app does not listen. */
 export const elsewhere = (compose: string) => compose.replace('$CONTAINER:8000', '$CONTAINER:8001');
 export const IDLE = /did not respond on port 8001 within \d+ s, and is idle/;

@@ -8,14 +8,14 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-describe('a release with data that does not come up is undone while visitors wait', () => {
-  it('since it runs and does not answer', async () => {
+describe('a deploy of an app with data is undone without a failed request', () => {
+  it('if the new release runs but does not respond', async () => {
     expect(await failsUnnoticed(app, elsewhere, STAYS)).toMatch(IDLE);
   });
 
-  it('since it has done all that it does, and at once', async () => {
-    const ends = (compose: string) =>
+  it('if the new release exits immediately with status 0', async () => {
+    const exitsAtOnce = (compose: string) =>
       compose.replace('restart: unless-stopped', 'restart: "no"\n    command: "true"');
-    expect(await failsUnnoticed(app, ends, STAYS)).toContain('exited with status 0');
+    expect(await failsUnnoticed(app, exitsAtOnce, STAYS)).toContain('exited with status 0');
   });
 });

@@ -20,11 +20,11 @@ import {
 } from './support.ts';
 
 const HOST = 'inherited.lab';
-const HOUR = 3_600_000;
+const HOUR_MS = 3_600_000;
 const MB = 1024 * 1024;
 const DATA_MB = 4;
-/** Dates as Buttervolume writes them, in the time of a node two hours east of Greenwich. */
-const hoursAgo = (hours: number) => formatStamp((Date.now() - hours * HOUR + 2 * HOUR) * 1000);
+/** Returns a date in Buttervolume's format, in the local time of a node at UTC+2. */
+const hoursAgo = (hours: number) => formatStamp((Date.now() - hours * HOUR_MS + 2 * HOUR_MS) * 1000);
 const LONG_AGO = '2018-01-02T03:04:05.000006';
 const SENT = hoursAgo(30);
 const LAST = hoursAgo(5);
@@ -37,8 +37,8 @@ let original: Record<string, unknown>;
 let container: string;
 let compose: string;
 
-/** The app answers through every node, with these notes. */
-async function serves(notes: string): Promise<void> {
+/** Checks that the app serves these notes through every node. */
+async function expectServed(notes: string): Promise<void> {
   for (const node of NODES) {
     const page = await eventually(
       () => through(node, { host: HOST, path: '/notes' }),
@@ -48,7 +48,7 @@ async function serves(notes: string): Promise<void> {
     expect(page.body).toBe(notes);
   }
 }
-const started = () =>
+const containerIdAndStart = () =>
   must('node1', 'docker', 'inspect', '-f', '{{.Id}} {{.State.StartedAt}}', `${app.project}_web_1`);
 
 beforeAll(async () => {
@@ -74,34 +74,34 @@ beforeAll(async () => {
   await store.snapshot('node1', LAST);
   await store.write('node1', 'text=first\ntext=second\ntext=third\n');
   original = await originalApp(app, { host: HOST, master: 'node1', slave: 'node2', volume });
-  container = await started();
+  container = await containerIdAndStart();
 });
 afterAll(async () => {
   await destroy(app.http);
   await dropSnapshots(app);
 });
 
-describe('an app of the original, where peers are started', () => {
-  it('runs on, untouched, and is served through every node', async () => {
+describe('an app deployed by covey’s predecessor', () => {
+  it('keeps running unchanged when the peer starts, and is served through every node', async () => {
     await must('node1', 'docker', 'restart', 'covey-peer');
     await eventually(
       () => covey('node1', 'health'),
       ({ exitCode }) => exitCode === 0,
     );
-    await serves('text=first\ntext=second\ntext=third\n');
-    expect(await started()).toBe(container);
+    await expectServed('text=first\ntext=second\ntext=third\n');
+    expect(await containerIdAndStart()).toBe(container);
     expect(await record(app.name)).toEqual(original);
   });
 
-  it('has the snapshots that Buttervolume made, as they lie', async () => {
+  it('has its Buttervolume snapshots listed under their existing names', async () => {
     const { stdout } = await covey('node3', 'snapshots', app.name, '--json');
     const { snapshots } = JSON.parse(stdout) as {
       snapshots: { node: string; name: string; kind: string; mark: string }[];
     };
-    const own = snapshots.filter(
+    const inherited = snapshots.filter(
       ({ name }) => name.includes(LONG_AGO) || /@(.*)/.exec(name)?.[1] === LAST || name.includes(SENT),
     );
-    expect(own.map(({ node, name, kind, mark }) => [node, name, kind, mark])).toEqual([
+    expect(inherited.map(({ node, name, kind, mark }) => [node, name, kind, mark])).toEqual([
       ['node1', `${volume}@${LONG_AGO}`, 'plain', ''],
       ['node1', `${volume}@${LONG_AGO}@${slaveHost}`, 'sent', slaveHost],
       ['node1', `${volume}@${SENT}`, 'plain', ''],
@@ -111,7 +111,7 @@ describe('an app of the original, where peers are started', () => {
     ]);
   });
 
-  it('is replicated as an increment of what Buttervolume sent', async () => {
+  it('is replicated incrementally from the last snapshot that Buttervolume sent', async () => {
     const names = () => must('node2', 'ls', '/var/lib/buttervolume/snapshots');
     await eventually(
       async () => (await names()).split('\n').filter((name) => name.startsWith(`${volume}@`)),
@@ -120,7 +120,7 @@ describe('an app of the original, where peers are started', () => {
     expect(await store.exclusive('node2', SENT)).toBeLessThan(MB);
   });
 
-  it('loses to a purge what is too old, and neither the last marker nor what is young', async () => {
+  it('has only its expired snapshots selected for a purge, not the last marker or recent ones', async () => {
     const remove = async () => {
       const { stdout } = await covey('node3', 'volumes', app.name, '--retention', '--json');
       const { retention } = JSON.parse(stdout) as { retention: Record<string, unknown>[] };
@@ -135,21 +135,26 @@ describe('an app of the original, where peers are started', () => {
       },
       { node: 'node2', held: '', remove: [] },
     ]);
-    expect(await started()).toBe(container);
+    expect(await containerIdAndStart()).toBe(container);
   });
 
-  it('comes back when its machine was off, under the name that its routes lead to', async () => {
+  it('is served again after its machine reboots, with an unchanged record', async () => {
     await lab.kill('node1');
     await lab.start('node1');
-    await serves('text=first\ntext=second\ntext=third\n');
+    await expectServed('text=first\ntext=second\ntext=third\n');
     expect(await record(app.name)).toEqual(original);
   });
 
-  it('does not keep Docker waiting for its driver while that is not there yet', async () => {
-    // A copy under another name, as the driver itself is known to an engine that has used it.
-    const folder = '/etc/docker/plugins';
-    await must('node1', 'cp', `${folder}/anybox/buttervolume:latest.json`, `${folder}/covey-absent.json`);
-    const began = Date.now();
+  it('does not make Docker wait for a volume driver whose peer is not running yet', async () => {
+    // Use a copy under another name, because the engine has cached the real driver.
+    const pluginsDir = '/etc/docker/plugins';
+    await must(
+      'node1',
+      'cp',
+      `${pluginsDir}/anybox/buttervolume:latest.json`,
+      `${pluginsDir}/covey-absent.json`,
+    );
+    const startedAt = Date.now();
     const { stderr } = await on('node1', [
       'docker',
       'volume',
@@ -158,30 +163,30 @@ describe('an app of the original, where peers are started', () => {
       'covey-absent',
       'absent',
     ]);
-    await must('node1', 'rm', `${folder}/covey-absent.json`);
+    await must('node1', 'rm', `${pluginsDir}/covey-absent.json`);
     expect(stderr).toContain('the covey peer is not running on this node');
-    // Docker looks for a driver that is not there at all for 15 s.
-    expect(Date.now() - began).toBeLessThan(10_000);
+    // Docker would search for an unregistered driver for 15 s.
+    expect(Date.now() - startedAt).toBeLessThan(10_000);
   });
 
-  it('runs on where a first deploy by covey fails', async () => {
+  it('keeps running if its first deploy by covey fails', async () => {
     await publish('inherited', { compose, files: { 'server.pl': 'die "no luck\\n";' } });
     const args = ['--master', 'node1', '--slave', 'node2', '--wait'];
     const { stderr } = await covey('node3', 'deploy', app.http, 'master', ...args);
     expect(stderr).toMatch(/no luck.*The operation was undone\./s);
-    await serves('text=first\ntext=second\ntext=third\n');
+    await expectServed('text=first\ntext=second\ntext=third\n');
     expect(await record(app.name)).toEqual(original);
     await publish('inherited', { compose, release: 'two' });
   });
 
-  it('goes back to a snapshot of Buttervolume, by its name', async () => {
+  it('is restored from a Buttervolume snapshot by name', async () => {
     const restored = await covey('node3', 'restore', app.name, '--snapshot', `${volume}@${LAST}`, '--yes');
     expect([restored.exitCode, restored.stderr]).toEqual([0, '']);
-    await serves('text=first\ntext=second\n');
+    await expectServed('text=first\ntext=second\n');
     expect(await record(app.name)).toEqual(original);
   });
 
-  it('is deployed over, to its slave, with its data', async () => {
+  it('is moved to its slave with its data by a covey deploy', async () => {
     await sign('node2', HOST, 'fourth');
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--wait');
     await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['first', 'second', 'fourth'] });

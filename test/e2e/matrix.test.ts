@@ -1,9 +1,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { type FaultName, movingApp, type StepName } from './moves.ts';
 
-/**
- * A part of the matrix of test/full/matrix.test.ts: whoever takes part is lost, around the stop.
- */
+/** A sample of test/full/matrix.test.ts: a fault of each participant, around the stop step. */
 const CASES: [StepName, FaultName][] = [
   ['send-first@old', 'the disk of the new master is full'],
   ['stop@old', 'the peer of the old master dies'],
@@ -18,6 +16,6 @@ beforeAll(async () => {
 });
 afterAll(() => moving.end());
 
-describe('an app that is moved', () => {
-  it.each(CASES)('survives at %s: %s', (step, fault) => moving.survive(step, fault));
+describe('a move', () => {
+  it.each(CASES)('loses no write if, at step %s, %s', (step, fault) => moving.survive(step, fault));
 });

@@ -46,8 +46,8 @@ networks:
 `;
 
 /**
- * The one works on the data that has come, as its readers will see it; the other tells that it came
- * after.
+ * post_migrate.sh changes the copied data through the app's own container. update.sh records that
+ * it ran second.
  */
 const scripts = {
   'post_migrate.sh': `printf '<%s>' "$@" > said
@@ -57,12 +57,12 @@ exec docker-compose run --rm -T web sh -c 'test ! -e /data/poison && printf "tex
 `,
 };
 
-async function published(branch: Branch): Promise<PublishedApp> {
+async function publishBranch(branch: Branch): Promise<PublishedApp> {
   return publish('migrate', { branch, compose: compose(HOST[branch]), files: scripts });
 }
 
-async function deploy(branch: Branch, ...where: string[]): Promise<void> {
-  const { exitCode, stdout, stderr } = await covey('node3', 'deploy', prod.http, branch, ...where);
+async function deploy(branch: Branch, ...placement: string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await covey('node3', 'deploy', prod.http, branch, ...placement);
   if (exitCode !== 0) throw new Error(`deploy of ${branch}: ${stdout}${stderr}`);
 }
 
@@ -78,9 +78,9 @@ const inSnapshot = (node: NodeName, name: string) => must(node, 'cat', `${STORE}
 const configOf = (node: NodeName) => must(node, 'cat', `${STORE}/volumes/${qualif.project}_config/mine`);
 
 /**
- * A visitor who writes to the source without a pause; ends with the notes that were acknowledged.
+ * Starts a client that continuously writes to the source. `stop` returns the acknowledged notes.
  */
-function writer(): { stop(): Promise<string[]> } {
+function startWriter(): { stop(): Promise<string[]> } {
   let stopped = false;
   const written: string[] = [];
   const writing = (async () => {
@@ -99,18 +99,18 @@ function writer(): { stop(): Promise<string[]> } {
   };
 }
 
-const migration = (...options: string[]) => ['migrate', prod.name, qualif.name, '--yes', ...options];
-const migrating = (...options: string[]) => covey('node3', ...migration(...options));
+const migrateArgs = (...options: string[]) => ['migrate', prod.name, qualif.name, '--yes', ...options];
+const runMigration = (...options: string[]) => covey('node3', ...migrateArgs(...options));
 
 /**
- * Migrates while the source is written to, with a look at the target in between; what the target
- * then has, and the source.
+ * Migrates while the source receives writes, and checks that the target is in maintenance
+ * meanwhile. Returns the target's notes (`taken`) and the safety snapshots (`kept`).
  */
-async function migrateBusily(target: NodeName): Promise<{ taken: string; kept: string[] }> {
+async function migrateUnderLoad(target: NodeName): Promise<{ taken: string; kept: string[] }> {
   const before = await startedAt();
-  const busy = writer();
+  const sourceWriter = startWriter();
   const point = await arm('node3', `begin:start@${target}`, 'wait');
-  const running = migrating();
+  const running = runMigration();
   await point.reached();
   expect(await inMaintenance()).toBe(true);
   await eventually(
@@ -120,7 +120,7 @@ async function migrateBusily(target: NodeName): Promise<{ taken: string; kept: s
   await point.release();
   const { exitCode, stdout, stderr } = await running;
   expect([exitCode, stderr]).toEqual([0, '']);
-  const written = await busy.stop();
+  const written = await sourceWriter.stop();
   expect(await inMaintenance()).toBe(false);
   expect(await startedAt()).toBe(before);
   const all = (await notes('prod')).split('\n');
@@ -136,8 +136,8 @@ async function migrateBusily(target: NodeName): Promise<{ taken: string; kept: s
 }
 
 beforeAll(async () => {
-  prod = await published('prod');
-  qualif = await published('qualif');
+  prod = await publishBranch('prod');
+  qualif = await publishBranch('qualif');
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
   for (const app of [prod, qualif]) await dropSnapshots(app);
   await Promise.all([deploy('prod', '--master', 'node1'), deploy('qualif', '--master', 'node1')]);
@@ -152,24 +152,26 @@ afterAll(async () => {
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
 });
 
-it('on one node brings the common volumes over, with both scripts, while the source is written to', async () => {
+it('a migration on one node copies the common volumes and runs both scripts while the source receives writes', async () => {
   const plan = await covey('node3', 'migrate', `${prod.http}#prod`, `${prod.http}#qualif`, '--plan');
   expect(plan.stdout).toContain(`Volume data is replaced with a copy of volume ${prod.project}_data.`);
   expect(plan.stdout).toContain('Volume config keeps its data: it is labeled as not migrable.');
-  const { kept } = await migrateBusily('node1');
+  const { kept } = await migrateUnderLoad('node1');
   expect(kept).toEqual([expect.stringMatching(new RegExp(`^${qualif.project}_data@.*@\\+before-migrate$`))]);
   expect(await inSnapshot('node1', kept[0] ?? '')).toBe('text=of-qualif\n');
   expect(await configOf('node1')).toBe('own\n');
-  const folder = `/deploy/${qualif.name}-${(await record(qualif.name))?.deploy_id}`;
+  const directory = `/deploy/${qualif.name}-${(await record(qualif.name))?.deploy_id}`;
   const url = prod.http.replace(/\.git$/, '');
-  const own = ['-r', url, '-b', 'qualif'];
-  const said = ['-R', url, '-B', 'prod', ...own].map((arg) => `<${arg}>`).join('');
-  expect(await must('node1', 'cat', `${folder}/both`)).toBe(`${said} then <${own.join(' ')}>`);
+  const targetArgs = ['-r', url, '-b', 'qualif'];
+  const expectedArgs = ['-R', url, '-B', 'prod', ...targetArgs].map((arg) => `<${arg}>`).join('');
+  expect(await must('node1', 'cat', `${directory}/both`)).toBe(
+    `${expectedArgs} then <${targetArgs.join(' ')}>`,
+  );
 });
 
-it('goes across nodes, to the slave as well, and leaves nothing of the source there', async () => {
+it('a migration across nodes also updates the target’s slave and leaves no snapshot of the source there', async () => {
   await deploy('qualif', '--master', 'node2', '--slave', 'node3');
-  const { taken } = await migrateBusily('node2');
+  const { taken } = await migrateUnderLoad('node2');
   expect(await configOf('node2')).toBe('own\n');
   expect(await snapshots('node2', prod)).toEqual([]);
   expect(await must('node2', 'cat', '/var/lib/covey/pins.json')).toContain(qualif.project);
@@ -182,12 +184,12 @@ it('goes across nodes, to the slave as well, and leaves nothing of the source th
   expect(await inSnapshot('node3', newest.sort().at(-1) ?? '')).toBe(taken);
 });
 
-it('is undone as a whole where post_migrate.sh fails', async () => {
+it('a migration is undone completely if post_migrate.sh fails', async () => {
   const poison = `${STORE}/volumes/${prod.project}_data/poison`;
   await must('node1', 'touch', poison);
   const before = { data: await notes('qualif'), record: await record(qualif.name), ran: await startedAt() };
   await sign('node3', HOST.prod, 'newer');
-  const { exitCode, stderr } = await migrating();
+  const { exitCode, stderr } = await runMigration();
   await must('node1', 'rm', poison);
   expect([exitCode, stderr]).toEqual([2, expect.stringMatching(/post_migrate.*The operation was undone\./s)]);
   expect(await inMaintenance()).toBe(false);
@@ -201,18 +203,18 @@ it('is undone as a whole where post_migrate.sh fails', async () => {
   expect(await snapshots('node2', prod)).toEqual([]);
 });
 
-it('is undone, its maintenance too, when its coordinator dies', async () => {
+it('a migration is undone, including its maintenance mode, if its coordinator dies', async () => {
   const before = await notes('qualif');
-  await coordinatorDies({ node: 'node3', point: 'begin:start@node2', command: migration(), of: qualif });
-  const seen = () => notes('qualif', 'node1');
-  await eventually(seen, (body) => body === before, 180_000);
+  await coordinatorDies({ node: 'node3', point: 'begin:start@node2', command: migrateArgs(), of: qualif });
+  const targetNotes = () => notes('qualif', 'node1');
+  await eventually(targetNotes, (body) => body === before, 180_000);
   expect(await inMaintenance()).toBe(false);
   expect(await snapshots('node2', prod)).toEqual([]);
 });
 
-it('is done by an event, without update.sh if it says so, in a maintenance that stays', async () => {
-  const folder = `/deploy/${qualif.name}-${(await record(qualif.name))?.deploy_id}`;
-  await must('node2', 'rm', `${folder}/both`);
+it('a migrate event with `update: false` skips update.sh and preserves an existing maintenance mode', async () => {
+  const directory = `/deploy/${qualif.name}-${(await record(qualif.name))?.deploy_id}`;
+  await must('node2', 'rm', `${directory}/both`);
   await must('node1', 'consul', 'kv', 'put', `maintenance/${qualif.name}`, 'by hand');
   const payload = { repo: prod.http, branch: 'prod', target: { branch: 'qualif' }, update: false };
   const fired = await must('node1', 'consul', 'event', '-name=migrate', JSON.stringify(payload));
@@ -228,5 +230,5 @@ it('is done by an event, without update.sh if it says so, in a maintenance that 
     (text) => text.includes('text=newer\n'),
   );
   expect(body.endsWith('text=cleaned\n')).toBe(true);
-  expect((await on('node2', ['cat', `${folder}/both`])).exitCode).not.toBe(0);
+  expect((await on('node2', ['cat', `${directory}/both`])).exitCode).not.toBe(0);
 });

@@ -14,13 +14,13 @@ import {
 const curl = (node: string, path: string) =>
   must(node, 'curl', '--silent', '--show-error', '--fail', `http://127.0.0.1:7702${path}`);
 
-/** The value of one series on a node; undefined where it is not there. */
+/** Returns the value of one metric series on a node, or undefined if the series is missing. */
 async function seriesOn(node: string, series: string): Promise<number | undefined> {
   const line = (await curl(node, '/metrics')).split('\n').find((each) => each.startsWith(`${series} `));
   return line === undefined ? undefined : Number(line.slice(series.length + 1));
 }
 
-describe('what a peer tells of itself', () => {
+describe('a peer’s monitoring endpoints', () => {
   let app: PublishedApp;
   beforeAll(async () => {
     app = await publish('measured');
@@ -30,7 +30,7 @@ describe('what a peer tells of itself', () => {
     await dropSnapshots(app);
   });
 
-  it('is there on every node: health, readiness, metrics', async () => {
+  it('serve health, readiness and metrics on every node', async () => {
     for (const node of NODES) {
       expect(JSON.parse(await curl(node, '/healthz'))).toEqual({ healthy: true });
       const ready = await eventually(
@@ -49,7 +49,7 @@ describe('what a peer tells of itself', () => {
     }
   });
 
-  it('counts a deploy on its coordinator, and shows the app on its master and the lag of its replica', async () => {
+  it('count a deploy on its coordinator, and show the containers and replication lag on the master', async () => {
     const done = 'covey_operations_total{kind="deploy",outcome="done"}';
     const before = (await seriesOn('node1', done)) ?? 0;
     await deploy('node1', app.http, '--master', 'node2', '--slave', 'node3');
@@ -67,19 +67,19 @@ describe('what a peer tells of itself', () => {
     );
   });
 
-  it('shows on its master alone whether a service runs', async () => {
+  it('show whether a service is running on its master only', async () => {
     const series = `covey_service_running{app="${app.name}",service="web"}`;
-    const becomes = (value: number) =>
+    const waitForValue = (value: number) =>
       eventually(
         () => seriesOn('node2', series),
         (running) => running === value,
         30_000,
       );
-    await becomes(1);
+    await waitForValue(1);
     expect(await seriesOn('node3', series)).toBeUndefined();
     await must('node2', 'docker', 'stop', `${app.project}-web-1`);
-    await becomes(0);
+    await waitForValue(0);
     await must('node2', 'docker', 'start', `${app.project}-web-1`);
-    await becomes(1);
+    await waitForValue(1);
   });
 });

@@ -12,9 +12,9 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-// Moves that succeed are in the acceptance list (acceptance/table.ts).
-describe('an app with its data', () => {
-  it('stays where it is when the new release does not come up elsewhere', async () => {
+// The acceptance matrix (acceptance/table.ts) covers the successful moves.
+describe('an app with data', () => {
+  it('stays on its master if the new release does not start on the target node', async () => {
     await sign('node1', HOST, 'one');
     const before = await record(app.name);
     await publish('move', { release: 'broken', files: { 'server.pl': 'die "no luck\\n";' } });
@@ -26,7 +26,7 @@ describe('an app with its data', () => {
     await expectAt(app, HOST, { master: 'node3', slave: null, notes: ['one'] });
   });
 
-  it('goes elsewhere by its name', async () => {
+  it('moves to another node with `covey move`', async () => {
     await publish('move', { release: 'whole' });
     const moved = await covey('node2', 'move', app.name, '--to', 'node1', '--slave', 'node2', '--json');
     expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
@@ -35,7 +35,7 @@ describe('an app with its data', () => {
     expect(JSON.parse(stdout)).toMatchObject({ app: { master: 'node1', slave: 'node2' } });
   });
 
-  it('leaves a node that is emptied, and each operation is told of', async () => {
+  it('moves off a drained node, and the history lists each operation', async () => {
     expect((await covey('node3', 'drain', 'node1', '--yes')).exitCode).toBe(0);
     await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['one'] });
     const { stdout } = await covey('node1', 'history', app.name, '--json');

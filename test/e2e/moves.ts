@@ -21,7 +21,7 @@ import {
   through,
 } from './support.ts';
 
-/** The steps of a move, in order, each at the node of its role. */
+/** The steps of a move in order, each with the role of the node that runs it. */
 export const STEPS = [
   'fetch@old',
   'build@next',
@@ -46,7 +46,7 @@ export const STEPS = [
 ] as const;
 export type StepName = (typeof STEPS)[number];
 
-/** Something that goes wrong, and how it is mended; neither lasts longer than it takes. */
+/** A fault. `strike` injects it and `mend` removes it. Neither adds a delay. */
 export interface Fault {
   strike(roles: Roles): Promise<unknown>;
   mend(roles: Roles): Promise<unknown>;
@@ -81,8 +81,8 @@ export const FAULTS = {
     mend: async () => leader && must(leader, 'docker', 'start', 'covey-consul'),
   },
   'the two ends do not reach each other': {
-    strike: ({ old, next }) => cut('-I', old, next),
-    mend: ({ old, next }) => cut('-D', old, next),
+    strike: ({ old, next }) => changeDropRules('-I', old, next),
+    mend: ({ old, next }) => changeDropRules('-D', old, next),
   },
   'the new master is cut off': {
     strike: ({ next }) => lab.partition(next),
@@ -90,7 +90,7 @@ export const FAULTS = {
   },
   'the disk of the new master is full': {
     strike: async ({ next }) => {
-      // Down to the last pieces that can be had.
+      // Use ever smaller files to fill the last free space.
       const script = `for size in 1G 64M 4M 256K; do i=0; while fallocate -l $size ${FILLER}-$size-$i 2>/dev/null; do i=$((i+1)); done; done; sync -f ${STORE}`;
       await must(next, 'sh', '-c', script);
     },
@@ -99,23 +99,23 @@ export const FAULTS = {
 } satisfies Record<string, Fault>;
 export type FaultName = keyof typeof FAULTS;
 
-/** The node whose Consul leads now. */
+/** Returns the node that is Consul's current leader. */
 export async function leaderOf(): Promise<NodeName> {
-  const said = await must('node3', 'consul-api', 'status/leader');
-  for (const node of NODES) if (said.includes(`"${await lab.address(node)}:`)) return node;
-  throw new Error(`no leader: ${said}`);
+  const output = await must('node3', 'consul-api', 'status/leader');
+  for (const node of NODES) if (output.includes(`"${await lab.address(node)}:`)) return node;
+  throw new Error(`no leader: ${output}`);
 }
 
-async function cut(how: '-I' | '-D', one: NodeName, other: NodeName): Promise<void> {
+async function changeDropRules(action: '-I' | '-D', one: NodeName, other: NodeName): Promise<void> {
   const address = await lab.address(other);
   for (const [chain, side] of [
     ['PREROUTING', '-s'],
     ['POSTROUTING', '-d'],
   ] as const)
-    await must(one, 'iptables', '-w', '-t', 'mangle', how, chain, side, address, '-j', 'DROP');
+    await must(one, 'iptables', '-w', '-t', 'mangle', action, chain, side, address, '-j', 'DROP');
 }
 
-/** One app that is moved to and fro, with a visitor who writes all the time. */
+/** Deploys an app that is moved back and forth while a client continuously writes to it. */
 export async function movingApp(repo: string) {
   const host = `${repo}.lab`;
   const app = await publish(repo, { compose: composeFile(host), files: { 'update.sh': 'exit 0\n' } });
@@ -130,20 +130,21 @@ export async function movingApp(repo: string) {
     ...['deploy', app.http, 'master', '--master', next, '--slave', old, '--update'],
   ];
 
-  /** Writes notes through the third node until told to stop. */
-  const writer = (through_: NodeName) => {
-    let going = true;
-    const ended = (async () => {
-      while (going) {
+  /** Writes notes through a node until the returned function is called. */
+  const startWriter = (via: NodeName) => {
+    let isWriting = true;
+    const finished = (async () => {
+      while (isWriting) {
         const text = `note${written++}`;
-        const page = await through(through_, { host, path: '/notes', form: { text } }).catch(() => undefined); // then it is not acknowledged
+        // A failed request is not acknowledged.
+        const page = await through(via, { host, path: '/notes', form: { text } }).catch(() => undefined);
         if (page?.status === 201) acknowledged.add(text);
-        await new Promise((resolve) => setTimeout(resolve, 50)); // the pace of a visitor
+        await new Promise((resolve) => setTimeout(resolve, 50)); // The delay sets the client's write rate.
       }
     })();
     return async () => {
-      going = false;
-      await ended;
+      isWriting = false;
+      await finished;
     };
   };
 
@@ -155,11 +156,12 @@ export async function movingApp(repo: string) {
 
   return {
     app,
-    /** How many notes were acknowledged, and how many of them were not there at the last look. */
+    /** The number of acknowledged notes. `lost` counts those missing at the last check. */
     written: () => acknowledged.size,
     lost: () => lost.length,
     /**
-     * Moves the app while `fault` strikes as `step` begins; then nobody does anything but mend it.
+     * Moves the app and injects `fault` at the start of `step`. The cluster must recover with no
+     * intervention except the removal of the fault.
      */
     async survive(step: StepName, fault: FaultName): Promise<void> {
       const roles = rolesNow();
@@ -167,42 +169,43 @@ export async function movingApp(repo: string) {
       const { strike, mend } = FAULTS[fault];
       const blob = `${STORE}/volumes/${app.project}_data/blob`;
       await must(roles.old, 'dd', 'if=/dev/urandom', `of=${blob}`, 'bs=1M', 'count=8', 'status=none');
-      const what = fault === 'the step fails' ? 'fail' : 'wait';
-      const point = await arm(roles.third, `begin:${kind}@${roles[role]}`, what);
-      const stopWriting = writer(roles.third);
+      const mode = fault === 'the step fails' ? 'fail' : 'wait';
+      const point = await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
+      const stopWriting = startWriter(roles.third);
       try {
         const moving = covey(roles.third, ...command(roles));
         try {
           await point.reached();
           await strike(roles);
         } finally {
-          await point.release().catch(() => undefined); // a coordinator that is dead is not there to be released
+          // The release fails if the coordinator's machine is off.
+          await point.release().catch(() => undefined);
         }
         await moving;
       } finally {
         await mend(roles);
         await stopWriting();
-        // A coordinator that was off still has what it was to wait for.
+        // A coordinator that was powered off still has the armed fault point.
         await disarm(roles.third);
       }
       await settled([app]);
-      await expectWhole();
+      await expectIntact();
       await deploy(roles.third, app.http, ...command(roles).slice(3), '--wait');
       expect(await record(app.name)).toMatchObject({ master: roles.next, slave: roles.old });
-      await expectWhole();
+      await expectIntact();
       master = roles.next;
     },
-    /** Lets something befall the app while it runs, and its visitor writes. */
+    /** Puts the running app through a situation while its client writes, and checks its data. */
     async endure(situation: SituationName): Promise<void> {
       const roles = rolesNow();
-      const stopWriting = writer(roles.third);
+      const stopWriting = startWriter(roles.third);
       try {
         await SITUATIONS[situation](app, roles);
       } finally {
         await stopWriting();
       }
       await settled([app]);
-      await expectWhole();
+      await expectIntact();
       const { master: now } = (await record(app.name)) as { master: NodeName };
       master = now;
     },
@@ -213,46 +216,51 @@ export async function movingApp(repo: string) {
   };
 
   /**
-   * Runs on its master alone, with every note that a visitor was told is kept, and nothing is left
-   * anywhere else.
+   * Checks that the app runs only on its master, has every acknowledged note, and left nothing on
+   * other nodes.
    */
-  async function expectWhole(): Promise<void> {
+  async function expectIntact(): Promise<void> {
     const page = await eventually(
       () => through('node3', { host, path: '/notes' }),
       ({ status }) => status === 200,
       120_000,
     );
-    const kept = new Set(page.body.split('\n').map((line) => line.replace('text=', '')));
-    lost = [...acknowledged].filter((note) => !kept.has(note));
+    const stored = new Set(page.body.split('\n').map((line) => line.replace('text=', '')));
+    lost = [...acknowledged].filter((note) => !stored.has(note));
     expect(lost).toEqual([]);
     await expectRoles(app);
   }
 }
 
 /**
- * All peers answer, Consul has all members, nothing is left to undo or to finish, and nobody works
- * on the apps.
+ * Waits until all peers are ready, all Consul members are alive, and the apps have neither a
+ * journal nor a lock.
  */
-export async function settled(apps: readonly Pick<PublishedApp, 'name'>[], within = 180_000): Promise<void> {
-  const isWhole = (node: NodeName) =>
+export async function settled(
+  apps: readonly Pick<PublishedApp, 'name'>[],
+  timeoutMs = 180_000,
+): Promise<void> {
+  const waitUntilReady = (node: NodeName) =>
     eventually(
       async () => {
-        // The command itself would burden a machine that is just coming up.
+        // Use curl, because the CLI would slow down a machine that is still booting.
         const [readiness = '', members = ''] = await mustAll(
           node,
           'curl -s http://127.0.0.1:7702/readyz',
           'consul-api agent/members',
         );
-        const { ready, checks } = readyz.parse(JSON.parse(readiness));
-        const alive = memberList.parse(JSON.parse(members)).filter(({ Status }) => Status === ALIVE).length;
+        const { ready, checks } = readinessSchema.parse(JSON.parse(readiness));
+        const alive = membersSchema
+          .parse(JSON.parse(members))
+          .filter(({ Status }) => Status === ALIVE).length;
         return { node, ready: ready && checks.consul.ok, alive };
       },
       ({ ready, alive }) => ready && alive === NODES.length,
-      within,
+      timeoutMs,
       500,
     );
-  await Promise.all(NODES.map(isWhole));
-  // An app is at peace once; then something that is due by the clock may lock it again.
+  await Promise.all(NODES.map(waitUntilReady));
+  // Each app needs to be idle only once, because a scheduled job may lock it again.
   const busy = new Set(apps.map(({ name }) => name));
   await eventually(
     async () => {
@@ -262,12 +270,15 @@ export async function settled(apps: readonly Pick<PublishedApp, 'name'>[], withi
       return [...busy];
     },
     (left) => left.length === 0,
-    within,
+    timeoutMs,
     500,
   );
 }
 
-const readyz = z.object({ ready: z.boolean(), checks: z.object({ consul: z.object({ ok: z.boolean() }) }) });
-const memberList = z.array(z.object({ Status: z.number() }));
-/** As serf numbers the states of members. */
+const readinessSchema = z.object({
+  ready: z.boolean(),
+  checks: z.object({ consul: z.object({ ok: z.boolean() }) }),
+});
+const membersSchema = z.array(z.object({ Status: z.number() }));
+/** Serf's status number for a live member. */
 const ALIVE = 1;

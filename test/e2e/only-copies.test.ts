@@ -13,7 +13,7 @@ import {
 
 const SNAPSHOTS = '/var/lib/buttervolume/snapshots';
 
-it('a move keeps what a local volume held, also one that the release no longer declares', async () => {
+it('a move saves a local volume’s data in a snapshot, even if the release no longer declares the volume', async () => {
   const compose = composeFile('forgotten.lab').replace('    driver: anybox/buttervolume:latest\n', '');
   const app = await publish('forgotten', { compose });
   onTestFinished(async () => {
@@ -24,31 +24,33 @@ it('a move keeps what a local volume held, also one that the release no longer d
   await must('node1', 'covey', 'exec', app.name, '--', 'sh', '-c', 'echo the only copy > /data/row');
   await publish('forgotten', { compose: composeFile('forgotten.lab').replaceAll(/\bdata:/g, 'rows:') });
   const { stdout, stderr } = await deploy('node3', app.http, '--master', 'node2');
-  const [, kept = ''] =
+  const [, snapshot = ''] =
     /did not move with the app\. Its data is saved in snapshot (\S+)\./.exec(stdout + stderr) ?? [];
-  expect(kept).toMatch(`${app.project}_data@`);
-  expect(await must('node1', 'cat', `${SNAPSHOTS}/${kept}/row`)).toBe('the only copy\n');
+  expect(snapshot).toMatch(`${app.project}_data@`);
+  expect(await must('node1', 'cat', `${SNAPSHOTS}/${snapshot}/row`)).toBe('the only copy\n');
   await eventually(
     () => covey('node3', 'status'),
-    (said) => said.stdout.includes(kept),
+    (result) => result.stdout.includes(snapshot),
   );
 });
 
-it('of two apps that are deployed at once with one volume, no more than one starts', async () => {
-  const named = (host: string) => composeFile(host).replace('  data:\n', '  data:\n    name: contested\n');
+it('at most one of two apps starts if both are deployed at once with the same volume', async () => {
+  const composeWithSharedVolume = (host: string) =>
+    composeFile(host).replace('  data:\n', '  data:\n    name: contested\n');
   const apps = await Promise.all(
-    ['left', 'right'].map((name) => publish(name, { compose: named(`${name}.lab`) })),
+    ['left', 'right'].map((name) => publish(name, { compose: composeWithSharedVolume(`${name}.lab`) })),
   );
   onTestFinished(async () => {
     for (const { http } of apps) await destroy(http);
-    await on('node1', ['sh', '-c', `btrfs subvolume delete ${SNAPSHOTS}/contested@*`]); // if one has started
+    // The snapshot exists only if one of the apps started.
+    await on('node1', ['sh', '-c', `btrfs subvolume delete ${SNAPSHOTS}/contested@*`]);
   });
-  const ended = await Promise.all(
+  const results = await Promise.all(
     apps.map(({ http }, at) => covey(`node${at + 2}`, 'deploy', http, 'master', '--master', 'node1')),
   );
-  const refused = ended.filter(({ exitCode }) => exitCode !== 0);
-  expect(refused.length).toBeGreaterThan(0);
-  for (const { stderr } of refused) expect(stderr).toMatch(/volume contested belongs to (left|right)/);
+  const rejected = results.filter(({ exitCode }) => exitCode !== 0);
+  expect(rejected.length).toBeGreaterThan(0);
+  for (const { stderr } of rejected) expect(stderr).toMatch(/volume contested belongs to (left|right)/);
   const writers = await must('node1', 'docker', 'ps', '--quiet', '--filter', 'volume=contested');
-  expect(writers.split('\n').filter(Boolean)).toHaveLength(apps.length - refused.length);
+  expect(writers.split('\n').filter(Boolean)).toHaveLength(apps.length - rejected.length);
 });

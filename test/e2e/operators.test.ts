@@ -47,15 +47,15 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-/** Fires a Consul event on a node, as the operators' scripts do; its ID. */
-async function fire(node: string, name: string, payload: string): Promise<string> {
-  const said = await must(node, 'consul', 'event', `-name=${name}`, payload);
-  return /Event ID: (\S+)/.exec(said)?.[1] ?? '';
+/** Fires a Consul event on a node, as operators' scripts do. Returns the event's ID. */
+async function fireEvent(node: string, name: string, payload: string): Promise<string> {
+  const output = await must(node, 'consul', 'event', `-name=${name}`, payload);
+  return /Event ID: (\S+)/.exec(output)?.[1] ?? '';
 }
 
 describe('consul event', () => {
-  it('deploys, fired on a node that has no part in it, over SSH', async () => {
-    const id = await fire(
+  it('deploys from an SSH URL when fired on a node that is neither master nor slave', async () => {
+    const id = await fireEvent(
       'node3',
       'deploy',
       JSON.stringify({ repo: app.ssh, branch: 'master', master: 'node1', slave: 'node2' }),
@@ -76,11 +76,11 @@ describe('consul event', () => {
     ).toBe('one\n');
   });
 
-  it('of a kind that nobody knows is logged as an error on every node, and so is one with a wrong payload', async () => {
+  it('is logged as an error on every node if its name is unknown or its payload is invalid', async () => {
     const before = await record(app.name);
     const name = `unknown-${randomUUID().slice(0, 8)}`;
-    await fire('node2', name, '{}');
-    await fire('node2', 'deploy', `{"repo": "${name}"}`);
+    await fireEvent('node2', name, '{}');
+    await fireEvent('node2', 'deploy', `{"repo": "${name}"}`);
     for (const node of NODES) {
       await eventually(
         () => on(node, ['docker', 'logs', '--since', '5m', 'covey-peer']),
@@ -95,9 +95,9 @@ describe('consul event', () => {
 
 describe('maintenance', () => {
   it.each([
-    ['set by hand in Consul', ['consul', 'kv', 'put'], ['consul', 'kv', 'delete']],
-    ['set by covey', undefined, undefined],
-  ])('%s shows its page on every path, and ends', async (_how, put, remove) => {
+    ['enabled with a Consul key', ['consul', 'kv', 'put'], ['consul', 'kv', 'delete']],
+    ['enabled with the CLI', undefined, undefined],
+  ])('%s serves the maintenance page on every path until it is disabled', async (_how, put, remove) => {
     const key = `maintenance/${app.name}`;
     await must('node2', ...(put ? [...put, key, 'x'] : ['covey', 'maintenance', 'on', app.name]));
     for (const node of NODES) {
@@ -120,8 +120,9 @@ describe('maintenance', () => {
 });
 
 describe('HAPROXY', () => {
-  it('is rendered to the letter, with IPv6 beside IPv4', async () => {
-    // The maintenance before has just ended, and each node renders at its own time.
+  it('is rendered exactly, with an IPv6 bind next to the IPv4 bind', async () => {
+    // Poll, because the previous test's maintenance has just ended and each node renders
+    // separately.
     const rendered = async (node: string, text: string) =>
       eventually(
         () => must(node, 'cat', '/var/lib/covey/haproxy/haproxy.cfg'),
@@ -144,17 +145,17 @@ backend backend-ssh-service
   });
 
   it.each(NODES)('serves the port on %s', async (node) => {
-    const said = await eventually(
+    const output = await eventually(
       () => must(node, 'curl', '-sf', '--max-time', '5', 'http://127.0.0.1:2222/release'),
       () => true,
       20_000,
     );
-    expect(said).toBe('one\n');
+    expect(output).toBe('one\n');
   });
 });
 
-describe('a hand edit of a record', () => {
-  it('that breaks it changes nothing live, and is named; one that mends it clears that', async () => {
+describe('a manual edit of a record', () => {
+  it('that breaks the JSON leaves the routes unchanged, and is reported until it is fixed', async () => {
     const key = `app/${app.name}`;
     const good = await must('node1', 'consul', 'kv', 'get', key);
     await must('node1', 'consul', 'kv', 'put', key, '{ "broken": ');
@@ -168,7 +169,7 @@ describe('a hand edit of a record', () => {
     } finally {
       await must('node1', 'consul', 'kv', 'put', key, good.trim());
     }
-    // A replication that the broken record was in the way of is tried again.
+    // Wait for the retry of any replication that the broken record made fail.
     await eventually(
       () => covey('node2', 'status'),
       ({ exitCode }) => exitCode === 0,
@@ -176,8 +177,8 @@ describe('a hand edit of a record', () => {
   });
 });
 
-describe('when parts of a node die', () => {
-  it('the peer may go: apps and routes stay, and it comes back', async () => {
+describe('a peer that is killed', () => {
+  it('does not interrupt apps and routes, and can be restarted', async () => {
     await must('node1', 'docker', 'kill', 'covey-peer');
     expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
     await must('node1', 'docker', 'start', 'covey-peer');
@@ -188,7 +189,7 @@ describe('when parts of a node die', () => {
     expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
   });
 
-  it('a node stops an app that the record gives to another node', async () => {
+  it('stops an app after its restart if the record now names another master', async () => {
     const key = `app/${app.name}`;
     const good = await must('node2', 'consul', 'kv', 'get', key);
     await must('node1', 'docker', 'kill', 'covey-peer');
@@ -223,12 +224,9 @@ describe('when parts of a node die', () => {
   });
 });
 
-describe('nodes that disagree who the master is', () => {
-  /**
-   * Changes the domain map of a node's HAProxy by hand, as an older view of the records would have
-   * it.
-   */
-  const believe = (node: NodeName, host: string, backend: string) =>
+describe('nodes that disagree about an app’s master', () => {
+  /** Edits the domain map of a node's HAProxy to simulate an outdated view of the records. */
+  const setRoute = (node: NodeName, host: string, backend: string) =>
     must(
       node,
       ...['docker', 'exec', 'covey-peer', 'node', '-e'],
@@ -237,17 +235,17 @@ describe('nodes that disagree who the master is', () => {
        socket.on('data', (data) => process.stdout.write(data));`,
     );
 
-  it('do not send a request round until all of their connections are gone', async () => {
+  it('reject a request quickly instead of forwarding it in a loop', async () => {
     const ca = await rootCertificate('node1');
     await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-    await believe('node1', HOST, 'node-node2');
+    await setRoute('node1', HOST, 'node-node2');
     try {
-      const began = Date.now();
+      const startedAt = Date.now();
       expect((await through('node2', { host: HOST, path: '/release' })).status).toBe(503);
       await expect(through('node2', { host: HOST, path: '/release', ca })).rejects.toThrow();
-      expect(Date.now() - began).toBeLessThan(10_000);
+      expect(Date.now() - startedAt).toBeLessThan(10_000);
     } finally {
-      await believe('node1', HOST, 'node-node1');
+      await setRoute('node1', HOST, 'node-node1');
     }
     expect((await through('node2', { host: HOST, path: '/release', ca })).status).toBe(200);
   });

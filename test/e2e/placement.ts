@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { records } from './keys.ts';
 import { eventually, mustAll, NODES, type NodeName, type PublishedApp, record, through } from './support.ts';
 
-/** Who does what in a move: the app goes from `old` to `next`, and `third` coordinates it. */
+/** The roles in a move: the app moves from `old` to `next`, and `third` coordinates. */
 export interface Roles {
   old: NodeName;
   next: NodeName;
@@ -11,8 +11,8 @@ export interface Roles {
 
 type Named = Pick<PublishedApp, 'name' | 'project'>;
 
-/** What a node has, of all apps. */
-async function listing(node: NodeName) {
+/** Lists the resources of all apps on a node. */
+async function listResources(node: NodeName) {
   const [containers = '', volumes = '', snapshots = '', folders = '', services = ''] = await mustAll(
     node,
     "docker ps --all --format '{{.Names}}'",
@@ -31,21 +31,22 @@ async function listing(node: NodeName) {
   };
 }
 
-function heldOf(app: Named, all: Awaited<ReturnType<typeof listing>>) {
+function resourcesOfApp(app: Named, all: Awaited<ReturnType<typeof listResources>>) {
   const isOfProject = (name: string) => name.includes(app.project);
   return {
     containers: all.containers.filter(isOfProject).length,
     volumes: all.volumes.filter(isOfProject).length,
     snapshots: all.snapshots.some(isOfProject),
-    /** What broken transfers left. */
+    /** The leftovers of interrupted transfers. */
     staging: all.snapshots.filter((name) => name.startsWith('.')),
     folders: all.folders.filter((name) => name.includes(app.name)),
     registered: all.services.includes(app.name),
   };
 }
 
-/** What a node holds of the app. */
-export const held = async (app: PublishedApp, node: NodeName) => heldOf(app, await listing(node));
+/** Returns a summary of an app's resources on a node. */
+export const held = async (app: PublishedApp, node: NodeName) =>
+  resourcesOfApp(app, await listResources(node));
 
 /** Adds a line to the app's notes. */
 export async function sign(node: NodeName, host: string, text: string): Promise<void> {
@@ -53,40 +54,40 @@ export async function sign(node: NodeName, host: string, text: string): Promise<
 }
 
 /**
- * The record's master alone runs the app; no node holds more than its role wants. Waits for what is
- * still being cleared.
+ * Checks that only the record's master runs the app, and that each node has only the resources of
+ * its role. Waits for any cleanup in progress.
  */
 export const expectRoles = (app: PublishedApp): Promise<void> => expectAllRoles([app], 60_000);
 
-/** The same of many apps, `within` so many milliseconds. */
-export async function expectAllRoles(apps: readonly Named[], within: number): Promise<void> {
+/** Like `expectRoles`, for several apps. */
+export async function expectAllRoles(apps: readonly Named[], timeoutMs: number): Promise<void> {
   const all = await records();
-  const wantedOn = (node: NodeName) =>
+  const expectedOn = (node: NodeName) =>
     apps.map(({ name }) => {
-      const now = all.get(name);
-      const isMaster = node === now?.master;
+      const current = all.get(name);
+      const isMaster = node === current?.master;
       return {
         name,
         containers: isMaster ? 1 : 0,
         volumes: isMaster ? 1 : 0,
         staging: [],
-        folders: isMaster || node === now?.slave ? [`${name}-${now?.deploy_id}`] : [],
+        folders: isMaster || node === current?.slave ? [`${name}-${current?.deploy_id}`] : [],
         registered: isMaster,
       };
     });
   const expectOn = async (node: NodeName): Promise<void> => {
-    const wanted = wantedOn(node).map((each) => JSON.stringify(each));
+    const expected = expectedOn(node).map((each) => JSON.stringify(each));
     await eventually(
       async () => {
-        const there = await listing(node);
+        const resources = await listResources(node);
         const found = apps.map((app) => {
-          const { snapshots: _, ...rest } = heldOf(app, there);
+          const { snapshots: _, ...rest } = resourcesOfApp(app, resources);
           return JSON.stringify({ name: app.name, ...rest });
         });
-        return { node, other: found.filter((each, index) => each !== wanted[index]) };
+        return { node, other: found.filter((each, index) => each !== expected[index]) };
       },
       ({ other }) => other.length === 0,
-      within,
+      timeoutMs,
       500,
     );
   };
@@ -94,15 +95,15 @@ export async function expectAllRoles(apps: readonly Named[], within: number): Pr
 }
 
 /**
- * The app serves through every node, with these notes, and its master alone runs it; no node holds
- * more than its role wants.
+ * Checks the app's placement, that it serves these notes through every node, and that each node has
+ * only the resources of its role.
  */
 export async function expectAt(
   app: PublishedApp,
   host: string,
-  where: { master: NodeName; slave: NodeName | null; notes: readonly string[] },
+  expected: { master: NodeName; slave: NodeName | null; notes: readonly string[] },
 ): Promise<void> {
-  const { master, slave, notes } = where;
+  const { master, slave, notes } = expected;
   expect(await record(app.name)).toMatchObject({ master, slave });
   for (const node of NODES) {
     const page = await through(node, { host, path: '/notes' });

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { arm, disarm } from './faulty.ts';
 import { deploy, destroy, dropSnapshots, eventually, must, type PublishedApp, publish } from './support.ts';
 
-/** One service with a port of its own, of raw TCP to HAProxy, with data, and without a site. */
+/** One service with a volume and a raw TCP port in HAProxy, but no site. */
 const compose = `services:
   web:
     build: .
@@ -34,32 +34,32 @@ afterAll(async () => {
   await destroy(app.http);
 });
 
-/** One connection, which nobody tries again. */
-const ask = (node: string) =>
+/** Sends one request on one connection, without retries. */
+const fetchRelease = (node: string) =>
   must(node, 'curl', '-sS', '--fail', '--max-time', '25', 'http://127.0.0.1:2345/release');
 
 it.each([
-  ['where the app stays', 'two', 'node1', 'node2'],
-  ['where it moves', 'three', 'node2', 'node1'],
+  ['on the same master', 'two', 'node1', 'node2'],
+  ['during a move', 'three', 'node2', 'node1'],
 ] as const)(
-  'a connection that comes to a port of a stopped app is answered by the next release, %s',
+  'a TCP connection to a stopped app is held and then served by the next release, %s',
   async (_, release, master, slave) => {
     await eventually(
-      () => ask('node3'),
-      (said) => said !== '',
+      () => fetchRelease('node3'),
+      (body) => body !== '',
     );
     await publish('ports-wait', { compose, release });
     const point = await arm('node2', `begin:start@${master}`, 'wait');
     const deploying = deploy('node2', app.http, '--master', master, '--slave', slave, '--wait');
     await point.reached();
-    const asked = Promise.all(['node3', 'node1', 'node2'].map(ask));
-    expect(await Promise.race([asked, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))])).toBe(
-      'none',
-    );
+    const responses = Promise.all(['node3', 'node1', 'node2'].map(fetchRelease));
+    expect(
+      await Promise.race([responses, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))]),
+    ).toBe('none');
     await point.release();
-    expect(await asked).toEqual([0, 1, 2].map(() => `${release}\n`));
+    expect(await responses).toEqual([0, 1, 2].map(() => `${release}\n`));
     await deploying;
-    expect(await ask('node3')).toBe(`${release}\n`);
+    expect(await fetchRelease('node3')).toBe(`${release}\n`);
   },
   240_000,
 );

@@ -23,17 +23,17 @@ import {
 const HOST = 'pushed.lab';
 const REPO = 'covey:pushed';
 const app = identify(REPO, 'master');
-let folder: string;
+let directory: string;
 let shop: string;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-pushed-'));
-  shop = join(folder, 'pushed');
+  directory = await mkdtemp(join(tmpdir(), 'covey-pushed-'));
+  shop = join(directory, 'pushed');
   await cp(new URL('app/', import.meta.url).pathname, shop, { recursive: true });
   await writeFile(join(shop, 'docker-compose.yml'), composeFile(HOST));
-  await mkdir(join(folder, 'tls'));
+  await mkdir(join(directory, 'tls'));
   for (const name of ['ca.pem', 'operator.pem', 'operator.key'])
-    await writeFile(join(folder, 'tls', name), await must('node1', 'cat', `/etc/covey/tls/${name}`), {
+    await writeFile(join(directory, 'tls', name), await must('node1', 'cat', `/etc/covey/tls/${name}`), {
       mode: 0o600,
     });
   await destroy(REPO);
@@ -48,10 +48,10 @@ afterAll(async () => {
     180_000,
   );
   await destroy(REPO);
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
-/** Commits a release, and pushes it as somebody does who has a folder and the command. */
+/** Commits a release and pushes it like a user who has only a local repository and the CLI. */
 async function push(node: NodeName, release: string, ...args: string[]): Promise<string> {
   await writeFile(join(shop, 'release'), `${release}\n`);
   const git = ['git', '-c', 'user.name=a', '-c', 'user.email=a@example.com'];
@@ -60,7 +60,7 @@ async function push(node: NodeName, release: string, ...args: string[]): Promise
   const { exitCode, all } = await execa(process.execPath, [join(root, 'bin/covey'), 'push', ...args], {
     env: {
       PATH: process.env.PATH,
-      COVEY_TLS_DIR: join(folder, 'tls'),
+      COVEY_TLS_DIR: join(directory, 'tls'),
       COVEY_PEERS: `${await lab.address(node)}:7700`,
     },
     extendEnv: false,
@@ -73,39 +73,40 @@ async function push(node: NodeName, release: string, ...args: string[]): Promise
   return all;
 }
 
-async function serves(release: string, nodes: readonly NodeName[] = NODES): Promise<void> {
+async function expectServed(release: string, nodes: readonly NodeName[] = NODES): Promise<void> {
   for (const node of nodes) {
     const page = await through(node, { host: HOST, path: '/release' });
     expect([node, page.status, page.body]).toEqual([node, 200, `${release}\n`]);
   }
 }
 
-it('an app is live with nothing but a folder, and goes on by all that others do', async () => {
+it('`covey push` deploys a local repository, and the app can then be moved, even after a node is lost', async () => {
   await run(['git', 'init', '--quiet', '--initial-branch=master'], { cwd: shop });
   await push('node3', 'one', '--master', 'node1', '--slave', 'node2');
-  await serves('one');
+  await expectServed('one');
   expect((await through('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(201);
 
   await push('node1', 'two');
-  await serves('two');
+  await expectServed('two');
   expect(await record(app.name)).toMatchObject({ repo_url: REPO, master: 'node1', slave: 'node2' });
 
   const moved = await covey('node2', 'deploy', REPO, 'master', '--master', 'node2', '--slave', 'node1');
   expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
-  await serves('two');
+  await expectServed('two');
 
-  // Node1 takes this, and is gone: who has it then is master and slave of the next deploy.
+  // node1 receives this push and then dies. The next deploy must find the commit on the master and
+  // the slave.
   await push('node1', 'three', '--master', 'node2', '--slave', 'node3');
   await lab.kill('node1');
   await eventually(
     () => must('node3', 'covey', 'nodes'),
-    (said) => /^node1 .*failed/m.test(said),
+    (output) => /^node1 .*failed/m.test(output),
     120_000,
   );
   const again = await covey('node3', 'deploy', REPO, 'master', '--master', 'node3', '--slave', 'node2');
   expect([again.exitCode, again.stderr]).toEqual([0, '']);
-  await serves('three', ['node2', 'node3']);
+  await expectServed('three', ['node2', 'node3']);
   await push('node2', 'four');
-  await serves('four', ['node2', 'node3']);
+  await expectServed('four', ['node2', 'node3']);
   expect((await through('node2', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
 });

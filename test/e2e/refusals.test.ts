@@ -29,10 +29,10 @@ afterAll(async () => {
   await Promise.all([app, other].map(({ http }) => destroy(http)));
 });
 
-/** The whole truth of the cluster's decisions: what a refusal must not change. */
-const decided = () => must('node1', 'consul', 'kv', 'get', '-recurse', 'app/');
+/** Returns all app records, which a rejected request must not change. */
+const allRecords = () => must('node1', 'consul', 'kv', 'get', '-recurse', 'app/');
 
-describe('a request that cannot be done is refused and changes nothing', () => {
+describe('an impossible deploy is rejected and changes nothing', () => {
   const refusals: [string, () => string[], number, RegExp][] = [
     [
       'unknown node',
@@ -54,7 +54,7 @@ describe('a request that cannot be done is refused and changes nothing', () => {
       69,
       /no-such-repo/,
     ],
-    ['no URL at all', () => ['--upload-pack=x', 'master', '--master', 'node1'], 64, /./],
+    ['an option instead of a URL', () => ['--upload-pack=x', 'master', '--master', 'node1'], 64, /./],
     [
       'the same path on another host',
       () => ['http://elsewhere/refusals.git', 'master', '--master', 'node1'],
@@ -62,15 +62,15 @@ describe('a request that cannot be done is refused and changes nothing', () => {
       /elsewhere.*git/s,
     ],
   ];
-  it.each(refusals)('%s', async (_what, args, status, message) => {
-    const before = await decided();
+  it.each(refusals)('%s', async (_label, args, status, message) => {
+    const before = await allRecords();
     const { exitCode, stderr } = await covey('node2', 'deploy', ...args());
     expect(stderr).toMatch(message);
     expect(exitCode).toBe(status);
-    expect(await decided()).toBe(before);
+    expect(await allRecords()).toBe(before);
   });
 
-  it('an address that another app has', async () => {
+  it('an address that belongs to another app', async () => {
     await publish('refusals-other', { compose: composeFile('refusals.lab') });
     const { exitCode, stderr } = await covey('node2', 'deploy', other.http, 'master', '--master', 'node2');
     expect(stderr).toMatch(new RegExp(`http://refusals\\.lab belongs to ${shortName(app)}(?![\\w-])`));
@@ -79,17 +79,17 @@ describe('a request that cannot be done is refused and changes nothing', () => {
     expect(await must('node2', 'ls', '/deploy')).not.toContain(other.name);
   });
 
-  it('a dead node', async () => {
+  it('a dead node as the master', async () => {
     await lab.kill('node3');
     try {
       await eventually(
         () => must('node1', 'covey', 'nodes', '--json'),
-        (said) => /"node3"[^}]*"failed"/.test(said),
+        (output) => /"node3"[^}]*"failed"/.test(output),
       );
       const { exitCode, stderr } = await covey('node1', 'deploy', app.http, 'master', '--master', 'node3');
       expect(stderr).toMatch(/Cannot use node3 as the master: Consul reports the node as "failed"/);
       expect(exitCode).not.toBe(0);
-      // The others go on serving, and a deploy among them works.
+      // The other nodes keep serving, and a deploy among them succeeds.
       expect((await through('node2', { host: 'refusals.lab', path: '/release' })).status).toBe(200);
       await deploy('node2', app.http, '--master', 'node1');
     } finally {
@@ -108,8 +108,8 @@ describe('a request that cannot be done is refused and changes nothing', () => {
   });
 });
 
-describe('the lock of an app', () => {
-  it('names its holder, and --wait queues behind it', async () => {
+describe('an app’s lock', () => {
+  it('rejects a second deploy with the holder’s name, and queues one that has --wait', async () => {
     const args = [app.http, '--master', 'node1'] as const;
     const point = await arm('node2', 'begin:build@node1', 'wait');
     const running = deploy('node2', ...args, '--request-id', 'the-first');

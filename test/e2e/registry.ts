@@ -1,9 +1,9 @@
 import { eventually, must, on } from './support.ts';
 
-/** Where a machine's own registry listens: Docker speaks HTTP with the machine itself alone. */
+/** The address of a machine's local registry. Docker allows plain HTTP only on loopback. */
 export const REGISTRY = '127.0.0.1:5000';
 
-/** Starts Debian's registry on a machine; without a password anybody may use it. */
+/** Starts Debian's registry package on a machine. Without a password, it needs no login. */
 export async function startRegistry(node: string, { password = '' } = {}): Promise<void> {
   await must(node, 'apt-get', 'update', '-qq');
   await must(node, 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', 'docker-registry');
@@ -34,7 +34,7 @@ export async function stopRegistry(node: string): Promise<void> {
   await must(node, 'rm', '-rf', '/tmp/registry');
 }
 
-/** Gives it an image that the machine has. */
+/** Pushes one of the machine's images to the registry under `name`. */
 export async function push(
   node: string,
   image: string,

@@ -21,19 +21,19 @@ const HOST = 'rollback.lab';
 const deployment = ['--master', 'node1', '--slave', 'node2'];
 let app: PublishedApp;
 
-/** Runs a verb on node3, which has no role, and wants it to succeed. */
+/** Runs a `covey` command on node3, which is neither master nor slave, and expects success. */
 async function run(...args: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await covey('node3', ...args);
   expect([exitCode, stderr]).toEqual([0, '']);
   return stdout;
 }
-/** A new commit that says which release it is, deployed. */
-async function release(text: string): Promise<void> {
+/** Publishes and deploys a commit that serves `text` as its release name. */
+async function deployRelease(text: string): Promise<void> {
   app = await publish('rollback', { compose: composeFile(HOST), release: text });
   await deploy('node3', app.http, ...deployment);
 }
-/** What visitors see through every node, and nothing is left where it does not belong. */
-async function serves(text: string, ...notes: string[]): Promise<void> {
+/** Checks the served release and notes, and that no node has leftovers. */
+async function expectServed(text: string, ...notes: string[]): Promise<void> {
   expect((await through('node2', { host: HOST, path: '/release' })).body).toBe(`${text}\n`);
   await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes });
 }
@@ -57,12 +57,12 @@ interface Row {
   missing: string[];
   hasImages: boolean;
 }
-async function listed(): Promise<Row[]> {
+async function listReleases(): Promise<Row[]> {
   return (JSON.parse(await run('releases', app.name, '--json')) as { releases: Row[] }).releases;
 }
 
 let images: string[];
-let first = '';
+let firstDeployId = '';
 
 beforeAll(async () => {
   app = await publish('rollback', { compose: composeFile(HOST), release: 'one' });
@@ -71,8 +71,8 @@ beforeAll(async () => {
   await deploy('node3', app.http, ...deployment);
   await sign('node3', HOST, 'first');
   const one = await image();
-  first = String((await record(app.name))?.deploy_id);
-  await release('two');
+  firstDeployId = String((await record(app.name))?.deploy_id);
+  await deployRelease('two');
   await sign('node3', HOST, 'second');
   images = [one, await image()];
   expect(images[1]).not.toBe(one);
@@ -81,15 +81,18 @@ afterEach(() => disarm('node3'));
 afterAll(async () => {
   await on('node3', ['docker', 'start', 'covey-peer']);
   await destroy(app.http);
-  const kept = await must('node1', 'docker', 'images', '--quiet', `covey-kept/${app.project}`);
-  expect(kept).toBe('');
+  const retainedImages = await must('node1', 'docker', 'images', '--quiet', `covey-kept/${app.project}`);
+  expect(retainedImages).toBe('');
   expect((await on('node1', ['consul', 'kv', 'get', `covey/releases/${app.name}`])).exitCode).not.toBe(0);
 });
 
 describe('a rollback', () => {
-  it('shows what it does and gives up, asks, and changes nothing by that', async () => {
-    const rows = await listed();
-    expect(rows.map(({ deployId }) => deployId)).toEqual([first, (await record(app.name))?.deploy_id]);
+  it('shows its plan and the data loss, and changes nothing without confirmation', async () => {
+    const rows = await listReleases();
+    expect(rows.map(({ deployId }) => deployId)).toEqual([
+      firstDeployId,
+      (await record(app.name))?.deploy_id,
+    ]);
     expect(rows.every(({ missing, hasImages }) => missing.length === 0 && hasImages)).toBe(true);
     const plan = await run('rollback', app.name, '--plan');
     expect(plan).toMatch(new RegExp(`${shortName(app)} is rolled back from [0-9a-f]{10} .*to [0-9a-f]{10} `));
@@ -98,36 +101,36 @@ describe('a rollback', () => {
     );
     expect(plan).not.toContain('built again');
     expect((await covey('node3', 'rollback', app.name)).stderr).toMatch(/Cannot ask for confirmation/);
-    await serves('two', 'first', 'second');
+    await expectServed('two', 'first', 'second');
   });
 
-  it('that fails leaves the release with its data', async () => {
+  it('that fails leaves the current release and its data unchanged', async () => {
     await arm('node3', 'end:health@node1', 'fail');
     const { exitCode, stderr } = await covey('node3', 'rollback', app.name, '--yes');
     expect([exitCode, stderr]).toEqual([2, expect.stringContaining('The operation was undone.')]);
-    await serves('two', 'first', 'second');
+    await expectServed('two', 'first', 'second');
     expect(await image()).toBe(images[1]);
   });
 
-  it('is undone when its coordinator dies', async () => {
+  it('is undone if its coordinator dies', async () => {
     const command = ['rollback', app.name, '--yes'];
     await coordinatorDies({ node: 'node3', point: 'end:restore@node1', command, of: app });
-    await serves('two', 'first', 'second');
+    await expectServed('two', 'first', 'second');
   });
 
-  it('brings code, data and images back, and the same again brings forth what it gave up', async () => {
+  it('restores the code, data and images, and a second rollback reverts the first', async () => {
     await run('rollback', app.name, '--yes');
-    await serves('one', 'first');
+    await expectServed('one', 'first');
     expect(await image()).toBe(images[0]);
     await run('rollback', app.name, '--yes');
-    await serves('two', 'first', 'second');
+    await expectServed('two', 'first', 'second');
     expect(await image()).toBe(images[1]);
   });
 
-  it('of the code leaves the data, and one of the data the code', async () => {
-    await run('rollback', app.name, '--to', first.slice(0, 8), '--code-only', '--yes');
-    await serves('one', 'first', 'second');
-    await run('rollback', app.name, '--to', first, '--data-only', '--yes');
-    await serves('one', 'first');
+  it('keeps the data with --code-only, and keeps the code with --data-only', async () => {
+    await run('rollback', app.name, '--to', firstDeployId.slice(0, 8), '--code-only', '--yes');
+    await expectServed('one', 'first', 'second');
+    await run('rollback', app.name, '--to', firstDeployId, '--data-only', '--yes');
+    await expectServed('one', 'first');
   });
 });

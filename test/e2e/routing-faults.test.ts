@@ -62,7 +62,7 @@ const statusEventually = (problem: RegExp) =>
     2_000,
   );
 
-it('refuses to move one of two apps that share a host, and the hint moves both', async () => {
+it('rejects a move of one of two apps that share a host, and the commands in the hint move both', async () => {
   const { exitCode, stderr } = await covey('node1', 'move', api.name, '--to', 'node2');
   expect(exitCode).not.toBe(0);
   expect(await record(api.name)).toMatchObject({ master: 'node1' });
@@ -82,7 +82,7 @@ it('refuses to move one of two apps that share a host, and the hint moves both',
   for (const node of NODES) await expectBothServed(node);
 });
 
-it('status names an app that binds an address which a node does not have', async () => {
+it('status reports an app that binds an address which a node does not have', async () => {
   const { stdout } = await statusEventually(/has no such address/);
   expect(stdout).toContain(`${shortName(front)} is unreachable at ${MISSING_ADDRESS}`);
 });
@@ -94,7 +94,7 @@ it("HAProxy starts and serves the sites if another program has taken an app's po
     await must('node3', 'docker', 'rm', '--force', 'port-taker');
     await must('node3', 'docker', 'start', 'covey-haproxy');
   });
-  const taker = [
+  const blockerArgs = [
     '--name',
     'port-taker',
     '--publish',
@@ -104,7 +104,7 @@ it("HAProxy starts and serves the sites if another program has taken an app's po
     image.trim(),
     '300',
   ];
-  await must('node3', 'docker', 'run', '--detach', ...taker);
+  await must('node3', 'docker', 'run', '--detach', ...blockerArgs);
   await must('node3', 'docker', 'start', 'covey-haproxy');
   await expectBothServed('node3');
   const { stdout } = await statusEventually(new RegExp(`cannot bind.*${PORT}`));

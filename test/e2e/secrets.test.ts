@@ -18,7 +18,7 @@ const HOST = 'secrets.lab';
 const VALUES = ['correct-horse-4711', 'battery-staple-0815'] as const;
 let app: PublishedApp;
 
-/** The app answers with the hash of what it read when it started. */
+/** The app serves the hash of the secret that it read at startup. */
 const compose = `${composeFile(
   HOST,
   `    user: root
@@ -28,7 +28,7 @@ const compose = `${composeFile(
   db-password: { external: true }
 `;
 const hashOf = (value: string) => createHash('sha256').update(value).digest('hex');
-const shows = (value: string) =>
+const expectSecretServed = (value: string) =>
   eventually(
     () => through('node3', { host: HOST, path: '/release' }),
     ({ body }) => body.trim() === hashOf(value),
@@ -49,7 +49,7 @@ afterAll(async () => {
   await covey('node1', 'secret', 'remove', app.name, 'db-password');
 });
 
-it('a deploy without its secret is refused, and says how to set it', async () => {
+it('a deploy with a missing secret is rejected, and the command in the hint sets the secret', async () => {
   const { exitCode, stderr } = await covey('node1', 'deploy', app.http, 'master', '--master', 'node1');
   expect(exitCode).toBe(72);
   const [, pasted = ''] = /^Run `(covey secret set .+)`\.$/m.exec(stderr) ?? [];
@@ -57,41 +57,41 @@ it('a deploy without its secret is refused, and says how to set it', async () =>
   expect(stdout).toContain(`Saved secret db-password for ${app.name}.`);
 });
 
-it('an app has its secret from the first deploy on, and a new one with the next start', async () => {
+it('an app receives its secret on the first deploy, and a changed value on the next deploy', async () => {
   await set(VALUES[0], app.http, 'db-password', '--branch', 'master');
   await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
-  await shows(VALUES[0]);
+  await expectSecretServed(VALUES[0]);
   await set(VALUES[1], app.name, 'db-password');
   await deploy('node2', app.http, '--same-commit');
-  await shows(VALUES[1]);
+  await expectSecretServed(VALUES[1]);
   expect(await must('node2', 'covey', 'secret', 'list', app.name)).toMatch(/^db-password .* web$/m);
 });
 
-it('it goes along in a move, and leaves the old master', async () => {
+it('a secret moves with its app and is removed from the old master', async () => {
   await must('node1', 'covey', 'move', app.name, '--to', 'node2', '--slave', 'node1', '--same-commit');
-  await shows(VALUES[1]);
+  await expectSecretServed(VALUES[1]);
   await eventually(
     () => lab.exec('node1', ['test', '-e', `/run/covey-secrets/${app.project}`]),
     ({ exitCode }) => exitCode === 1,
   );
 });
 
-it('it is there after a reboot, and by a new key', async () => {
+it('a secret is available after a key rotation and a reboot', async () => {
   await must('node1', 'covey', 'secret', 'rotate');
   await lab.kill('node2');
   await lab.start('node2');
-  await shows(VALUES[1]);
+  await expectSecretServed(VALUES[1]);
 });
 
-it('nothing tells the value', async () => {
+it('a secret’s value appears in no log, state file, CLI output or Consul key', async () => {
   const files = '/deploy/*/covey.compose.yml /deploy/*/.env /var/lib/covey/*.json /var/lib/covey/secrets/*';
   const onNodes = NODES.flatMap((node) => [
     must(node, 'sh', '-c', 'docker inspect $(docker ps -aq)'),
     must(node, 'sh', '-c', 'docker logs covey-peer 2>&1'),
-    // A node may have none of some kind.
+    // Some of these files may be missing on a node.
     must(node, 'sh', '-c', `cat ${files} 2>/dev/null; true`),
   ]);
-  const asked = [
+  const cliOutputs = [
     ['history', app.name],
     ['app', app.name],
     ['deploy', app.http, 'master', '--plan'],
@@ -100,10 +100,14 @@ it('nothing tells the value', async () => {
     expect(stdout).toContain(app.name);
     return stdout + stderr;
   });
-  const told = await Promise.all([...onNodes, ...asked, must('node1', 'consul', 'kv', 'get', '-recurse')]);
-  expect(told.join('')).toContain('covey/secrets/');
-  for (const text of told)
+  const outputs = await Promise.all([
+    ...onNodes,
+    ...cliOutputs,
+    must('node1', 'consul', 'kv', 'get', '-recurse'),
+  ]);
+  expect(outputs.join('')).toContain('covey/secrets/');
+  for (const text of outputs)
     for (const value of VALUES)
-      for (const shown of [value, Buffer.from(value).toString('base64').slice(0, 20)])
-        expect(text).not.toContain(shown);
+      for (const encoded of [value, Buffer.from(value).toString('base64').slice(0, 20)])
+        expect(text).not.toContain(encoded);
 });

@@ -19,7 +19,7 @@ import { visiting } from './visiting.ts';
 
 let app: PublishedApp;
 
-/** The image that the service runs there. */
+/** Returns the ID of the image that the service runs on a node. */
 async function imageOn(node: string): Promise<string> {
   return (await must(node, 'docker', 'inspect', '--format', '{{.Image}}', `${app.project}-web-1`)).trim();
 }
@@ -33,8 +33,8 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-describe('a service that asks for all nodes', () => {
-  it('runs on all of them, and is answered through each', async () => {
+describe('a service with `covey.nodes: all`', () => {
+  it('runs on every node and is served through each', async () => {
     await deploy('node3', app.http, '--master', 'node1');
     expect(await record(app.name)).toMatchObject({
       master: 'node1',
@@ -49,9 +49,9 @@ describe('a service that asks for all nodes', () => {
     );
   });
 
-  it('is shown on each of them, and is a problem where it is down on one', async () => {
-    /** "node: state" of each node, what is wrong with the app, and how the command ends. */
-    const told = async () => {
+  it('is listed for each node, and is reported as a problem if it is down on one', async () => {
+    /** Returns "node: state" for each node, the app's service problems and the exit status. */
+    const readStatus = async () => {
       const { stdout, exitCode } = await covey('node2', 'status', '--json');
       const { balanced, details } = JSON.parse(stdout) as {
         balanced: { app: string; node: string; state: string }[];
@@ -62,10 +62,10 @@ describe('a service that asks for all nodes', () => {
       return { states: states.map(({ node, state }) => `${node}: ${state}`), wrong, exitCode };
     };
     const web = `${app.project}-web-1`;
-    await eventually(told, ({ states }) => `${states}` === 'node1: up,node2: up,node3: up');
-    expect((await told()).wrong).toEqual([]);
+    await eventually(readStatus, ({ states }) => `${states}` === 'node1: up,node2: up,node3: up');
+    expect((await readStatus()).wrong).toEqual([]);
     await must('node3', 'docker', 'stop', web);
-    const down = await eventually(told, ({ states }) => states.includes('node3: down'));
+    const down = await eventually(readStatus, ({ states }) => states.includes('node3: down'));
     expect(down).toMatchObject({
       wrong: [{ reason: 'service-down', node: 'node3', subject: 'web' }],
       exitCode: 1,
@@ -77,10 +77,10 @@ describe('a service that asks for all nodes', () => {
     expect(one.stdout).toMatch(/^node3 +web +down: web is exited$/m);
     expect((await covey('node2', 'apps')).stdout).toContain('node1, node2, node3 (down)');
     await must('node3', 'docker', 'start', web);
-    await eventually(told, ({ states, wrong }) => states.includes('node3: up') && wrong.length === 0);
+    await eventually(readStatus, ({ states, wrong }) => states.includes('node3: up') && wrong.length === 0);
   });
 
-  it('is reached on the node that is named, by logs and exec', async () => {
+  it('is reachable on a specific node with `logs --node` and `exec --node`', async () => {
     const hostname = (...options: string[]) =>
       covey('node2', 'exec', app.name, ...options, '--', 'cat', '/etc/hostname');
     const id = async (node: string) =>
@@ -103,7 +103,7 @@ describe('a service that asks for all nodes', () => {
     expect(refused.stderr).toContain("Choose one of the app's nodes: node1, node2, node3.");
   });
 
-  it('stays on a node that is drained of apps, and the plan says so', async () => {
+  it('stays on a drained node, and the drain plan mentions it', async () => {
     const { stdout, exitCode } = await covey('node1', 'drain', 'node3', '--plan');
     expect(exitCode).toBe(0);
     expect(stdout).toMatch(
@@ -111,38 +111,40 @@ describe('a service that asks for all nodes', () => {
     );
   });
 
-  it('changes its release node by node without a request that fails', async () => {
+  it('is updated node by node without a failed request', async () => {
     await publishOn('all', 'two');
     const before = await Promise.all(NODES.map(imageOn));
-    const visitors = visiting(HOST, '/release');
+    const traffic = visiting(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node1');
-    const { failed, served } = await visitors.end();
+    const { failed, served } = await traffic.end();
     expect(failed).toEqual([]);
     for (const node of NODES) expect(served[node]).toBeGreaterThan(10);
     await expectOn(app, NODES);
     expect(await releases()).toEqual(['200 two']);
-    // for a rollback, also where another node is lost by then
-    const left = await Promise.all(NODES.map((node, index) => hasImage(node, before[index] ?? '')));
-    expect(left).toEqual([true, true, true]);
+    // Every node retains the previous image, so a rollback works even after another node is lost.
+    const hasPreviousImage = await Promise.all(
+      NODES.map((node, index) => hasImage(node, before[index] ?? '')),
+    );
+    expect(hasPreviousImage).toEqual([true, true, true]);
   });
 });
 
-describe('a node that is lost', () => {
-  it('is out within 3 s, and a deploy goes on without it', async () => {
+describe('a lost node', () => {
+  it('stops receiving requests within 3 s, and a deploy skips it', async () => {
     await lab.kill('node3');
-    const lost = Date.now();
-    const late: number[] = [];
-    while (Date.now() - lost < 8_000) {
+    const lostAt = Date.now();
+    const failureTimes: number[] = [];
+    while (Date.now() - lostAt < 8_000) {
       for (const node of ['node1', 'node2']) {
-        const asked = Date.now();
+        const sentAt = Date.now();
         const status = await through(node, { host: HOST, path: '/release' }).then(
           (page) => page.status,
           () => 0,
         );
-        if (status !== 200) late.push(asked - lost);
+        if (status !== 200) failureTimes.push(sentAt - lostAt);
       }
     }
-    expect(Math.max(0, ...late)).toBeLessThan(3_000);
+    expect(Math.max(0, ...failureTimes)).toBeLessThan(3_000);
     await publishOn('all', 'four');
     await eventually(
       () => must('node1', 'consul', 'members'),
@@ -154,7 +156,7 @@ describe('a node that is lost', () => {
     await expect(through('node1', { host: HOST, path: '/release' })).resolves.toMatchObject({ status: 200 });
   });
 
-  it('has the release of the others when it is back', async () => {
+  it('runs the current release when it returns', async () => {
     await lab.start('node3');
     await expectOn(app, NODES);
     await eventually(
@@ -164,8 +166,8 @@ describe('a node that is lost', () => {
   });
 });
 
-describe('the list of nodes', () => {
-  it('goes with the app', async () => {
+describe('destroying an app on several nodes', () => {
+  it('removes its containers and directories from every node', async () => {
     await destroy(app.http);
     expect(await running(app)).toEqual({});
     for (const node of NODES) expect(await must(node, 'ls', '/deploy')).not.toContain(app.name);

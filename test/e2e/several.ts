@@ -12,7 +12,7 @@ import {
 
 export const HOST = 'several.lab';
 
-/** One service on these nodes, without a volume; `extra`: lines of the service. */
+/** Returns a compose file with one stateless service on these nodes. `extra` adds lines to it. */
 const compose = (nodes: string, extra = '') => `services:
   web:
     build: .
@@ -31,7 +31,7 @@ networks:
     external: true
 `;
 
-/** The nodes on which the service runs, each with the folder of its release. */
+/** Returns the service's release directory for each node on which it runs. */
 export async function running(app: PublishedApp): Promise<Record<string, string>> {
   const found: Record<string, string> = {};
   for (const node of NODES) {
@@ -43,18 +43,18 @@ export async function running(app: PublishedApp): Promise<Record<string, string>
   return found;
 }
 
-/** All of these nodes, and no other, run the release that is recorded. */
+/** Waits until exactly these nodes run the release in the app's record. */
 export async function expectOn(app: PublishedApp, nodes: readonly string[]): Promise<void> {
-  const folder = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
-  const wanted = Object.fromEntries(nodes.map((node) => [node, folder]));
+  const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+  const expected = Object.fromEntries(nodes.map((node) => [node, directory]));
   await eventually(
     () => running(app),
-    (found) => JSON.stringify(found) === JSON.stringify(wanted),
+    (found) => JSON.stringify(found) === JSON.stringify(expected),
     120_000,
   );
 }
 
-/** What answers through each node, of many requests. */
+/** Sends several requests through each node and returns the distinct responses. */
 export async function releases(ca?: string): Promise<string[]> {
   const found = new Set<string>();
   for (const node of NODES) {
@@ -66,13 +66,15 @@ export async function releases(ca?: string): Promise<string[]> {
   return [...found];
 }
 
-/** A new commit of the app, for all nodes or these; `extra`: lines of the service. */
+/**
+ * Publishes a commit with `nodes` as its `covey.nodes` label. `extra` adds lines to the service.
+ */
 export const publishOn = (nodes: string, release: string, extra?: string): Promise<PublishedApp> =>
   publish('several', { compose: compose(nodes, extra), release });
 
-/** The app, in git alone. */
+/** Publishes the app without deploying it. */
 export async function severalApp(): Promise<PublishedApp> {
-  // What a machine that has just been made issues before that ends in a root of its own.
+  // Wait for the shared root CA. Until then, a new machine issues certificates under its own root.
   await eventually(
     () => Promise.all(NODES.map(rootCertificate)),
     (roots) => new Set(roots).size === 1,

@@ -5,23 +5,23 @@ import { covey, eventually, must, NODES, type PublishedApp, record } from './sup
 
 const STORE = '/var/lib/buttervolume';
 
-/** Runs a command of `covey` at a node, and expects it to be done. */
-async function done(node: string, ...args: string[]): Promise<string> {
+/** Runs a `covey` command on a node and expects success. */
+async function runCovey(node: string, ...args: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await covey(node, ...args);
   expect([args.join(' '), exitCode, stderr]).toEqual([args.join(' '), 0, '']);
   return stdout;
 }
 
 /**
- * Waits until a node says that Consul contradicts what runs, and gives the last known records back
- * to Consul.
+ * Waits until a node reports that Consul conflicts with the running apps, then restores the cached
+ * records to Consul.
  */
-async function writeBack(app: PublishedApp, { third }: Roles): Promise<void> {
+async function restoreRecords(app: PublishedApp, { third }: Roles): Promise<void> {
   await eventually(
     () => covey(third, 'records'),
     ({ exitCode, stdout }) => exitCode === 1 && stdout.includes(app.name),
   );
-  await done(third, 'records', 'restore', '--yes');
+  await runCovey(third, 'records', 'restore', '--yes');
   await eventually(
     () => record(app.name),
     (found) => found !== undefined,
@@ -29,36 +29,36 @@ async function writeBack(app: PublishedApp, { third }: Roles): Promise<void> {
 }
 
 const swap = (app: PublishedApp, { old, next, third }: Roles) =>
-  done(third, 'deploy', app.http, 'master', '--master', next, '--slave', old, '--wait');
+  runCovey(third, 'deploy', app.http, 'master', '--master', next, '--slave', old, '--wait');
 
 /**
- * What befalls an app that runs, by people or by what is around it, and what the manual says to do
- * then. The app runs on `old`, with its slave on `next`. Whatever a visitor was told is kept has to
- * be there afterwards.
+ * Incidents that users or the environment cause for a running app, each followed by the recovery
+ * from the manual. The app's master is `old` and its slave is `next`. Every acknowledged write must
+ * survive.
  */
 export const SITUATIONS = {
-  'all records are gone': async (app, roles) => {
+  'all records are deleted': async (app, roles) => {
     await must(roles.third, 'consul', 'kv', 'delete', '-recurse', 'app/');
-    await writeBack(app, roles);
+    await restoreRecords(app, roles);
   },
-  'Consul gets back an older backup': async (app, roles) => {
+  'Consul is restored from an older backup': async (app, roles) => {
     const backup = '/run/consul-backup';
     await must(roles.third, 'consul', 'snapshot', 'save', backup);
     await swap(app, roles);
     await must(roles.third, 'consul', 'snapshot', 'restore', backup);
-    await writeBack(app, roles);
+    await restoreRecords(app, roles);
   },
-  'somebody gives `docker compose down -v`': async (app, { old, third }) => {
+  'a user runs `docker compose down -v`': async (app, { old, third }) => {
     const deployed = await record(app.name);
-    const folder = `/deploy/${app.name}-${deployed?.deploy_id}`;
-    await must(old, 'docker', 'compose', '--project-directory', folder, 'down', '--volumes');
-    const kept = (await must(old, 'ls', `${STORE}/snapshots`))
+    const directory = `/deploy/${app.name}-${deployed?.deploy_id}`;
+    await must(old, 'docker', 'compose', '--project-directory', directory, 'down', '--volumes');
+    const snapshots = (await must(old, 'ls', `${STORE}/snapshots`))
       .split('\n')
       .filter((name) => name.startsWith(`${app.project}_data@`))
       .toSorted();
-    await done(third, 'restore', app.name, '--snapshot', `${kept.at(-1)}`, '--yes', '--wait');
+    await runCovey(third, 'restore', app.name, '--snapshot', `${snapshots.at(-1)}`, '--yes', '--wait');
   },
-  'a container makes a subvolume': async (app, roles) => {
+  'a container creates a subvolume': async (app, roles) => {
     const inner = `volumes/${app.project}_data/inner`;
     await must(roles.old, 'btrfs', 'subvolume', 'create', `${STORE}/${inner}`);
     await must(roles.old, 'sh', '-c', 'echo kept > "$1"', 'sh', `${STORE}/${inner}/text`);
@@ -66,7 +66,7 @@ export const SITUATIONS = {
     expect(await must(roles.next, 'cat', `${STORE}/${inner}/text`)).toBe('kept\n');
     await must(roles.next, 'rm', '-r', `${STORE}/${inner}`);
   },
-  'every node is off at once': async () => {
+  'all nodes lose power at once': async () => {
     await Promise.all(NODES.map((node) => lab.kill(node)));
     await Promise.all(NODES.map((node) => lab.start(node)));
   },

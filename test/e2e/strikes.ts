@@ -7,7 +7,10 @@ import { covey, eventually, must, NODES, type NodeName, record } from './support
 const BACKUP = '/run/consul-backup';
 const VOLUMES = '/var/lib/buttervolume/volumes';
 
-/** Runs a command for each live volume of a node, as `$1`. One that moves away meanwhile fails. */
+/**
+ * Runs a shell command for each live volume of a node, with the volume's path as `$1`. The command
+ * fails for a volume that moves away meanwhile.
+ */
 const forEachVolume = (node: NodeName, command: string) =>
   must(
     node,
@@ -28,29 +31,38 @@ const forEachVolume = (node: NodeName, command: string) =>
     ';',
   );
 
-/** A strike by such a command, which prints a line. It has to reach the apps that are at rest. */
+/**
+ * Returns a strike that runs a command on every volume. The command must print one line, and must
+ * succeed at least as often as there are idle apps.
+ */
 const onAllVolumes =
   (command: string): Strike['strike'] =>
-  async ({ old }, resting) => {
+  async ({ old }, idleApps) => {
     const lines = (await forEachVolume(old, command)).split('\n').filter(Boolean);
-    expect(lines.length).toBeGreaterThanOrEqual(resting.length);
+    expect(lines.length).toBeGreaterThanOrEqual(idleApps.length);
   };
 
-/** What befalls nodes while many apps are at work, and how it ends. */
+/** A fault that hits the nodes while many apps are in an operation, and the recovery from it. */
 export interface Strike {
-  /** Before anybody works on an app. */
+  /** Runs before the operations start. */
   prepare?(roles: Roles): Promise<unknown>;
-  /** @param resting the apps of the node `old` on which nobody works */
-  strike(roles: Roles, resting: readonly string[]): Promise<unknown>;
-  /** Absent: it is over at once. */
-  mend?(roles: Roles, resting: readonly string[]): Promise<unknown>;
-  /** What people do once no operation is under way any more. */
+  /**
+   * Injects the fault.
+   * @param idleApps the apps on the node `old` that are not in an operation
+   */
+  strike(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
+  /** Removes the fault. Omitted if the fault is instantaneous. */
+  mend?(roles: Roles, idleApps: readonly string[]): Promise<unknown>;
+  /** The operator's follow-up, once all operations have finished. */
   settle?(): Promise<unknown>;
 }
 
-/** On nodes that take these roles by chance: in the app's operations each has any. */
+/**
+ * The strikes by name. Their `roles` are assigned at random, independently of the nodes' roles in
+ * each app's operation.
+ */
 export const STRIKES = {
-  /** It was told to fail. */
+  /** The armed fault points cause the failure. */
   'a step fails': { strike: async () => undefined },
   'a peer is gone': FAULTS['the peer of the old master dies'],
   'a machine is off': FAULTS['the machine of the old master is off'],
@@ -64,52 +76,52 @@ export const STRIKES = {
   },
   'all records are gone': {
     strike: ({ third }) => must(third, 'consul', 'kv', 'delete', '-recurse', 'app/'),
-    settle: settleRecords,
+    settle: resolveRecordConflicts,
   },
-  'Consul gets back an older backup': {
+  'Consul is restored from an older backup': {
     prepare: ({ third }) => must(third, 'consul', 'snapshot', 'save', BACKUP),
     strike: ({ third }) => must(third, 'consul', 'snapshot', 'restore', BACKUP),
-    settle: settleRecords,
+    settle: resolveRecordConflicts,
   },
   'every node is off': {
     strike: () => Promise.all(NODES.map((node) => lab.kill(node))),
     mend: () => Promise.all(NODES.map((node) => lab.start(node))),
   },
-  'somebody gives `docker compose down -v`': {
-    strike: async ({ old }, resting) => {
-      for (const name of resting) {
-        const folder = `/deploy/${name}-${(await record(name))?.deploy_id}`;
-        await must(old, 'docker', 'compose', '--project-directory', folder, 'down', '--volumes');
+  'a user runs `docker compose down -v`': {
+    strike: async ({ old }, idleApps) => {
+      for (const name of idleApps) {
+        const directory = `/deploy/${name}-${(await record(name))?.deploy_id}`;
+        await must(old, 'docker', 'compose', '--project-directory', directory, 'down', '--volumes');
       }
     },
-    mend: async ({ third }, resting) => {
-      for (const name of resting) await must(third, 'covey', 'restore', name, '--yes', '--wait');
+    mend: async ({ third }, idleApps) => {
+      for (const name of idleApps) await must(third, 'covey', 'restore', name, '--yes', '--wait');
     },
   },
-  'somebody has containers on all volumes': {
+  'unrelated containers mount all volumes': {
     strike: onAllVolumes(
       'docker run --detach --label foreign --volume "$(basename "$1"):/data" debian:trixie-slim sleep 600',
     ),
     mend: ({ old }) =>
       must(old, 'sh', '-c', 'docker ps -aq --filter label=foreign | xargs -r docker rm --force'),
   },
-  'somebody makes subvolumes in all volumes': {
+  'a user creates subvolumes in all volumes': {
     strike: onAllVolumes('btrfs subvolume create "$1/inner-$$" && echo kept > "$1/inner-$$/text"'),
     settle: () => Promise.all(NODES.map((node) => forEachVolume(node, 'rm -rf "$1"/inner-*'))),
   },
 } satisfies Record<string, Strike>;
 export type StrikeName = keyof typeof STRIKES;
 
-/** Gives Consul the last known records, until no node finds that it contradicts any. */
-async function settleRecords(): Promise<void> {
-  const settle = async (node: NodeName) => {
+/** Restores the cached records to Consul until no node reports a conflict. */
+async function resolveRecordConflicts(): Promise<void> {
+  const resolveOn = async (node: NodeName) => {
     const found = await covey(node, 'records');
     if (found.exitCode === 1) await covey(node, 'records', 'restore', '--yes');
     return found;
   };
   for (const node of NODES)
     await eventually(
-      () => settle(node),
+      () => resolveOn(node),
       ({ exitCode }) => exitCode === 0,
       300_000,
     );

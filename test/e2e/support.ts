@@ -11,12 +11,12 @@ export type NodeName = (typeof NODES)[number];
 
 const template = new URL('app/', import.meta.url).pathname;
 
-/** An app of the tests: the template with this compose file and these other files. */
+/** The source of a test app: the template in `app/` with these changes. */
 export interface AppSource {
   compose?: string;
-  /** Path -> text; null: the file is left out. */
+  /** File contents by path. Null omits the file. */
   files?: Record<string, string | null>;
-  /** What GET /release answers. */
+  /** The response to GET /release. */
   release?: string;
   branch?: string;
 }
@@ -32,7 +32,9 @@ export interface PublishedApp {
 /** Returns the app's name in CLI messages, while no other branch of its repository is deployed. */
 export const shortName = ({ name }: PublishedApp): string => name.slice(0, name.lastIndexOf('_'));
 
-/** The usual compose file of a test app: one service with a site and a replicated volume. */
+/**
+ * Returns the default compose file of a test app: one service with a site and a replicated volume.
+ */
 export function composeFile(host: string, extra = ''): string {
   return `services:
   web:
@@ -57,32 +59,32 @@ networks:
 
 /** Publishes an app, or a new commit of it, to the lab's git server. */
 export async function publish(repo: string, source: AppSource = {}): Promise<PublishedApp> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
   try {
-    await cp(template, folder, { recursive: true });
+    await cp(template, directory, { recursive: true });
     const files: Record<string, string | null> = {
       'docker-compose.yml': source.compose ?? composeFile(`${repo}.lab`),
       release: `${source.release ?? 'one'}\n`,
       ...source.files,
     };
     for (const [path, text] of Object.entries(files)) {
-      if (text === null) await rm(join(folder, path), { force: true });
-      else await writeFile(join(folder, path), text);
+      if (text === null) await rm(join(directory, path), { force: true });
+      else await writeFile(join(directory, path), text);
     }
     const { branch = 'master' } = source;
-    const published = await lab.publish(folder, repo, branch);
+    const published = await lab.publish(directory, repo, branch);
     const { name, project } = identify(published.http, branch);
     return { name, project, ...published };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
-/** Runs a command on a machine. */
+/** Runs a command on a machine. A non-zero exit status is part of the result. */
 export const on = (node: string, argv: readonly string[], options?: RunOptions): Promise<RunResult> =>
   lab.exec(node, argv, options);
 
-/** Runs a command on a machine that must succeed; its standard output. */
+/** Runs a command on a machine and returns its standard output. Throws if the command fails. */
 export async function must(node: string, ...argv: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await lab.exec(node, argv);
   if (exitCode !== 0)
@@ -90,16 +92,19 @@ export async function must(node: string, ...argv: string[]): Promise<string> {
   return stdout;
 }
 
-/** What several commands of the shell print on a machine, run by one call: each costs some. */
+/**
+ * Runs several shell commands on a machine and returns the output of each. Uses one `docker exec`,
+ * because each call is slow.
+ */
 export async function mustAll(node: string, ...commands: string[]): Promise<string[]> {
-  const said = await must(node, 'sh', '-ec', commands.join('\necho; echo ====\n'));
-  return said.split('\n====\n');
+  const output = await must(node, 'sh', '-ec', commands.join('\necho; echo ====\n'));
+  return output.split('\n====\n');
 }
 
 export const covey = (node: string, ...args: string[]): Promise<RunResult> =>
   lab.exec(node, ['covey', ...args]);
 
-/** A deploy that must succeed. */
+/** Runs `covey deploy` for the branch `master`. Throws if the deploy fails. */
 export async function deploy(node: string, url: string, ...options: string[]): Promise<RunResult> {
   const result = await covey(node, 'deploy', url, 'master', ...options);
   if (result.exitCode !== 0)
@@ -107,66 +112,70 @@ export async function deploy(node: string, url: string, ...options: string[]): P
   return result;
 }
 
-/** Removes an app if it is there. */
+/** Destroys an app if it exists. */
 export async function destroy(url: string, branch = 'master'): Promise<void> {
   const { exitCode, stderr } = await covey('node1', 'destroy', url, branch, '--yes', '--wait');
   if (exitCode !== 0 && !stderr.includes('There is no app')) throw new Error(`destroy of ${url}: ${stderr}`);
 }
 
-/** Deletes what an earlier run left of the app's volumes, which stays when an app is destroyed. */
+/**
+ * Deletes the app's snapshots on all nodes. They outlive a destroyed app, so an earlier run may
+ * have left some.
+ */
 export async function dropSnapshots({ project }: Pick<PublishedApp, 'project'>): Promise<void> {
   const script =
     'for each in /var/lib/buttervolume/snapshots/$1_*; do [ ! -d "$each" ] || btrfs subvolume delete "$each"; done';
   await Promise.all(NODES.map((node) => must(node, 'sh', '-c', script, 'sh', project)));
 }
 
-/** The record of an app as it stands in Consul; undefined where there is none. */
+/** Returns an app's record from Consul, or undefined if there is none. */
 export async function record(name: string): Promise<Record<string, unknown> | undefined> {
   const { exitCode, stdout } = await on('node1', ['consul', 'kv', 'get', `app/${name}`]);
   return exitCode === 0 ? (JSON.parse(stdout) as Record<string, unknown>) : undefined;
 }
 
-/** A machine keeps its address, also over a reboot. */
+/** The machines' addresses can be cached, because they survive a reboot. */
 const addresses = new Map<string, string>();
 
-/** A visitor's request through a machine. */
+/** Sends an HTTP or HTTPS request to a site through a machine. */
 export async function through(node: string, request: Omit<Visit, 'via'>): Promise<Page> {
   const via = addresses.get(node) ?? (await lab.address(node));
   addresses.set(node, via);
   return visit({ via, ...request });
 }
 
-/** The root certificate of a machine's own CA. */
+/** Returns the root certificate of the internal CA in a machine's Caddy. */
 export function rootCertificate(node: string): Promise<string> {
   return must(node, 'docker', 'exec', 'covey-caddy', 'cat', '/data/caddy/pki/authorities/local/root.crt');
 }
 
 /**
- * Asks until the answer satisfies, `every` so many milliseconds; throws what was last wrong after
- * `within` ms.
+ * Polls until the result satisfies the condition, and returns that result. Errors are retried. On a
+ * timeout, throws with the last result or error.
  */
 export async function eventually<T>(
-  ask: () => Promise<T>,
-  satisfies: (answer: T) => boolean,
-  within = 60_000,
-  every = 200,
+  poll: () => Promise<T>,
+  satisfies: (result: T) => boolean,
+  timeoutMs = 60_000,
+  intervalMs = 200,
 ): Promise<T> {
-  const end = Date.now() + within;
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
     let last: unknown;
     try {
-      const answer = await ask();
-      if (satisfies(answer)) return answer;
-      last = answer;
+      const result = await poll();
+      if (satisfies(result)) return result;
+      last = result;
     } catch (error) {
       last = error;
     }
-    if (Date.now() > end) throw new Error(`not so within ${within} ms; last: ${show(last)}`);
-    await new Promise((resolve) => setTimeout(resolve, every));
+    if (Date.now() > deadline)
+      throw new Error(`not so within ${timeoutMs} ms; last: ${describeResult(last)}`);
+    await new Promise((resolve) => setTimeout(resolve, intervalMs));
   }
 }
 
-function show(value: unknown): string {
+function describeResult(value: unknown): string {
   if (value instanceof Error) return value.message;
   return JSON.stringify(value instanceof Map ? [...value] : value);
 }

@@ -9,9 +9,9 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-const payload = (more: object) => JSON.stringify({ repo: app.http, branch: 'master', ...more });
+const payload = (fields: object) => JSON.stringify({ repo: app.http, branch: 'master', ...fields });
 
-it('an event is fired by a peer, followed to its end, and told of by another one', async () => {
+it('`covey event --wait` follows an event until it is done, and another node lists the event', async () => {
   const fired = await covey('node3', 'event', 'deploy', payload({ master: 'node1' }), '--wait', '--json');
   expect([fired.exitCode, fired.stderr]).toEqual([0, '']);
   const states = fired.stdout
@@ -28,25 +28,25 @@ it('an event is fired by a peer, followed to its end, and told of by another one
   });
 });
 
-it('one whose operation is refused ends with its error, and one that is not right is not fired', async () => {
+it('an event whose operation is rejected fails with that error, and an invalid event is not fired', async () => {
   const refused = await covey('node2', 'event', 'deploy', payload({ master: 'nobody' }), '--wait');
   expect(refused.exitCode).toBe(65);
   expect(refused.stderr).toContain('Cannot use nobody as the master: there is no such node.');
-  const wrong = await covey('node2', 'event', 'deploy', payload({}));
-  expect([wrong.exitCode, wrong.stdout]).toEqual([65, '']);
-  expect(wrong.stderr).toContain('master: ');
+  const invalid = await covey('node2', 'event', 'deploy', payload({}));
+  expect([invalid.exitCode, invalid.stdout]).toEqual([65, '']);
+  expect(invalid.stderr).toContain('master: ');
 });
 
-it('a move keeps the commit that runs if it is asked to, and covey app tells all of it in one answer', async () => {
+it('`move --same-commit` keeps the running commit, and `covey app` returns the app’s full state', async () => {
   const newer = await publish('surface', { release: 'two' });
   const moved = await covey('node3', 'move', app.name, '--to', 'node2', '--slave', 'node1', '--same-commit');
   expect([moved.exitCode, moved.stderr]).toEqual([0, '']);
   expect(await record(app.name)).toMatchObject({ master: 'node2', slave: 'node1', commit: app.commit });
-  const told = await eventually(
+  const appStatus = await eventually(
     async () => JSON.parse((await covey('node1', 'app', app.name, '--json')).stdout),
     ({ problems }) => problems.length === 0,
   );
-  expect(told).toMatchObject({
+  expect(appStatus).toMatchObject({
     app: { name: app.name, master: 'node2', slave: 'node1', error: '' },
     containers: [{ node: 'node2', service: 'web', state: 'running' }],
     lock: null,

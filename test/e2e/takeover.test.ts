@@ -21,22 +21,22 @@ import {
 const HOST = 'takeover.lab';
 let app: PublishedApp;
 
-const aliveAs = (observer: NodeName, node: NodeName, state: string) =>
+const waitForNodeState = (observer: NodeName, node: NodeName, state: string) =>
   eventually(
     async () => (await must(observer, 'covey', 'nodes')).split('\n').find((line) => line.startsWith(node)),
     (line) => line?.includes(state) ?? false,
     120_000,
   );
-const isBack = (node: NodeName) =>
+const waitUntilHealthy = (node: NodeName) =>
   eventually(
     () => covey(node, 'health'),
     ({ exitCode }) => exitCode === 0,
     180_000,
   );
-const takeOver = (from: NodeName, master: NodeName, ...more: string[]) =>
-  covey(from, 'deploy', app.http, 'master', '--master', master, '--from-replica', ...more);
-/** The node holds nothing of the app but snapshots. */
-const isLeft = (node: NodeName) =>
+const failOver = (from: NodeName, master: NodeName, ...extraArgs: string[]) =>
+  covey(from, 'deploy', app.http, 'master', '--master', master, '--from-replica', ...extraArgs);
+/** Waits until the node has nothing of the app except snapshots. */
+const waitUntilCleanedUp = (node: NodeName) =>
   eventually(
     () => held(app, node),
     ({ containers, volumes, folders, registered }) =>
@@ -47,15 +47,15 @@ const isLeft = (node: NodeName) =>
 beforeAll(async () => {
   app = await publish('takeover');
   await destroy(app.http);
-  // Those of an earlier run would be replicas, too.
+  // Snapshots from an earlier run would be treated as replicas.
   await dropSnapshots(app);
-  // The old master keeps the state that it sent: a replica, until node2 writes on.
+  // node1 retains the snapshot that it sends in the move below, which serves as its replica.
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
   await sign('node3', HOST, 'one');
   await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
-  // The first replication comes right after the move, the next one an hour later: what is written
-  // now has to come between them. Until its snapshot is made, the newest is that of the move, which
-  // both have.
+  // The next write must fall between the first replication, right after the move, and the second,
+  // an hour later. Until the first one takes its snapshot, the newest snapshot is the move's, which
+  // both nodes have.
   await eventually(
     async () => JSON.parse((await covey('node2', 'volumes', app.name, '--json')).stdout),
     ({ volumes: [volume] }) => volume.lagMs >= 0 && volume.lastSnapshotAt !== volume.lastReplicatedAt,
@@ -65,37 +65,37 @@ beforeAll(async () => {
 afterAll(async () => {
   await lab.heal('node1');
   await joinGit();
-  await Promise.all(NODES.map(isBack));
-  await Promise.all(NODES.map((node) => aliveAs('node3', node, 'alive')));
+  await Promise.all(NODES.map(waitUntilHealthy));
+  await Promise.all(NODES.map((node) => waitForNodeState('node3', node, 'alive')));
   await destroy(app.http);
 });
 
-describe('a takeover from the replica', () => {
-  it('is refused while the master is alive', async () => {
-    const { exitCode, stderr } = await takeOver('node3', 'node1', '--yes');
+describe('a manual failover', () => {
+  it('is rejected while the master is alive', async () => {
+    const { exitCode, stderr } = await failOver('node3', 'node1', '--yes');
     expect(stderr).toMatch(/node2.* is alive/);
     expect(exitCode).not.toBe(0);
   });
 
-  it('shows how old the data is, asks, and changes nothing until then', async () => {
+  it('shows the replica’s age, and changes nothing without confirmation', async () => {
     const before = await record(app.name);
     await lab.kill('node2');
-    await aliveAs('node3', 'node2', 'failed');
+    await waitForNodeState('node3', 'node2', 'failed');
     const plain = await covey('node3', 'deploy', app.http, 'master', '--master', 'node1');
     expect(plain.stderr).toMatch(/node2.* is down or unreachable[\s\S]*--from-replica/);
-    const asked = await takeOver('node3', 'node1');
-    expect(asked.stderr).toMatch(/Cannot ask for confirmation/);
-    const { stdout } = await takeOver('node3', 'node1', '--plan');
+    const unconfirmed = await failOver('node3', 'node1');
+    expect(unconfirmed.stderr).toMatch(/Cannot ask for confirmation/);
+    const { stdout } = await failOver('node3', 'node1', '--plan');
     expect(stdout).toMatch(/The newest replica of volume \S+ on node1 is .* old \(.*_data@/);
     expect(await record(app.name)).toEqual(before);
-    const other = await takeOver('node1', 'node3', '--yes');
+    const other = await failOver('node1', 'node3', '--yes');
     expect(other.stderr).toMatch(/node3 has no replica[\s\S]*slave instead, with `--master node1`/);
   });
 
-  it('runs the app on what was replicated last, though git went with the machine', async () => {
+  it('runs the app on the last replica even if git is unreachable', async () => {
     const before = await record(app.name);
     await cutOffGit(app, 'node1', 'node3');
-    const { exitCode, stderr, stdout } = await takeOver('node3', 'node1', '--yes');
+    const { exitCode, stderr, stdout } = await failOver('node3', 'node1', '--yes');
     await joinGit(['node1', 'node3']);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toContain('node1 runs the release that it already has');
@@ -105,14 +105,14 @@ describe('a takeover from the replica', () => {
     expect((await covey('node3', 'status')).stdout).toContain(`${shortName(app)} has had no replica since`);
   });
 
-  it('is respected by the old master when it is back: its newer data is kept and named', async () => {
+  it('makes the returning master stop the app, save its newer data and report the snapshot', async () => {
     await lab.start('node2');
-    await isBack('node2');
-    await isLeft('node2');
+    await waitUntilHealthy('node2');
+    await waitUntilCleanedUp('node2');
     await expectAt(app, HOST, { master: 'node1', slave: null, notes: ['one', 'two'] });
     const snapshots = await must('node2', 'ls', '/var/lib/buttervolume/snapshots');
-    const mine = snapshots.split('\n').filter((name) => name.startsWith(`${app.project}_data@`));
-    const diverged = mine.findLast((name) => name.endsWith('@+diverged'));
+    const appSnapshots = snapshots.split('\n').filter((name) => name.startsWith(`${app.project}_data@`));
+    const diverged = appSnapshots.findLast((name) => name.endsWith('@+diverged'));
     const notes = await must('node2', 'cat', `/var/lib/buttervolume/snapshots/${diverged}/notes`);
     expect(notes).toBe('text=one\ntext=later\n');
     await eventually(
@@ -121,7 +121,7 @@ describe('a takeover from the replica', () => {
     );
   });
 
-  it('is a problem after a redeploy too, until the operator chooses to run without a slave', async () => {
+  it('leaves a missing-replica problem, even after a redeploy, until the operator chooses no slave', async () => {
     const isReported = async () =>
       (await covey('node3', 'app', app.name)).stdout.includes('has had no replica');
     await deploy('node3', app.http, '--same-commit', '--wait');
@@ -130,20 +130,20 @@ describe('a takeover from the replica', () => {
     expect(await isReported()).toBe(false);
   });
 
-  it('holds also for a master that was only cut off, and goes on running', async () => {
+  it('makes a partitioned master that kept running stop the app when it reconnects', async () => {
     await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
     await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
     await lab.partition('node1');
-    await aliveAs('node3', 'node1', 'failed');
-    const { exitCode, stderr } = await takeOver('node3', 'node2', '--slave', 'node3', '--yes');
+    await waitForNodeState('node3', 'node1', 'failed');
+    const { exitCode, stderr } = await failOver('node3', 'node2', '--slave', 'node3', '--yes');
     expect([exitCode, stderr]).toEqual([0, '']);
     await sign('node3', HOST, 'three');
     expect((await held(app, 'node1')).containers).toBe(1);
     await lab.heal('node1');
-    await aliveAs('node3', 'node1', 'alive');
-    await isLeft('node1');
-    // It has just heard of the new master: its routes follow.
+    await waitForNodeState('node3', 'node1', 'alive');
+    await waitUntilCleanedUp('node1');
+    // The node has only just learned of the new master, so wait for its routes to follow.
     await eventually(
       () => through('node1', { host: HOST, path: '/notes' }),
       ({ body }) => body.includes('three'),

@@ -20,16 +20,19 @@ import {
 
 const HOST = 'shop.agency.lab';
 const OTHER = 'neighbour.lab';
-const WHO = 'agency';
+const TENANT = 'agency';
 
-/** The tenant's app, and one of the operators beside it. */
+/** The tenant's app. `other` is an operator's app on the same node. */
 let app: PublishedApp;
 let other: PublishedApp;
 let token = '';
 
-/** A tenant's images come from a registry: what is on a node by that name may be another app's. */
+/**
+ * A tenant's base images must come from a registry, because a local image of the same name may
+ * belong to another app.
+ */
 const BASE = `${REGISTRY}/debian:1`;
-const published = (compose = composeFile(HOST), repo = 'agency-shop', run = 'true') =>
+const publishTenantApp = (compose = composeFile(HOST), repo = 'agency-shop', run = 'true') =>
   publish(repo, {
     compose,
     files: {
@@ -37,17 +40,17 @@ const published = (compose = composeFile(HOST), repo = 'agency-shop', run = 'tru
     },
   });
 
-/** As the tenant, who has nothing but a token. */
+/** Runs `covey` as the tenant, authenticated only by a token. */
 const asTenant = (node: string, ...args: string[]): Promise<RunResult> =>
   on(node, ['env', `COVEY_TOKEN=${token}`, 'covey', ...args]);
 
-const deployed = (...options: string[]): Promise<RunResult> =>
+const deployAsTenant = (...options: string[]): Promise<RunResult> =>
   asTenant('node3', 'deploy', app.http, 'master', ...options);
 
-async function refused(compose: string): Promise<string> {
+async function expectRejected(compose: string): Promise<string> {
   const before = await record(app.name);
-  await published(compose);
-  const { exitCode, stdout, stderr } = await deployed();
+  await publishTenantApp(compose);
+  const { exitCode, stdout, stderr } = await deployAsTenant();
   expect(exitCode).not.toBe(0);
   expect(await record(app.name)).toEqual(before);
   expect((await through('node3', { host: HOST, path: '/release' })).status).toBe(200);
@@ -57,28 +60,28 @@ async function refused(compose: string): Promise<string> {
 beforeAll(async () => {
   await startRegistry('node1');
   await push('node1', 'debian:trixie-slim', BASE);
-  app = await published();
+  app = await publishTenantApp();
   other = await publish('neighbour', { compose: composeFile(OTHER) });
   for (const { http } of [app, other]) await destroy(http);
-  // An earlier run may have left it to the operators.
+  // An earlier run may have recorded the operators as the owner of the destroyed app's leftovers.
   await must('node1', 'consul', 'kv', 'delete', `covey/left/${projectOf(app.name)}`);
-  await covey('node1', 'user', 'remove', WHO);
+  await covey('node1', 'user', 'remove', TENANT);
   const repository = `${app.http.slice(0, app.http.lastIndexOf('/'))}/agency-*`;
   const limits = ['--repo', repository, '--domain', '*.agency.lab', '--apps', '1', '--memory', '1G'];
-  await must('node1', 'covey', 'user', 'add', WHO, '--role', 'tenant', ...limits);
-  token = (await must('node2', 'covey', 'token', 'add', WHO)).trim();
+  await must('node1', 'covey', 'user', 'add', TENANT, '--role', 'tenant', ...limits);
+  token = (await must('node2', 'covey', 'token', 'add', TENANT)).trim();
   await deploy('node1', other.http, '--master', 'node1');
 });
 afterAll(async () => {
   for (const { http } of [app, other]) await destroy(http);
-  await covey('node1', 'user', 'remove', WHO);
+  await covey('node1', 'user', 'remove', TENANT);
   await stopRegistry('node1');
 });
 
-it('a tenant deploys with a token alone, and its visitors come through every node', async () => {
-  const { exitCode, stderr } = await deployed('--master', 'node1', '--slave', 'node2');
+it('a tenant deploys with only a token, and the app is served through every node', async () => {
+  const { exitCode, stderr } = await deployAsTenant('--master', 'node1', '--slave', 'node2');
   expect([exitCode, stderr]).toEqual([0, expect.anything()]);
-  expect(await record(app.name)).toMatchObject({ owner: WHO, master: 'node1' });
+  expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   for (const node of NODES)
     await eventually(
       () => through(node, { host: HOST, path: '/release' }),
@@ -86,7 +89,7 @@ it('a tenant deploys with a token alone, and its visitors come through every nod
     );
 });
 
-it('sees its own app and no other', async () => {
+it('a tenant can see and access only their own app', async () => {
   const { stdout } = await asTenant('node2', 'apps');
   expect(stdout).toContain(app.name);
   expect(stdout).not.toContain('neighbour');
@@ -103,44 +106,49 @@ it('sees its own app and no other', async () => {
   expect(await record(other.name)).toBeDefined();
 });
 
-it('what its build starts has no more memory than the tenant', async () => {
-  await published(undefined, undefined, `perl -e '$all = "x" x (1100 << 20); print "has it"'`);
-  const { exitCode, stdout, stderr } = await deployed();
+it('a tenant’s build fails if it exceeds the tenant’s memory quota', async () => {
+  await publishTenantApp(undefined, undefined, `perl -e '$all = "x" x (1100 << 20); print "has it"'`);
+  const { exitCode, stdout, stderr } = await deployAsTenant();
   expect(exitCode).not.toBe(0);
   expect(stdout + stderr).toMatch(/exit code: 137|Killed|cannot allocate memory/);
-  await published();
+  await publishTenantApp();
 });
 
-describe('what goes beyond its rights is refused, and its app serves on', () => {
+describe('a deploy beyond a tenant’s permissions is rejected, and their app keeps serving', () => {
   it.each([
-    ['a folder of the node', 'volumes: ["data:/data"]', 'volumes: ["data:/data", "/etc:/host"]', '/etc'],
+    [
+      'a bind mount of a directory on the node',
+      'volumes: ["data:/data"]',
+      'volumes: ["data:/data", "/etc:/host"]',
+      '/etc',
+    ],
     ['privileges', '    networks:', '    privileged: true\n    networks:', 'privileged'],
-    ['a domain of somebody else', HOST, OTHER, OTHER],
-    ['an upstream of the node', '$CONTAINER:8000', '127.0.0.1:8500', '127.0.0.1:8500'],
-  ])('%s', async (_, from, to, named) => {
+    ['another user’s domain', HOST, OTHER, OTHER],
+    ['an upstream on the node itself', '$CONTAINER:8000', '127.0.0.1:8500', '127.0.0.1:8500'],
+  ])('%s', async (_, from, to, expectedText) => {
     const compose = composeFile(HOST);
     expect(compose).toContain(from);
-    expect(await refused(compose.replaceAll(from, to))).toContain(named);
+    expect(await expectRejected(compose.replaceAll(from, to))).toContain(expectedText);
   });
 
-  it.each(attempts)('whatever its repository tries %s', async (_, compose, all) => {
-    const told = await refused(compose(HOST, all));
-    for (const [, each] of all) expect(told).toContain(each);
+  it.each(attempts)('a repository that tries %s', async (_, compose, all) => {
+    const output = await expectRejected(compose(HOST, all));
+    for (const [, each] of all) expect(output).toContain(each);
   });
 
-  it('another repository, and another app', async () => {
+  it('a repository that is not allowed, another user’s app, and an app over the limit', async () => {
     const url = other.http.replace('neighbour', 'elsewhere');
     const elsewhere = await asTenant('node1', 'deploy', url, 'master', '--master', 'node1');
-    expect(elsewhere.stderr).toContain(`${WHO} may not deploy from ${url}`);
+    expect(elsewhere.stderr).toContain(`${TENANT} may not deploy from ${url}`);
     const foreign = await asTenant('node1', 'deploy', other.http, 'master', '--master', 'node1');
     expect(foreign.stderr).toContain(`${other.http} (master) is already deployed by another user.`);
-    const more = await published(composeFile('more.agency.lab'), 'agency-more');
-    const second = await asTenant('node1', 'deploy', more.http, 'master', '--master', 'node1');
-    expect(second.stderr).toContain(`${WHO} has reached the app limit: 1 of 1 in use.`);
+    const secondApp = await publishTenantApp(composeFile('more.agency.lab'), 'agency-more');
+    const second = await asTenant('node1', 'deploy', secondApp.http, 'master', '--master', 'node1');
+    expect(second.stderr).toContain(`${TENANT} has reached the app limit: 1 of 1 in use.`);
   });
 });
 
-it('its containers do not reach those of others on the node', async () => {
+it('a tenant’s containers cannot reach other apps’ containers on the same node', async () => {
   const [id = ''] = (await must('node1', 'docker', 'ps', '-qf', `name=${other.project}`)).split('\n');
   const format = '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}';
   const address = (await must('node1', 'docker', 'inspect', '--format', format, id)).trim().split(' ')[0];
@@ -152,20 +160,20 @@ it('its containers do not reach those of others on the node', async () => {
   expect((await reach(`${other.project}-web-1`)).exitCode).not.toBe(0);
 });
 
-it('moves with its app, and an operator may move it too', async () => {
-  const there = ['--to', 'node2', '--slave', 'node1', '--same-commit'];
-  const moved = await asTenant('node1', 'move', app.name, ...there);
+it('both the tenant and an operator can move the tenant’s app', async () => {
+  const toNode2 = ['--to', 'node2', '--slave', 'node1', '--same-commit'];
+  const moved = await asTenant('node1', 'move', app.name, ...toNode2);
   expect([moved.exitCode, moved.stderr]).toEqual([0, expect.anything()]);
-  const back = ['--to', 'node1', '--slave', 'node2', '--same-commit'];
-  await must('node3', 'covey', 'move', app.name, ...back);
-  expect(await record(app.name)).toMatchObject({ owner: WHO, master: 'node1' });
+  const toNode1 = ['--to', 'node1', '--slave', 'node2', '--same-commit'];
+  await must('node3', 'covey', 'move', app.name, ...toNode1);
+  expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   await eventually(
     () => through('node3', { host: HOST, path: '/release' }),
     ({ status }) => status === 200,
   );
 });
 
-it('a token that was taken back is good on no node', async () => {
+it('a revoked token is rejected on every node', async () => {
   const id = /^(\w+) .*\bagency\b/m.exec(await must('node1', 'covey', 'token', 'list'))?.[1] ?? '';
   await must('node1', 'covey', 'token', 'remove', id);
   for (const node of NODES)

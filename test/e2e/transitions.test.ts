@@ -19,12 +19,12 @@ const HOST = 'transitions.lab';
 let app: PublishedApp;
 let other: PublishedApp;
 
-/** The usual app with these volumes, all of them ours. */
+/** Returns the default compose file with these replicated volumes. */
 const withVolumes = (...names: string[]) =>
   composeFile(HOST)
     .replace('["data:/data"]', JSON.stringify(names.map((name) => `${name}:/${name}`)))
-    .replace(/volumes:\n {2}data:\n.*\n/, `volumes:\n${names.map(driven).join('')}`);
-const driven = (name: string) => `  ${name}:\n    driver: anybox/buttervolume:latest\n`;
+    .replace(/volumes:\n {2}data:\n.*\n/, `volumes:\n${names.map(replicatedVolume).join('')}`);
+const replicatedVolume = (name: string) => `  ${name}:\n    driver: anybox/buttervolume:latest\n`;
 
 const volumes = async (node: string) =>
   (await must(node, 'ls', '/var/lib/buttervolume/volumes'))
@@ -43,17 +43,17 @@ afterAll(async () => {
 });
 
 describe('an app', () => {
-  it('gets another slave, and the one it had keeps nothing but snapshots', async () => {
+  it('changes its slave, and the former slave retains only snapshots', async () => {
     await deploy('node2', app.http, '--master', 'node1', '--slave', 'node3');
     await expectAt(app, HOST, { master: 'node1', slave: 'node3', notes: ['one'] });
   });
 
-  it('loses its slave', async () => {
+  it('drops its slave when deployed with --master alone', async () => {
     await deploy('node2', app.http, '--master', 'node1');
     await expectAt(app, HOST, { master: 'node1', slave: null, notes: ['one'] });
   });
 
-  it('moves with a volume that it adds, which begins empty', async () => {
+  it('moves with a newly declared volume, which is created on the new master', async () => {
     await publish('transitions', { compose: withVolumes('data', 'more') });
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
     expect(await volumes('node2')).toEqual([`${app.project}_data`, `${app.project}_more`]);
@@ -61,7 +61,7 @@ describe('an app', () => {
     expect((await through('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
   });
 
-  it('moves without a volume that it no longer declares, of which a snapshot stays', async () => {
+  it('moves without a volume that it no longer declares, and a snapshot of that volume remains', async () => {
     await publish('transitions', { compose: withVolumes('data') });
     const { stdout } = await deploy('node3', app.http, '--master', 'node3', '--slave', 'node2');
     expect(stdout).toContain('Volume more is no longer declared');
@@ -72,7 +72,7 @@ describe('an app', () => {
     expect((await through('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
   });
 
-  it('moves while another one moves the other way', async () => {
+  it('moves while another app moves in the opposite direction', async () => {
     await deploy('node1', other.http, '--master', 'node1', '--slave', 'node3');
     await Promise.all([
       deploy('node1', app.http, '--master', 'node1', '--slave', 'node3'),
@@ -83,8 +83,8 @@ describe('an app', () => {
   });
 });
 
-describe('the same app asked for twice at once', () => {
-  it('moves twice, one after the other, where the second waits', async () => {
+describe('two concurrent deploys of the same app', () => {
+  it('both succeed in turn with --wait', async () => {
     await Promise.all([
       deploy('node1', app.http, '--master', 'node2', '--slave', 'node1', '--wait'),
       deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--wait'),
@@ -93,8 +93,8 @@ describe('the same app asked for twice at once', () => {
   });
 });
 
-describe('all machines lose their power at once', () => {
-  it('and every app is back with its data', async () => {
+describe('a power loss on all machines at once', () => {
+  it('is followed by every app returning with its data', async () => {
     await sign('node1', HOST, 'two');
     await Promise.all(NODES.map((node) => lab.kill(node)));
     await Promise.all(NODES.map((node) => lab.start(node)));

@@ -15,7 +15,7 @@ import {
 } from './support.ts';
 
 const HOST = 'tried.lab';
-const OWN = `new-cart.${HOST}`;
+const PREVIEW_HOST = `new-cart.${HOST}`;
 const compose = composeFile(HOST, '    container_name: tried-web');
 let app: PublishedApp;
 let branch: PublishedApp;
@@ -33,14 +33,17 @@ afterAll(async () => {
   for (const each of [app, branch]) await dropSnapshots(each);
 });
 
-/** Tells a node of merge request 7 of that branch, as a script with the webhook's secret would. */
-async function tellOf(hook: { url: string; secret: string }, about: object): Promise<string> {
+/**
+ * Sends a node the webhook for merge request 7 of the branch, authenticated by the webhook's
+ * secret.
+ */
+async function sendMergeRequestHook(hook: { url: string; secret: string }, fields: object): Promise<string> {
   const side = { repo: { full_name: 'lab/tried' } };
   const request = {
     number: 7,
     updated_at: new Date().toISOString(),
     base: { ref: 'master', ...side },
-    ...about,
+    ...fields,
   };
   const body = { pull_request: { ...request, head: { ref: 'new/cart', sha: branch.commit, ...side } } };
   const url = `https://127.0.0.1:7700${new URL(hook.url).pathname}`;
@@ -50,18 +53,18 @@ async function tellOf(hook: { url: string; secret: string }, about: object): Pro
 
 const notes = async (host: string) => (await through('node3', { host, path: '/notes' })).body;
 
-it('a branch runs beside its app, on a copy of its data, until its time is over', async () => {
+it('a preview runs a branch on a copy of the app’s data, and is removed when it expires', async () => {
   const { stdout, stderr, exitCode } = await covey('node3', 'preview', 'tried_master', 'new/cart');
   expect([exitCode, stderr]).toEqual([0, '']);
-  expect(stdout).toContain(`https://${OWN}`);
+  expect(stdout).toContain(`https://${PREVIEW_HOST}`);
   expect(await record(branch.name)).toMatchObject({ master: 'node2', slave: null });
-  expect((await through('node3', { host: OWN, path: '/release' })).body).toBe('two\n');
+  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('two\n');
   expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
 
-  await sign('node1', OWN, 'tried');
-  expect([await notes(OWN), await notes(HOST)]).toEqual(['text=one\ntext=tried\n', 'text=one\n']);
+  await sign('node1', PREVIEW_HOST, 'tried');
+  expect([await notes(PREVIEW_HOST), await notes(HOST)]).toEqual(['text=one\ntext=tried\n', 'text=one\n']);
 
-  // The live app's container name leads to the preview's own container, on a network of its own.
+  // The live app's container name resolves to the preview's container, on a separate network.
   const inspect = ['inspect', '--format', '{{json .NetworkSettings.Networks}}', `${branch.project}-web-1`];
   const networks: Record<string, { IPAddress: string }> = JSON.parse(
     await must('node2', 'docker', ...inspect),
@@ -78,11 +81,11 @@ it('a branch runs beside its app, on a copy of its data, until its time is over'
   );
   expect(resolved.split(' ')[0]).toBe(Object.values(networks)[0]?.IPAddress);
 
-  // What is pushed comes by itself, with the same address.
+  // A redeploy of the branch updates the preview at the same address.
   await publish('tried', { compose: compose, release: 'three', branch: 'new/cart' });
   const again = await covey('node1', 'deploy', app.http, 'new/cart');
   expect(again.exitCode).toBe(0);
-  expect((await through('node3', { host: OWN, path: '/release' })).body).toBe('three\n');
+  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('three\n');
 
   expect((await covey('node1', 'preview', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(0);
   await eventually(
@@ -90,31 +93,33 @@ it('a branch runs beside its app, on a copy of its data, until its time is over'
     (found) => found === undefined,
     120_000,
   );
-  const left = () =>
+  const listStore = () =>
     must('node2', 'sh', '-c', 'ls /var/lib/buttervolume/volumes /var/lib/buttervolume/snapshots');
-  await eventually(left, (names) => !names.includes(branch.project));
+  await eventually(listStore, (names) => !names.includes(branch.project));
   expect(await notes(HOST)).toBe('text=one\n');
 });
 
-it('an open merge request is tried out by itself, until it is merged', async () => {
+it('a webhook deploys a preview for an open merge request, and removes it when the request is closed', async () => {
   branch = await publish('tried', { compose: compose, release: 'four', branch: 'new/cart' });
-  const asked = ['follow', app.name, '--webhook', '--preview', '1d', '--json'];
-  const hook = JSON.parse(await must('node3', 'covey', ...asked)) as { url: string; secret: string };
-  // A node that has not heard of the webhook yet refuses it.
+  const followArgs = ['follow', app.name, '--webhook', '--preview', '1d', '--json'];
+  const hook = JSON.parse(await must('node3', 'covey', ...followArgs)) as { url: string; secret: string };
+  // Retry, because a node rejects the webhook until it has learned of it.
   await eventually(
-    () => tellOf(hook, { state: 'open' }),
-    (said) => said.includes('deploying the preview of branch new/cart.'),
+    () => sendMergeRequestHook(hook, { state: 'open' }),
+    (response) => response.includes('deploying the preview of branch new/cart.'),
   );
   await eventually(
-    () => notes(OWN),
+    () => notes(PREVIEW_HOST),
     (text) => text === 'text=one\n',
     240_000,
   );
   expect(await record(branch.name)).toMatchObject({ master: 'node2', trial: { of: app.name } });
-  expect((await through('node3', { host: OWN, path: '/release' })).body).toBe('four\n');
+  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('four\n');
   expect(await must('node1', 'covey', 'history', branch.name)).toContain('(try)');
 
-  expect(await tellOf(hook, { state: 'closed' })).toContain('removing the preview of branch new/cart.');
+  expect(await sendMergeRequestHook(hook, { state: 'closed' })).toContain(
+    'removing the preview of branch new/cart.',
+  );
   await eventually(
     () => record(branch.name),
     (found) => found === undefined,

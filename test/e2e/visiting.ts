@@ -3,33 +3,37 @@ import { address } from '../../lab/lab.ts';
 import { visit } from '../../lab/visitor.ts';
 import { NODES } from './support.ts';
 
-/** From one visit by a node to the next, in milliseconds. */
-const PACE = 200;
+/** The pause between two requests through the same node. */
+const REQUEST_INTERVAL_MS = 200;
 
-/** Longer than a request may be held, in milliseconds. */
-const PATIENCE = 40_000;
+/** Longer than the maximum time for which a request may be held. */
+const REQUEST_TIMEOUT_MS = 40_000;
 
-/** Visitors who come to a page by each of `nodes`, one after the other, until `end`. */
+/**
+ * Requests a page repeatedly through each of `nodes`. `end` stops the clients and returns the
+ * failures and the number of successful requests per node.
+ */
 export function visiting(host: string, path: string, nodes: readonly string[] = NODES) {
-  const going = new AbortController();
+  const controller = new AbortController();
   const failed: string[] = [];
   const served: Record<string, number> = {};
-  const visitor = async (node: string): Promise<void> => {
+  const runClient = async (node: string): Promise<void> => {
     const via = await address(node);
-    while (!going.signal.aborted) {
-      const said = await visit({ via, host, path, within: PATIENCE }).then(
+    while (!controller.signal.aborted) {
+      const outcome = await visit({ via, host, path, within: REQUEST_TIMEOUT_MS }).then(
         ({ status }) => String(status),
         (error: unknown) => String(error),
       );
-      if (said === '200') served[node] = (served[node] ?? 0) + 1;
-      else failed.push(`${node}: ${said}`);
-      await pause(PACE, undefined, { signal: going.signal }).catch(() => undefined); // an abort ends the loop
+      if (outcome === '200') served[node] = (served[node] ?? 0) + 1;
+      else failed.push(`${node}: ${outcome}`);
+      // An abort only ends the loop.
+      await pause(REQUEST_INTERVAL_MS, undefined, { signal: controller.signal }).catch(() => undefined);
     }
   };
-  const all = Promise.all(nodes.map(visitor));
+  const all = Promise.all(nodes.map(runClient));
   return {
     end: async () => {
-      going.abort();
+      controller.abort();
       await all;
       return { failed, served };
     },

@@ -18,10 +18,10 @@ import {
 const SETTINGS = '/etc/covey/covey.yml';
 const PID = '/tmp/covey-watch.pid';
 const PORT = 7799;
-/** On a machine with other work to do, in ms; it takes less than a second. */
-const SOON = 30_000;
+/** Allows for a loaded host. An event normally arrives in under a second. */
+const EVENT_TIMEOUT_MS = 30_000;
 
-/** On a machine: answers each message, and prints it as a line. */
+/** A webhook receiver that runs on a machine and prints each request body as one line. */
 const receiver = `require('http').createServer((request, response) => {
   let body = '';
   request.on('data', (part) => (body += part));
@@ -30,9 +30,9 @@ const receiver = `require('http').createServer((request, response) => {
 
 let app: PublishedApp;
 let watching: Promise<RunResult>;
-const told: Occurrence[] = [];
+const watchedEvents: Occurrence[] = [];
 
-const isUp = (node: NodeName) =>
+const waitUntilHealthy = (node: NodeName) =>
   eventually(
     () => covey(node, 'health'),
     ({ exitCode }) => exitCode === 0,
@@ -42,12 +42,12 @@ const isUp = (node: NodeName) =>
 async function restartPeers(): Promise<void> {
   const restart = async (node: NodeName): Promise<void> => {
     await must(node, 'docker', 'restart', 'covey-peer');
-    await isUp(node);
+    await waitUntilHealthy(node);
   };
   await Promise.all(NODES.map(restart));
 }
 
-/** What the receiver has got, in its order. */
+/** Returns the events that the webhook receiver has logged, in order. */
 async function received(): Promise<(Occurrence & { from: string })[]> {
   const lines = (await must('node1', 'docker', 'logs', 'covey-hook')).split('\n');
   return lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line));
@@ -77,86 +77,86 @@ beforeAll(async () => {
   const command = ['sh', '-c', `echo $$ > ${PID}; exec covey watch --json`];
   watching = on('node1', command, {
     onLine: (line) => {
-      if (line.startsWith('{')) told.push(JSON.parse(line) as Occurrence);
+      if (line.startsWith('{')) watchedEvents.push(JSON.parse(line) as Occurrence);
     },
   });
   await eventually(
-    async () => told,
+    async () => watchedEvents,
     ([first]) => first?.kind === 'watch.begun',
   );
 });
 afterAll(async () => {
   if (app === undefined) return;
   await lab.start('node3');
-  await isUp('node3');
+  await waitUntilHealthy('node3');
   for (const node of NODES) await on(node, ['mv', `${SETTINGS}.before`, SETTINGS]);
   await restartPeers();
   await on('node1', ['docker', 'rm', '--force', 'covey-hook']);
   await destroy(app.http);
 });
 
-/** Waits until `covey watch` has told it, and the receiver has got it: once, not from each peer. */
-async function expectTold(kind: string, about: Partial<Occurrence>, within: number): Promise<void> {
-  const isIt = (each: Occurrence) =>
+/** Waits until `covey watch` has printed a matching event and the webhook has received it. */
+async function expectEvent(kind: string, fields: Partial<Occurrence>, timeoutMs: number): Promise<void> {
+  const matches = (each: Occurrence) =>
     each.kind === kind &&
-    Object.entries(about).every(([key, value]) => each[key as keyof Occurrence] === value);
+    Object.entries(fields).every(([key, value]) => each[key as keyof Occurrence] === value);
   await eventually(
-    async () => told.map((each) => `${each.kind} ${each.app} ${each.node}`),
-    () => told.some(isIt),
-    within,
+    async () => watchedEvents.map((each) => `${each.kind} ${each.app} ${each.node}`),
+    () => watchedEvents.some(matches),
+    timeoutMs,
   );
-  await eventually(received, (all) => all.some(isIt), within);
+  await eventually(received, (all) => all.some(matches), timeoutMs);
 }
 
-describe('what happens is told by covey watch on another node, and to a webhook', () => {
-  it('when an app is deployed', async () => {
+describe('cluster events in `covey watch` and webhooks', () => {
+  it('report a deploy on another node', async () => {
     await deploy('node2', app.http, '--master', 'node2');
-    await expectTold('operation.started', { app: app.name, node: 'node2' }, SOON);
-    await expectTold('app.deployed', { app: app.name, node: 'node2' }, SOON);
-    await expectTold('container.started', { app: app.name, node: 'node2' }, SOON);
-    await expectTold('operation.done', { app: app.name, node: 'node2' }, SOON);
+    await expectEvent('operation.started', { app: app.name, node: 'node2' }, EVENT_TIMEOUT_MS);
+    await expectEvent('app.deployed', { app: app.name, node: 'node2' }, EVENT_TIMEOUT_MS);
+    await expectEvent('container.started', { app: app.name, node: 'node2' }, EVENT_TIMEOUT_MS);
+    await expectEvent('operation.done', { app: app.name, node: 'node2' }, EVENT_TIMEOUT_MS);
   });
 
-  it('when its container is killed', async () => {
+  it('report a killed container', async () => {
     await must('node2', 'docker', 'kill', `${app.project}-web-1`);
-    await expectTold('container.died', { app: app.name, node: 'node2' }, SOON);
+    await expectEvent('container.died', { app: app.name, node: 'node2' }, EVENT_TIMEOUT_MS);
     await must('node2', 'docker', 'start', `${app.project}-web-1`);
     await eventually(
-      async () => told.filter(({ kind, app: name }) => kind === 'container.started' && name === app.name),
+      async () =>
+        watchedEvents.filter(({ kind, app: name }) => kind === 'container.started' && name === app.name),
       (all) => all.length === 2,
-      SOON,
+      EVENT_TIMEOUT_MS,
     );
   });
 
-  it('when a machine is lost, and is back', async () => {
+  it('report a lost machine and its return', async () => {
     await lab.kill('node3');
-    await expectTold('node.lost', { node: 'node3' }, SOON);
+    await expectEvent('node.lost', { node: 'node3' }, EVENT_TIMEOUT_MS);
     await lab.start('node3');
-    await expectTold('node.back', { node: 'node3' }, 180_000);
+    await expectEvent('node.back', { node: 'node3' }, 180_000);
   });
 
-  it('each once, in an order that makes sense, by one peer', async () => {
-    const mine = (await received()).filter(
+  it('are each sent once, by one peer, in causal order', async () => {
+    const relevant = (await received()).filter(
       (each) => each.app === app.name || (each.node === 'node3' && each.kind.startsWith('node.')),
     );
     for (const kind of ['operation.started', 'app.deployed', 'operation.done', 'container.died']) {
-      const texts = mine.filter((each) => each.kind === kind).map(({ from, text }) => `${from}: ${text}`);
+      const texts = relevant.filter((each) => each.kind === kind).map(({ from, text }) => `${from}: ${text}`);
       expect(texts).toEqual([expect.any(String)]);
     }
-    // A machine that boots may be there, be too busy to answer, and be there again: each time is
-    // told, by the same peer.
+    // A booting machine may be lost and back several times. The same peer must report each change.
     for (const kind of ['node.lost', 'node.back']) {
-      const senders = mine.filter((each) => each.kind === kind).map(({ from }) => from);
+      const senders = relevant.filter((each) => each.kind === kind).map(({ from }) => from);
       expect(new Set(senders).size).toBe(1);
     }
-    const kinds = told
+    const kinds = watchedEvents
       .filter(({ app: name, node }) => name === app.name || node === 'node3')
       .map(({ kind }) => kind);
     const order = ['operation.started', 'app.deployed', 'container.died', 'node.lost', 'node.back'];
     expect([...new Set(kinds.filter((kind) => order.includes(kind)))]).toEqual(order);
   });
 
-  it('until Ctrl-C', async () => {
+  it('stop on Ctrl-C with exit status 130', async () => {
     await must('node1', 'sh', '-c', `kill -INT "$(cat ${PID})"`);
     expect((await watching).exitCode).toBe(130);
   });

@@ -29,18 +29,18 @@ afterAll(async () => {
   await destroy(app.http);
 });
 
-/** What lies in the deploy root of a node, hidden leftovers too. */
-const folders = async (node: NodeName) =>
+/** Lists the app's directories in a node's /deploy, including hidden leftovers. */
+const releaseDirs = async (node: NodeName) =>
   (await must(node, 'ls', '-A', '/deploy')).split('\n').filter((name) => name.includes(app.name));
 const journal = async () => (await on('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout;
 
-/** The app is where it was, and there is no folder of any other deployment on any node. */
+/** Checks that the app is unchanged and that no node has a directory of another release. */
 async function expectUnchanged(before: Record<string, unknown> | undefined): Promise<void> {
   expect(await record(app.name)).toEqual(before);
   for (const node of NODES) {
     const page = await through(node, { host: HOST, path: '/release' });
     expect([node, page.status, page.body.trim()]).toEqual([node, 200, 'one']);
-    expect([node, await folders(node)]).toEqual([
+    expect([node, await releaseDirs(node)]).toEqual([
       node,
       node === 'node3' ? [`${app.name}-${before?.deploy_id}`] : [],
     ]);
@@ -48,10 +48,9 @@ async function expectUnchanged(before: Record<string, unknown> | undefined): Pro
   expect(await journal()).toBe('');
 }
 
-// What becomes of an app whose master does not reach git is in the acceptance list
-// (acceptance/table.ts).
-describe('a node that does not reach git', () => {
-  it('is master in a plan that is only shown, which leaves no folder anywhere', async () => {
+// The acceptance matrix (acceptance/table.ts) covers deploys to a master that cannot reach git.
+describe('a node that cannot reach git', () => {
+  it('can be the master in `--plan`, which leaves no directory on any node', async () => {
     const before = await record(app.name);
     await cutOffGit(app, 'node1');
     const { stdout } = await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2', '--plan');
@@ -60,8 +59,8 @@ describe('a node that does not reach git', () => {
   });
 });
 
-describe('a repository that no node reaches', () => {
-  it('is refused, with every node and its reason, and nothing has changed', async () => {
+describe('a repository that no node can reach', () => {
+  it('makes the deploy fail with an error that names every node, and nothing changes', async () => {
     const before = await record(app.name);
     const containers = await must('node3', 'docker', 'ps', '--no-trunc', '--format', '{{.ID}}');
     await cutOffGit(app, 'node1', 'node2', 'node3');

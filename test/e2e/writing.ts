@@ -1,17 +1,17 @@
 import { must, NODES, type NodeName } from './support.ts';
 
 /**
- * Where a machine keeps what the writing container of the app has written there: no takeover
- * touches it.
+ * The directory on each machine in which the app's writer container logs its writes. It is outside
+ * the volume store, so a failover does not change it.
  */
 export const FOLDER = '/srv/covey-writes';
 
-/** Longer than from one write to the next, in milliseconds, also on a machine that is busy. */
-const GAP = 1_000;
+/** Longer than the time between two writes, even on a busy machine. */
+const MAX_GAP_MS = 1_000;
 
 /**
- * An app with a site, a volume that is replicated all the time, automatic takeover, and a container
- * that writes every 50 ms.
+ * Returns the compose file of an app with a site, a continuously replicated volume, automatic
+ * failover, and a container that writes every 50 ms.
  */
 export function writingApp(host: string): string {
   return `services:
@@ -28,11 +28,11 @@ export function writingApp(host: string): string {
   writer:
     build: .
     restart: unless-stopped
-    # A shell does not end by SIGTERM as the first process: it takes as long as it is given. The lease gives what it has to; an
-    # operation, which stops it in peace, only this second.
+    # As PID 1, a shell ignores SIGTERM and uses its whole grace period. A lost lease sets its own
+    # limit. The graceful stop of an operation waits only this one second.
     stop_grace_period: 1s
     command: ["sh", "-c", "while :; do date +%s%N >> /writes/all; sleep 0.05; done"]
-    # With the data, since Docker itself starts what needs no volume of the driver when a machine boots.
+    # Mount the data too: at boot, Docker starts containers without a covey volume on its own.
     volumes: ["data:/data", "${FOLDER}:/writes"]
 volumes:
   data:
@@ -49,48 +49,48 @@ x-covey:
 `;
 }
 
-/** A time in which a node's container wrote, in unix milliseconds. */
+/** A period in which a node's container was writing, in Unix milliseconds. */
 export interface Writing {
   node: NodeName;
   from: number;
   to: number;
 }
 
-/** Forgets what was written. */
+/** Deletes the write logs on all nodes. */
 export async function forgetWrites(): Promise<void> {
   for (const node of NODES) await must(node, 'sh', '-c', 'mkdir -p "$1" && rm -f "$1"/*', 'sh', FOLDER);
 }
 
 /**
- * Since when to when containers wrote, on machines that run, in the order of the time. The machines
- * have the host's clock.
+ * Returns the write periods on these nodes, which must be running, in chronological order. The
+ * times are comparable because all machines use the host's clock.
  */
 export async function writings(nodes: readonly NodeName[] = NODES): Promise<Writing[]> {
-  const all = await Promise.all(nodes.map(writingsOn));
+  const all = await Promise.all(nodes.map(writePeriodsOn));
   return all.flat().toSorted((a, b) => a.from - b.from);
 }
 
-async function writingsOn(node: NodeName): Promise<Writing[]> {
+async function writePeriodsOn(node: NodeName): Promise<Writing[]> {
   return (await writingsByFile(node)).get('all') ?? [];
 }
 
-/** The same on one machine, of all apps that write there, each into a file of its own. */
+/** Returns the write periods on one node by log file. Each app has its own file. */
 export async function writingsByFile(node: NodeName): Promise<Map<string, Writing[]>> {
   const script = `cd "$1" && [ -z "$(ls)" ] || awk '{ print FILENAME ":" $0 }' *`;
   const found = new Map<string, Writing[]>();
   for (const line of (await must(node, 'sh', '-c', script, 'sh', FOLDER)).split('\n')) {
     const [, file = '', time] = /^(.+):(\d{19})$/.exec(line) ?? [];
-    if (time === undefined) continue; // a machine that lost its power may have left half a line
+    if (time === undefined) continue; // A power loss may have left a partial line.
     const at = Number(time.slice(0, -6));
     const all = found.get(file) ?? [];
     const last = all.at(-1);
-    if (last && at - last.to < GAP) last.to = at;
+    if (last && at - last.to < MAX_GAP_MS) last.to = at;
     else found.set(file, [...all, { node, from: at, to: at }]);
   }
   return found;
 }
 
-/** Times in which two nodes wrote at once. */
+/** Returns the pairs of periods in which two nodes wrote at the same time. */
 export function overlaps(all: readonly Writing[]): { first: Writing; second: Writing }[] {
   return all.flatMap((first, index) =>
     all

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { acceptance } from './cells.ts';
 import { casesOf, PROJECTS, type Project, titleOf } from './table.ts';
 
-/** A part of docs/reference/acceptance.md; all of it is test/full/acceptance.test.ts. */
-describe.each(Object.keys(PROJECTS) as Project[])('acceptance of a project: %s', (project) => {
+/** Runs the quick cells of docs/reference/acceptance.md. test/full/acceptance.test.ts runs all. */
+describe.each(Object.keys(PROJECTS) as Project[])('the acceptance matrix for the project "%s"', (project) => {
   let app: Awaited<ReturnType<typeof acceptance>>;
   beforeAll(async () => {
     app = await acceptance(`accept-${project}`, project);

@@ -18,43 +18,39 @@ import { mend, type Roles, strike } from './conditions.ts';
 import { expectEverywhere, hostOf, type Wanted } from './look.ts';
 import { type Case, type Condition, type Project, TRANSITIONS, type Transition, titleOf } from './table.ts';
 
-/** Where an app is. */
-type Place = Pick<Wanted, 'master' | 'slave'>;
+/** An app's master and slave. */
+type Placement = Pick<Wanted, 'master' | 'slave'>;
 
-/** What the caller is told: the cause, the step that failed, and what became of the app. */
-const TOLD: Partial<Record<Condition, RegExp>> = {
+/** The expected error output: the cause, the step that failed, and the outcome for the app. */
+const EXPECTED_ERRORS: Partial<Record<Condition, RegExp>> = {
   sendFails:
     /operation not permitted.*send the volumes to node\d while the app runs.*The operation was undone\./is,
-  // It is seen before the app is stopped. One that fails afterwards, at `adopt`, is in the matrix
-  // of faults.
+  // This failure occurs before the app is stopped. The fault matrix covers a later one, at `adopt`.
   restoreFails: /operation not permitted.*create the containers.*The operation was undone\./is,
   nobodyWithGit: /No live node can reach the repository/,
 };
 
-/**
- * One app of this kind, on which the cells of the table run, one after the other, in any choice of
- * them.
- */
+/** Publishes one app of the given kind, on which any selection of cells can run in sequence. */
 export async function acceptance(repo: string, project: Project) {
   const host = `${repo}.lab`;
   const withVolumes = composeFile(host);
   const compose = project === 'data' ? withVolumes : withoutVolumes(withVolumes);
   let releases = 0;
-  const release = async () => {
+  const publishRelease = async () => {
     const text = `${repo} ${++releases}`;
     return { text, app: await publish(repo, { compose, release: text }) };
   };
-  const { app } = await release();
+  const { app } = await publishRelease();
   await mend();
   await destroy(app.http);
 
-  /** Brings the app to where the transition begins, unless it is there. */
-  async function begin(transition: Transition): Promise<void> {
-    const now = await record(app.name);
+  /** Brings the app into the transition's initial state, if necessary. */
+  async function prepareFor(transition: Transition): Promise<void> {
+    const current = await record(app.name);
     if (transition === 'new') {
-      if (now) await destroy(app.http);
-    } else if (!now?.slave) {
-      const master = (now?.master ?? 'node1') as NodeName;
+      if (current) await destroy(app.http);
+    } else if (!current?.slave) {
+      const master = (current?.master ?? 'node1') as NodeName;
       const slave = NODES.find((node) => node !== master) ?? master;
       await deploy(master, app.http, '--master', master, '--slave', slave, '--wait');
     }
@@ -63,19 +59,19 @@ export async function acceptance(repo: string, project: Project) {
   return {
     run: async (cell: Case): Promise<void> => {
       const { transition, condition, outcome } = cell;
-      await begin(transition);
-      const from = (await record(app.name)) as (Record<string, unknown> & Place) | undefined;
+      await prepareFor(transition);
+      const from = (await record(app.name)) as (Record<string, unknown> & Placement) | undefined;
       const oldRelease = from && (await through('node1', { host, path: '/release' })).body.trim();
       const to = destination(transition, from);
       const roles: Roles = { current: from?.master, future: to.master };
-      const next = await release();
+      const next = await publishRelease();
       let result: RunResult;
-      let before: Running | undefined;
+      let before: RunningState | undefined;
       let notes: string | undefined;
       try {
         await strike(condition, app, roles);
         if (from && project === 'data') await sign(from.master, host, titleOf(cell));
-        before = from && (await running(app, from.master, project));
+        before = from && (await runningState(app, from.master, project));
         notes = project === 'data' ? (before?.notes ?? '') : undefined;
         const slave = to.slave ? ['--slave', to.slave] : [];
         const args = ['deploy', app.http, 'master', '--master', to.master, ...slave, '--wait'];
@@ -85,20 +81,20 @@ export async function acceptance(repo: string, project: Project) {
       }
       if (outcome === 'deployed' || outcome === 'from a peer') {
         expect([result.exitCode, result.stderr]).toEqual([0, '']);
-        const helped = `${to.master} cannot reach the repository, so it gets the release from node`;
-        expect(result.stdout.includes(helped)).toBe(outcome === 'from a peer');
+        const fetchedFromPeer = `${to.master} cannot reach the repository, so it gets the release from node`;
+        expect(result.stdout.includes(fetchedFromPeer)).toBe(outcome === 'from a peer');
         await expectEverywhere(app, { ...to, release: next.text, commit: next.app.commit, notes });
         if (from && from.master !== to.master && notes !== undefined)
           expect((await held(app, from.master)).snapshots).toBe(true);
         return;
       }
       expect(result.exitCode).not.toBe(0);
-      expect(result.stderr).toMatch(TOLD[condition] ?? /^$/);
+      expect(result.stderr).toMatch(EXPECTED_ERRORS[condition] ?? /^$/);
       if (outcome === 'refused') for (const node of NODES) expect(result.stderr).toContain(node);
       expect(await record(app.name)).toEqual(from);
       const commit = `${from?.commit}`;
-      await expectEverywhere(app, from && { ...placeOf(from), release: oldRelease ?? '', commit, notes });
-      if (before) expect(await running(app, before.node, project)).toEqual(before);
+      await expectEverywhere(app, from && { ...placementOf(from), release: oldRelease ?? '', commit, notes });
+      if (before) expect(await runningState(app, before.node, project)).toEqual(before);
     },
     end: async () => {
       await mend();
@@ -107,30 +103,30 @@ export async function acceptance(repo: string, project: Project) {
   };
 }
 
-/** Where the app is asked to be. */
-function destination(transition: Transition, from: Place | undefined): Place {
+/** Returns the placement that a transition requests. */
+function destination(transition: Transition, from: Placement | undefined): Placement {
   if (transition === 'new') return { master: 'node1', slave: 'node2' };
   if (!from?.slave) throw new Error(`${TRANSITIONS[transition].title}: the app has no replica`);
-  if (transition === 'again') return placeOf(from);
+  if (transition === 'again') return placementOf(from);
   if (transition === 'swap') return { master: from.slave, slave: from.master };
   const third = NODES.find((node) => node !== from.master && node !== from.slave);
   return { master: third ?? from.master, slave: null };
 }
 
-const placeOf = ({ master, slave }: Place): Place => ({ master, slave });
+const placementOf = ({ master, slave }: Placement): Placement => ({ master, slave });
 
-/** A node that neither runs the app nor is to run it: it is the one that is asked. */
+/** Returns a node that is neither the current nor the future master. It receives the command. */
 const bystander = ({ current, future }: Roles): NodeName =>
   NODES.findLast((node) => node !== current && node !== future) ?? 'node3';
 
-interface Running {
+interface RunningState {
   node: NodeName;
-  /** Ids and times of start: a container that was stopped and started again differs. */
+  /** The containers' IDs and start times, which reveal a restart. */
   containers: string;
   notes: string | undefined;
 }
 
-async function running(app: PublishedApp, node: NodeName, project: Project): Promise<Running> {
+async function runningState(app: PublishedApp, node: NodeName, project: Project): Promise<RunningState> {
   const ids = await must(node, 'docker', 'ps', '--quiet', '--filter', `name=${app.project}`);
   const format = '{{.Id}} {{.State.StartedAt}}';
   const containers = await must(node, 'docker', 'inspect', '--format', format, ...ids.trim().split('\n'));

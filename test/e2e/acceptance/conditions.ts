@@ -2,43 +2,43 @@ import { cutOffGit, joinGit } from '../faulty.ts';
 import { must, NODES, type NodeName, on, type PublishedApp } from '../support.ts';
 import type { Condition } from './table.ts';
 
-/** Who is what while a cell runs. */
+/** The roles of the nodes while a cell runs. */
 export interface Roles {
-  /** The master before; undefined: there is no app yet. */
+  /** The master before the transition, or undefined if the app does not exist yet. */
   current: NodeName | undefined;
-  /** The master that is asked for. */
+  /** The requested master. */
   future: NodeName;
 }
 
 const STORE = '/var/lib/buttervolume';
-const FOLDERS = [`${STORE}/snapshots`, `${STORE}/volumes`];
+const STORE_DIRS = [`${STORE}/snapshots`, `${STORE}/volumes`];
 
 /**
- * Brings a condition about. What fails, fails for real: the disk of the new master takes no
- * snapshot, or no volume.
+ * Causes a condition. The failures are real: an immutable directory on the new master rejects new
+ * snapshots or new volumes.
  */
 export async function strike(
   condition: Condition,
   app: PublishedApp,
   { current, future }: Roles,
 ): Promise<void> {
-  const refuse = (folder: string) => must(future, 'chattr', '+i', `${STORE}/${folder}`);
-  const strikes: Record<Condition, () => Promise<unknown>> = {
+  const makeImmutable = (directory: string) => must(future, 'chattr', '+i', `${STORE}/${directory}`);
+  const injectors: Record<Condition, () => Promise<unknown>> = {
     well: async () => undefined,
     currentWithoutGit: () => cutOffGit(app, ...(current ? [current] : [])),
     futureWithoutGit: () => cutOffGit(app, future),
     nobodyWithGit: () => cutOffGit(app, ...NODES),
-    sendFails: () => refuse('snapshots'),
-    restoreFails: () => refuse('volumes'),
+    sendFails: () => makeImmutable('snapshots'),
+    restoreFails: () => makeImmutable('volumes'),
   };
-  await strikes[condition]();
+  await injectors[condition]();
 }
 
-/** Ends whatever condition there is, on every node. */
+/** Removes all conditions from every node. */
 export async function mend(): Promise<void> {
   await joinGit();
   for (const node of NODES) {
-    const { exitCode, stderr } = await on(node, ['chattr', '-i', ...FOLDERS]);
+    const { exitCode, stderr } = await on(node, ['chattr', '-i', ...STORE_DIRS]);
     if (exitCode !== 0) throw new Error(`${node}: ${stderr}`);
   }
 }

@@ -14,20 +14,18 @@ import {
 } from '../support.ts';
 
 const VOLUMES = '/var/lib/buttervolume/volumes';
-/** `http://` and `https://`: a check of each. */
-const ADDRESSES = 2;
-const HOUR = 3_600_000;
+/** The app has one Consul check for `http://` and one for `https://`. */
+const CHECK_COUNT = 2;
+const HOUR_MS = 3_600_000;
 const RETENTION = '1h:1d:1w:4w:1y';
 
 /**
- * Right after the commit some of it may still be on its way; what a node finds by itself, each
- * minute, would come later.
+ * Allows for cleanup that is still in progress just after the commit, but is too short for the
+ * reconciliation that each node runs every minute.
  */
-const SOON = 20_000;
+const CLEANUP_TIMEOUT_MS = 20_000;
 
-/**
- * How an app is to be: where, at which release and with what data. Without data it has no volumes.
- */
+/** An app's expected placement, release and data. Without `notes`, it has no volumes. */
 export interface Wanted {
   master: NodeName;
   slave: NodeName | null;
@@ -37,43 +35,50 @@ export interface Wanted {
 }
 
 /**
- * Looks at every node, the record, the schedules and the pages; nothing wanted: no node holds
- * anything.
+ * Checks the record, every node, the served pages and the schedules. If `expected` is undefined,
+ * checks that nothing of the app remains.
  */
-export async function expectEverywhere(app: PublishedApp, wanted: Wanted | undefined): Promise<void> {
-  const now = await record(app.name);
-  const volumes = wanted?.notes === undefined ? [] : [`${app.project}_data`];
-  if (!wanted) expect(now).toBeUndefined();
+export async function expectEverywhere(app: PublishedApp, expected: Wanted | undefined): Promise<void> {
+  const current = await record(app.name);
+  const volumes = expected?.notes === undefined ? [] : [`${app.project}_data`];
+  if (!expected) expect(current).toBeUndefined();
   else {
-    const { master, slave, commit } = wanted;
-    expect(now).toMatchObject({ master, slave, commit, volumes, ip: await lab.address(master) });
+    const { master, slave, commit } = expected;
+    expect(current).toMatchObject({ master, slave, commit, volumes, ip: await lab.address(master) });
   }
   await Promise.all(
     NODES.map((node) =>
       eventually(
-        () => look(app, node),
-        (found) => JSON.stringify(found) === JSON.stringify(wantedOn(app, node, wanted, now?.deploy_id)),
-        SOON,
+        () => inspectNode(app, node),
+        (found) =>
+          JSON.stringify(found) === JSON.stringify(expectedOn(app, node, expected, current?.deploy_id)),
+        CLEANUP_TIMEOUT_MS,
       ).catch(async () => {
-        expect([node, await look(app, node)]).toEqual([node, wantedOn(app, node, wanted, now?.deploy_id)]);
+        expect([node, await inspectNode(app, node)]).toEqual([
+          node,
+          expectedOn(app, node, expected, current?.deploy_id),
+        ]);
       }),
     ),
   );
-  await expectSchedules(app, wanted, volumes);
+  await expectSchedules(app, expected, volumes);
   expect((await on('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout).toBe('');
 }
 
-/** What a node holds of an app, and what a visitor gets through it. */
-async function look(app: PublishedApp, node: NodeName) {
+/**
+ * Returns the app's resources on a node, and the responses that a client gets through that node.
+ */
+async function inspectNode(app: PublishedApp, node: NodeName) {
   const { containers, staging, folders } = await held(app, node);
   const host = hostOf(app);
-  const commitOf = (folder: string) => must(node, 'git', '-C', `/deploy/${folder}`, 'rev-parse', 'HEAD');
+  const commitOf = (directory: string) =>
+    must(node, 'git', '-C', `/deploy/${directory}`, 'rev-parse', 'HEAD');
   const commits = (await Promise.all(folders.map(commitOf))).map((commit) => commit.trim());
   const volumes = (await must(node, 'ls', '-A', VOLUMES))
     .split('\n')
     .filter((it) => it.includes(app.project));
-  const agent = async (what: string) =>
-    Object.values(JSON.parse(await must(node, 'consul-api', `agent/${what}`)));
+  const agent = async (endpoint: string) =>
+    Object.values(JSON.parse(await must(node, 'consul-api', `agent/${endpoint}`)));
   const services = (await agent('services')) as { Service: string }[];
   const checks = (await agent('checks')) as { ServiceName: string }[];
   const page = await through(node, { host, path: '/release' });
@@ -92,41 +97,41 @@ async function look(app: PublishedApp, node: NodeName) {
   };
 }
 
-function wantedOn(app: PublishedApp, node: NodeName, wanted: Wanted | undefined, deployId: unknown) {
-  const isMaster = node === wanted?.master;
-  const hasFolder = isMaster || (wanted !== undefined && node === wanted.slave);
-  const hasData = isMaster && wanted.notes !== undefined;
+function expectedOn(app: PublishedApp, node: NodeName, expected: Wanted | undefined, deployId: unknown) {
+  const isMaster = node === expected?.master;
+  const hasDirectory = isMaster || (expected !== undefined && node === expected.slave);
+  const hasData = isMaster && expected.notes !== undefined;
   return {
     containers: isMaster ? 1 : 0,
     staging: [],
-    folders: hasFolder ? [`${app.name}-${deployId}`] : [],
-    commits: hasFolder ? [wanted.commit] : [],
+    folders: hasDirectory ? [`${app.name}-${deployId}`] : [],
+    commits: hasDirectory ? [expected.commit] : [],
     volumes: hasData ? [`${app.project}_data`] : [],
-    data: hasData ? [wanted.notes] : [],
+    data: hasData ? [expected.notes] : [],
     services: isMaster ? 1 : 0,
-    checks: isMaster ? ADDRESSES : 0,
-    release: wanted ? `${wanted.release}\n` : 503,
-    notes: wanted ? (wanted.notes ?? '') : 503,
+    checks: isMaster ? CHECK_COUNT : 0,
+    release: expected ? `${expected.release}\n` : 503,
+    notes: expected ? (expected.notes ?? '') : 503,
   };
 }
 
 /**
- * Purges are planned and due on master and slave alone; a volume goes from the master to its slave
- * each hour.
+ * Checks that purges are scheduled on the master and the slave only, and that each volume is
+ * replicated hourly to the slave.
  */
 async function expectSchedules(
   app: PublishedApp,
-  wanted: Wanted | undefined,
+  expected: Wanted | undefined,
   volumes: readonly string[],
 ): Promise<void> {
-  if (!wanted) return expectNoSchedules(app);
-  const { master, slave } = wanted;
+  if (!expected) return expectNoSchedules(app);
+  const { master, slave } = expected;
   const purging = [master, ...(slave ? [slave] : [])].sort();
   const retention = volumes.flatMap((volume) =>
     purging.map((node) => ({ volume, node, pattern: RETENTION, remove: [] })),
   );
   await eventually(
-    async () => (await rows(app, '--retention')).map(only(['volume', 'node', 'pattern', 'remove'])),
+    async () => (await volumeRows(app, '--retention')).map(pick(['volume', 'node', 'pattern', 'remove'])),
     (found) => JSON.stringify(found) === JSON.stringify(retention),
   );
   for (const node of purging)
@@ -139,9 +144,9 @@ async function expectSchedules(
     volume,
     master,
     slave: slave ?? '',
-    intervalMs: slave ? HOUR : 0,
+    intervalMs: slave ? HOUR_MS : 0,
   }));
-  expect((await rows(app)).map(only(['volume', 'master', 'slave', 'intervalMs']))).toEqual(scheduled);
+  expect((await volumeRows(app)).map(pick(['volume', 'master', 'slave', 'intervalMs']))).toEqual(scheduled);
 }
 
 async function expectNoSchedules({ name }: PublishedApp): Promise<void> {
@@ -149,16 +154,16 @@ async function expectNoSchedules({ name }: PublishedApp): Promise<void> {
   expect([exitCode, stdout.includes(name)]).toEqual([0, false]);
 }
 
-async function rows(app: PublishedApp, ...options: string[]): Promise<Record<string, unknown>[]> {
+async function volumeRows(app: PublishedApp, ...options: string[]): Promise<Record<string, unknown>[]> {
   const { stdout } = await covey('node1', 'volumes', app.name, ...options, '--json');
   const { volumes, retention } = JSON.parse(stdout) as Record<string, Record<string, unknown>[]>;
   return (options.length > 0 ? retention : volumes) ?? [];
 }
 
-const only = (keys: readonly string[]) => (row: Record<string, unknown>) =>
+const pick = (keys: readonly string[]) => (row: Record<string, unknown>) =>
   Object.fromEntries(keys.map((key) => [key, row[key]]));
 
-/** The notes of a live volume, which has none before the first was written. */
+/** Reads the notes in a live volume. The file is missing until the first note is written. */
 const notesIn = (node: NodeName, volume: string) =>
   must(node, 'sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'sh', `${VOLUMES}/${volume}/notes`);
 

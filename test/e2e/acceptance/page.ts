@@ -23,7 +23,7 @@ If the transition does not require a restart, the test also checks that the cont
 
 const conditions = Object.keys(CONDITIONS) as Condition[];
 
-/** docs/reference/acceptance.md. */
+/** Returns the text of docs/reference/acceptance.md. */
 export function acceptancePage(): string {
   const transitions = Object.values(TRANSITIONS).map(({ title, roles }) => [title, ...roles]);
   return [
@@ -41,7 +41,7 @@ export function acceptancePage(): string {
   ].join('\n');
 }
 
-/** One line for each condition, since there are more of these than of transitions. */
+/** Renders one row per condition, because there are more conditions than transitions. */
 function tableOf(project: Project): string {
   const rows = conditions.map((condition) => [
     CONDITIONS[condition],

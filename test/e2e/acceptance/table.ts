@@ -1,6 +1,6 @@
 /**
- * The operators' acceptance list: what becomes of an app in each transition, under each condition.
- * docs/reference/acceptance.md is made of it.
+ * The acceptance matrix: the expected outcome for an app in each transition under each condition.
+ * docs/reference/acceptance.md is generated from it.
  */
 
 export const PROJECTS = {
@@ -9,7 +9,7 @@ export const PROJECTS = {
 } as const;
 export type Project = keyof typeof PROJECTS;
 
-/** What is asked, with what each of the three nodes is before and after. */
+/** The requested changes, with the role of each of the three nodes before and after. */
 export const TRANSITIONS = {
   new: { title: 'new app with a slave', roles: ['nothing → master', 'nothing → slave', 'nothing'] },
   swap: { title: 'swap master and slave', roles: ['master → slave', 'slave → master', 'nothing'] },
@@ -31,7 +31,7 @@ export const CONDITIONS = {
 } as const;
 export type Condition = keyof typeof CONDITIONS;
 
-/** What the nodes hold afterwards, and what the caller is told. */
+/** The state of the nodes after a transition, and the response to the caller. */
 export const OUTCOMES = {
   deployed: 'The app runs the new release on the requested nodes, with its data.',
   'from a peer': 'Like _deployed_, but the release was fetched from a node that can reach git.',
@@ -42,13 +42,13 @@ type Outcome = keyof typeof OUTCOMES;
 
 interface Cell {
   outcome: Outcome;
-  /** `npm test` runs it too. */
+  /** Whether the short acceptance test in test/e2e runs this cell too. */
   quick: boolean;
 }
-/** Why there is no such cell. */
+/** An impossible combination, with the reason. */
 type Never = { never: string };
 
-/** Cells of `npm run test:full`, and those of `npm test` as well. */
+/** Only test/full runs the `full` cells. Both acceptance tests run the `quick` cells. */
 const full = (outcome: Outcome): Cell => ({ outcome, quick: false });
 const quick = (outcome: Outcome): Cell => ({ outcome, quick: true });
 const never = (reason: string): Never => ({ never: reason });
@@ -132,15 +132,14 @@ export const TABLE: Record<Project, Record<Transition, Row>> = {
   },
 };
 
-/** Which cell, and what is expected in it. */
+/** A cell with its position in the matrix. */
 export interface Case extends Cell {
   transition: Transition;
   condition: Condition;
 }
 
 /**
- * The cells of a project that exist, in the order in which they run: an app is there before it
- * moves.
+ * Returns the possible cells of a project in execution order: an app is created before it moves.
  */
 export function casesOf(project: Project): Case[] {
   const transitions = Object.keys(TRANSITIONS) as Transition[];
@@ -153,6 +152,6 @@ export function casesOf(project: Project): Case[] {
   );
 }
 
-/** How a test is named. */
+/** Returns the test name of a cell. */
 export const titleOf = ({ transition, condition, outcome }: Case): string =>
   `${TRANSITIONS[transition].title}, ${CONDITIONS[condition]}: ${outcome}`;

@@ -1,5 +1,8 @@
-# A tiny web app with data: GET /release tells the release, POST /notes keeps a line, GET /notes gives all,
-# GET /peer tells what the request says of the visitor. Perl is part of every Debian image.
+# A tiny web app with data, written in Perl because every Debian image includes it.
+#   GET /release  returns the name of the release
+#   POST /notes   appends a line to the notes
+#   GET /notes    returns all notes
+#   GET /peer     returns the request's host and the headers that identify the client
 use strict;
 use warnings;
 use IO::Socket::INET;

@@ -22,32 +22,32 @@ import {
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 3);
-/** For a machine that has much else to do, in milliseconds. */
-const GENEROUS = 600_000;
-/** So many rows are acknowledged before something strikes, and once there is a new leader. */
+/** Long enough for a heavily loaded host. */
+const LONG_TIMEOUT_MS = 600_000;
+/** The number of rows to write before a fault, and again under the new leader. */
 const ROWS = 200;
 const WRITER = 'covey-test-writer';
-/** Of the app, whoever leads the database. */
+/** The app's master, which is independent of the database's leader. */
 export const MASTER = 'node1';
 
-/** What befalls the node that leads. */
-const LOSSES = {
+/** The faults to inject on the leader's node. */
+const LEADER_FAULTS = {
   'its machine is off': FAULTS['the machine of the old master is off'],
   'it is cut off': FAULTS['the new master is cut off'],
   'its disk is full': FAULTS['the disk of the new master is full'],
 } as const;
-type Loss = keyof typeof LOSSES;
+type LeaderFault = keyof typeof LEADER_FAULTS;
 
-/** One of the examples of databases on several nodes. */
+/** One of the clustered databases in `examples`. */
 export interface Database {
   example: string;
-  /** Folder of its image. */
+  /** The directory of its image within the example. */
   image: string;
-  /** App in the lab, and its place in Consul. */
+  /** The app's name in the lab, and its key under `service/` in Consul. */
   name: string;
-  /** Of the database `shop`, by what the command `database` has printed. */
+  /** Returns the URL of the database `shop`, given the output of the `database` command. */
   address(printed: string): string;
-  /** A command that runs SQL at such an address, and prints rows without more. */
+  /** Returns a command that runs SQL at that URL and prints only the rows. */
   client(address: string, sql: string): string[];
   /** Queries for the settings by which a commit survives a power failure, with their results. */
   durability: Record<string, string>;
@@ -61,18 +61,21 @@ const appSchema = z.object({
   }),
 });
 
-/** What stands in the Dockerfile of the members in place of what the example has. */
+/** Transforms the example's Dockerfile for the members. */
 export type Recipe = (dockerfile: string) => string;
 export const onForky: Recipe = (dockerfile) => dockerfile.replace('debian:trixie', 'debian:forky');
 
-/** A database of the lab, from the first deploy to the last test of a file. */
+/**
+ * Deploys a clustered database before the tests of a file and removes it afterwards. Also declares
+ * the durability tests. Returns helpers that operate on the database.
+ */
 export function clustered(
   { example, image, name, address: addressOf, client, durability }: Database,
-  first: Recipe = (dockerfile) => dockerfile,
+  initialTransform: Recipe = (dockerfile) => dockerfile,
 ) {
   let app: PublishedApp;
   let address = '';
-  let next = 1;
+  let nextRow = 1;
   const acknowledged: number[] = [];
 
   const container = () => `${app.project}-db-1`;
@@ -80,61 +83,61 @@ export function clustered(
     must(node, 'docker', 'exec', container(), ...argv);
   const query = (node: NodeName, sql: string) => inDatabase(node, ...client(address, sql));
 
-  /** What the members do, as a node's peer says. */
-  async function members(asked: NodeName): Promise<Map<NodeName, string | undefined>> {
-    const { stdout } = await covey(asked, 'app', app.name, '--json');
+  /** Returns the role of each node's member, as reported by the peer on `observer`. */
+  async function members(observer: NodeName): Promise<Map<NodeName, string | undefined>> {
+    const { stdout } = await covey(observer, 'app', app.name, '--json');
     const { balanced } = appSchema.parse(JSON.parse(stdout)).app;
     return new Map(balanced.map(({ node, members: [member] }) => [node, member?.role]));
   }
 
-  /** Waits until `covey app` says that of a node's member. */
-  const says = (node: NodeName, text: string) =>
+  /** Waits until the line for a node's member in `covey app` contains the text. */
+  const waitForMemberStatus = (node: NodeName, text: string) =>
     eventually(
       () => covey('node1', 'app', app.name),
       ({ stdout }) => stdout.split('\n').some((line) => line.startsWith(node) && line.includes(text)),
-      GENEROUS,
+      LONG_TIMEOUT_MS,
       1_000,
     );
 
-  /** All of them are there, and each of the others would lose nothing. Who leads. */
-  async function whole(): Promise<NodeName> {
+  /** Waits until there is one leader and two up-to-date replicas. Returns the leader's node. */
+  async function waitUntilHealthy(): Promise<NodeName> {
     const found = await eventually(
       () => members('node1'),
       (all) => [...all.values()].toSorted().join() === 'leader,replica,replica',
-      GENEROUS,
+      LONG_TIMEOUT_MS,
       1_000,
     );
     return [...found].find(([, role]) => role === 'leader')?.[0] as NodeName;
   }
 
-  /** Writes on that node until it is told to stop. */
-  async function writing(node: NodeName) {
+  /** Starts a client on a node that inserts rows until `end` is called. */
+  async function startWriter(node: NodeName) {
     const image = await must(node, 'docker', 'inspect', '--format', '{{.Image}}', container());
     await on(node, ['tee', '/run/writer.py'], {
       input: await readFile(new URL('writer.py', import.meta.url), 'utf8'),
     });
     await must(node, 'docker', 'rm', '-f', WRITER);
     const run = ['docker', 'run', '--detach', '--name', WRITER];
-    // The image says that it is the app's, and covey would end what else there is of that.
+    // Clear the image's compose labels, or covey would stop this container as part of the app.
     const labels = ['--label', 'com.docker.compose.project=', '--label', 'com.docker.compose.service='];
     const program = ['--volume', '/run/writer.py:/writer.py:ro', '--entrypoint', 'python3', image.trim()];
-    await must(node, ...run, ...labels, ...program, '/writer.py', address, String(next));
-    next += 10_000_000;
+    await must(node, ...run, ...labels, ...program, '/writer.py', address, String(nextRow));
+    nextRow += 10_000_000;
     const count = async () => Number(await query(node, 'SELECT count(*) FROM numbers').catch(() => 0));
     return {
-      /** Resolves when so many more are there. */
-      more: async () => {
-        const before = await eventually(count, (rows) => rows > 0, GENEROUS, 500);
-        await eventually(count, (rows) => rows >= before + ROWS, GENEROUS, 500);
+      /** Resolves once `ROWS` more rows exist. */
+      waitForRows: async () => {
+        const before = await eventually(count, (rows) => rows > 0, LONG_TIMEOUT_MS, 500);
+        await eventually(count, (rows) => rows >= before + ROWS, LONG_TIMEOUT_MS, 500);
       },
       end: async () => {
         await must(node, 'docker', 'stop', '--time', '60', WRITER);
-        const said = await must(node, 'docker', 'logs', WRITER);
+        const output = await must(node, 'docker', 'logs', WRITER);
         await must(node, 'docker', 'rm', WRITER);
         const { rows, longest } = z
           .object({ rows: z.array(z.number()), longest: z.number() })
-          .parse(JSON.parse(said));
-        // Else nothing was shown.
+          .parse(JSON.parse(output));
+        // With fewer rows, the test would be meaningless.
         expect(rows.length).toBeGreaterThan(ROWS);
         acknowledged.push(...rows);
         return { rows: rows.length, longest };
@@ -143,24 +146,24 @@ export function clustered(
   }
 
   async function expectNothingLost(): Promise<void> {
-    const there = new Set((await query('node1', 'SELECT id FROM numbers')).split('\n').map(Number));
-    expect(acknowledged.filter((row) => !there.has(row))).toEqual([]);
+    const stored = new Set((await query('node1', 'SELECT id FROM numbers')).split('\n').map(Number));
+    expect(acknowledged.filter((row) => !stored.has(row))).toEqual([]);
   }
 
-  async function publish(recipe: Recipe): Promise<void> {
-    const folder = await mkdtemp(join(tmpdir(), 'covey-database-'));
+  async function publish(transform: Recipe): Promise<void> {
+    const directory = await mkdtemp(join(tmpdir(), 'covey-database-'));
     try {
-      await cp(`examples/${example}`, folder, { recursive: true });
-      const file = join(folder, image, 'Dockerfile');
-      await writeFile(file, recipe(await readFile(file, 'utf8')));
-      const published = await lab.publish(folder, name);
+      await cp(`examples/${example}`, directory, { recursive: true });
+      const file = join(directory, image, 'Dockerfile');
+      await writeFile(file, transform(await readFile(file, 'utf8')));
+      const published = await lab.publish(directory, name);
       app = { ...identify(published.http, 'master'), ...published };
     } finally {
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     }
   }
 
-  /** As an operator does it, with a program of the members; what it prints. */
+  /** Runs a program in a member with `covey exec`, as an operator would, and returns its output. */
   async function exec(argv: readonly string[], input = ''): Promise<string> {
     const all = ['covey', 'exec', app.name, '--service', 'db', '--', ...argv];
     const { exitCode, stdout, stderr } = await on('node1', all, { input });
@@ -168,7 +171,10 @@ export function clustered(
     return stdout;
   }
 
-  /** New members would wait for those that had the data. */
+  /**
+   * Removes the app, its snapshots and its Consul keys. If the keys remained, new members would
+   * wait for the old members that had the data.
+   */
   async function removeAll(): Promise<void> {
     await destroy(app.http);
     await dropSnapshots(app);
@@ -176,17 +182,17 @@ export function clustered(
   }
 
   beforeAll(async () => {
-    await publish(first);
+    await publish(initialTransform);
     await removeAll();
     const set = ['covey', 'secret', 'set', app.http, '--branch', 'master'];
     expect(await on('node1', [...set, 'consul-token', '--consul', name])).toMatchObject({ exitCode: 0 });
     expect(await on('node1', [...set, 'password'], { input: 'Sesame' })).toMatchObject({ exitCode: 0 });
     await deploy('node3', app.http, '--master', MASTER);
-    await whole();
+    await waitUntilHealthy();
     address = addressOf((await exec(['database', 'shop'])).trim());
     await query('node2', 'CREATE TABLE numbers (id bigint PRIMARY KEY)');
-  }, 2 * GENEROUS);
-  afterAll(removeAll, GENEROUS);
+  }, 2 * LONG_TIMEOUT_MS);
+  afterAll(removeAll, LONG_TIMEOUT_MS);
 
   it.each(Object.entries(durability))('flushes commits to disk: %s returns %s', async (sql, value) => {
     expect((await query('node1', sql)).trim()).toBe(value);
@@ -200,84 +206,97 @@ export function clustered(
     exec,
     query,
     members,
-    says,
-    whole,
-    writing,
+    waitForMemberStatus,
+    waitUntilHealthy,
+    startWriter,
     expectNothingLost,
   };
 }
 
 type Cluster = ReturnType<typeof clustered>;
 
-/** Something befalls who leads while another node writes, and is mended once another one leads. */
-async function outlast(
-  { whole, members, writing, expectNothingLost }: Cluster,
+/**
+ * Injects a fault on the leader's node while another node inserts rows, and removes the fault once
+ * a new leader accepts writes. Checks that no row is lost, and returns a summary for the log.
+ */
+async function surviveLeaderFault(
+  { waitUntilHealthy, members, startWriter, expectNothingLost }: Cluster,
   { strike, mend }: Fault,
   choose: (others: NodeName[]) => NodeName,
 ): Promise<string> {
-  const leader = await whole();
+  const leader = await waitUntilHealthy();
   const other = choose(NODES.filter((node) => node !== leader));
   const roles = { old: leader, next: leader, third: other };
-  const writer = await writing(other);
-  await writer.more();
+  const writer = await startWriter(other);
+  await writer.waitForRows();
   await strike(roles);
   try {
     await eventually(
       () => members(other),
       (all) => [...all].some(([node, role]) => node !== leader && role === 'leader'),
-      GENEROUS,
+      LONG_TIMEOUT_MS,
     );
-    await writer.more();
+    await writer.waitForRows();
   } finally {
     await mend(roles);
   }
-  await whole();
+  await waitUntilHealthy();
   const { rows, longest } = await writer.end();
   await expectNothingLost();
   return `${rows} rows, the longest time without one ${longest} ms`;
 }
 
-/** Its machine answers, so Consul has to wait for the lease; and it wakes up as one that leads. */
+/**
+ * Declares a test that pauses the leader's container. Its machine still responds, so Consul must
+ * wait for the lease to expire, and the member resumes in the belief that it is the leader.
+ */
 export function outlastsHang(cluster: Cluster) {
-  it('loses no acknowledged row with a leader that hangs, and wakes up', { timeout: GENEROUS }, async () => {
+  it('loses no acknowledged row if the leader hangs and then resumes', {
+    timeout: LONG_TIMEOUT_MS,
+  }, async () => {
     const hang: Fault = {
       strike: ({ old }) => must(old, 'docker', 'pause', cluster.container()),
       mend: ({ old }) => must(old, 'docker', 'unpause', cluster.container()),
     };
-    console.log(`it hangs: ${await outlast(cluster, hang, ([other = MASTER]) => other)}`);
+    console.log(`it hangs: ${await surviveLeaderFault(cluster, hang, ([other = MASTER]) => other)}`);
   });
 }
 
-/** Tests that it loses nothing while it is deployed again. */
-export function outlastsDeploy({ app, whole, writing, expectNothingLost }: Cluster) {
-  it('a deploy changes the members one by one, who leads last', { timeout: GENEROUS }, async () => {
-    const leader = await whole();
-    const writer = await writing('node3');
-    await writer.more();
+/** Declares a test that a redeploy under load loses no row. */
+export function outlastsDeploy({ app, waitUntilHealthy, startWriter, expectNothingLost }: Cluster) {
+  it('a deploy replaces the members one by one, the leader last, and loses no row', {
+    timeout: LONG_TIMEOUT_MS,
+  }, async () => {
+    const leader = await waitUntilHealthy();
+    const writer = await startWriter('node3');
+    await writer.waitForRows();
     const { stdout } = await deploy('node2', app().http, '--master', MASTER);
     const started = [...stdout.matchAll(/ (node\d) +start db +done| (node\d) +start the containers +done/g)];
     expect(started.map(([, one, other]) => one ?? other).at(-1)).toBe(leader);
-    await whole();
-    await writer.more();
+    await waitUntilHealthy();
+    await writer.waitForRows();
     const { rows, longest } = await writer.end();
     console.log(`deployed: ${rows} rows, the longest time without one ${longest} ms`);
     await expectNothingLost();
   });
 }
 
-/** Tests that it loses nothing, whatever befalls who leads. */
+/** Declares tests that no acknowledged row is lost when the leader's node fails. */
 export function losesNothing(cluster: Cluster) {
   const random = seeded(SEED);
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => round + 1))(
-    `loses no acknowledged row with its leader, seed ${SEED}, round %i`,
-    { timeout: 2 * GENEROUS },
+    `loses no acknowledged row if the leader's node fails (seed ${SEED}, round %i)`,
+    { timeout: 2 * LONG_TIMEOUT_MS },
     async (round) => {
-      // The first ones are one of each.
-      const loss =
-        (Object.keys(LOSSES)[round - 1] as Loss | undefined) ?? pick(Object.keys(LOSSES) as Loss[]);
-      console.log(`round ${round}, ${loss}: ${await outlast(cluster, LOSSES[loss], pick)}`);
+      // The first rounds use each fault once.
+      const fault =
+        (Object.keys(LEADER_FAULTS)[round - 1] as LeaderFault | undefined) ??
+        pick(Object.keys(LEADER_FAULTS) as LeaderFault[]);
+      console.log(
+        `round ${round}, ${fault}: ${await surviveLeaderFault(cluster, LEADER_FAULTS[fault], pick)}`,
+      );
     },
   );
 }

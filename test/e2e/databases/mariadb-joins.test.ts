@@ -4,123 +4,124 @@ import { eventually, must, NODES, type NodeName, on } from '../support.ts';
 import { clustered, outlastsHang } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
-const GENEROUS = 600_000;
-const LATE = 'node3';
-const OTHERS = NODES.filter((node) => node !== LATE);
+const LONG_TIMEOUT_MS = 600_000;
+const JOINER = 'node3';
+const OTHERS = NODES.filter((node) => node !== JOINER);
 
 const cluster = clustered(mariadb);
-const { app, container, exec, whole, writing } = cluster;
+const { app, container, exec, waitUntilHealthy, startWriter } = cluster;
 
-const docker = (verb: string) => must(LATE, 'docker', verb, container());
+const docker = (command: string) => must(JOINER, 'docker', command, container());
 const volume = () => `/var/lib/buttervolume/volumes/${app().project}_data`;
-const started = (node: NodeName) =>
+const startedAt = (node: NodeName) =>
   must(node, 'docker', 'inspect', '--format', '{{.State.StartedAt}}', container());
 const log = async () => {
-  const { stdout, stderr } = await on(LATE, ['docker', 'logs', container()]);
+  const { stdout, stderr } = await on(JOINER, ['docker', 'logs', container()]);
   return stdout + stderr;
 };
 
-/** So many rows, each in a change of its own. */
-async function change(count: number, bytes: number): Promise<void> {
+/** Inserts `count` rows, each in its own transaction. */
+async function insertFiller(count: number, bytes: number): Promise<void> {
   const insert = `INSERT INTO filler (what) VALUES (repeat('x', ${bytes}));\n`;
   const table = 'CREATE TABLE IF NOT EXISTS filler (id serial PRIMARY KEY, what mediumtext);\n';
   await exec(['mariadb', 'shop'], table + insert.repeat(count));
 }
 
-/** Each member has the same rows. */
-async function expectSame(): Promise<void> {
+/** Checks that all members have the same rows, and that no acknowledged row is missing. */
+async function expectSameRows(): Promise<void> {
   const sums = 'SET wsrep_sync_wait = 3; CHECKSUM TABLE shop.numbers, shop.filler';
-  const ask = (node: NodeName) => must(node, 'docker', 'exec', container(), 'mariadb', '--execute', sums);
-  expect(new Set(await Promise.all(NODES.map(ask))).size).toBe(1);
+  const checksumsOn = (node: NodeName) =>
+    must(node, 'docker', 'exec', container(), 'mariadb', '--execute', sums);
+  expect(new Set(await Promise.all(NODES.map(checksumsOn))).size).toBe(1);
   await cluster.expectNothingLost();
 }
 
-it('a member with a new copy brings its own tables up to date, and stays in meanwhile', async () => {
-  await whole();
+it('a member with a fresh copy retries an interrupted upgrade of its tables without restarting', async () => {
+  await waitUntilHealthy();
   await docker('stop');
-  await must(LATE, 'find', volume(), '-mindepth', '1', '-delete');
+  await must(JOINER, 'find', volume(), '-mindepth', '1', '-delete');
   await docker('start');
-  const before = await started(LATE);
-  await whole();
-  // As a change of another member's does, it breaks off a statement of mariadb-upgrade.
-  const breakOff = async () => {
+  const before = await startedAt(JOINER);
+  await waitUntilHealthy();
+  // Interrupt a statement of mariadb-upgrade, as a write from another member can.
+  const interruptUpgrade = async () => {
     const sql = `SELECT concat('KILL QUERY ', id, ';') FROM information_schema.processlist WHERE db IN ('mysql', 'sys')`;
     const script = 'mariadb --skip-column-names --execute "$0" | mariadb';
-    await on(LATE, ['docker', 'exec', container(), 'sh', '-c', script, sql]);
+    await on(JOINER, ['docker', 'exec', container(), 'sh', '-c', script, sql]);
     return log();
   };
-  await eventually(breakOff, (said) => said.includes('Upgrade failed'));
+  await eventually(interruptUpgrade, (output) => output.includes('Upgrade failed'));
   await eventually(
-    () => on(LATE, ['test', '-s', `${volume()}/mariadb_upgrade_info`]),
+    () => on(JOINER, ['test', '-s', `${volume()}/mariadb_upgrade_info`]),
     ({ exitCode }) => exitCode === 0,
-    GENEROUS,
+    LONG_TIMEOUT_MS,
     1_000,
   );
-  expect(await started(LATE)).toBe(before);
+  expect(await startedAt(JOINER)).toBe(before);
 });
 
-it('a member joins whose tables did not get the last change, as on a full disk', async () => {
-  await whole();
+it('a member rejoins even if its tables are missing the last transaction, as after a full disk', async () => {
+  await waitUntilHealthy();
   await docker('stop');
-  // After few the others would send older ones too.
-  await change(2_000, 1);
-  const writer = await writing('node1');
+  // After only a few transactions, the other members would send older ones too.
+  await insertFiller(2_000, 1);
+  const writer = await startWriter('node1');
   const state = `${volume()}/grastate.dat`;
-  const noted = await must(LATE, 'cat', state);
-  const ahead = noted.replace(/(?<=^seqno: +)\d+/m, (seqno) => String(Number(seqno) + 1));
-  expect(ahead).not.toBe(noted);
-  await on(LATE, ['tee', state], { input: ahead });
+  const savedState = await must(JOINER, 'cat', state);
+  const ahead = savedState.replace(/(?<=^seqno: +)\d+/m, (seqno) => String(Number(seqno) + 1));
+  expect(ahead).not.toBe(savedState);
+  await on(JOINER, ['tee', state], { input: ahead });
   await docker('start');
-  await whole();
+  await waitUntilHealthy();
   await writer.end();
   expect(await log()).not.toContain('IST started with wrong seqno');
-  await expectSame();
+  await expectSameRows();
 });
 
-it('a member joins though what it had missed broke off on the way', async () => {
+it('a member rejoins even if the transfer of its missed transactions is interrupted', async () => {
   await docker('stop');
-  await change(500, 120_000);
-  const writer = await writing('node1');
-  // After the first megabytes.
+  await insertFiller(500, 120_000);
+  const writer = await startWriter('node1');
+  // Reset the transfer after its first 20 MB.
   const rule = ['INPUT', '-p', 'tcp', '--sport', '4568', '-m', 'connbytes', '--connbytes', '20000000:'];
   const counted = ['--connbytes-dir', 'both', '--connbytes-mode', 'bytes'];
   const reset = [...rule, ...counted, '-j', 'REJECT', '--reject-with', 'tcp-reset'];
   for (const node of OTHERS) await must(node, 'iptables', '-w', '-I', ...reset);
   try {
     await docker('start');
-    await eventually(log, (said) => said.includes('Receiving IST failed'), GENEROUS, 1_000);
+    await eventually(log, (output) => output.includes('Receiving IST failed'), LONG_TIMEOUT_MS, 1_000);
   } finally {
     for (const node of OTHERS) await must(node, 'iptables', '-w', '-D', ...reset);
   }
-  await whole();
+  await waitUntilHealthy();
   await writer.end();
-  await expectSame();
+  await expectSameRows();
 });
 
-it('a member whose MariaDB crashes gives up the lead at once', async () => {
-  const leader = await whole();
+it('a leader whose MariaDB process crashes releases its Consul session immediately', async () => {
+  const leader = await waitUntilHealthy();
   const [{ Session: session }] = JSON.parse(await must(leader, 'consul-api', 'kv/service/mariadb/leader'));
   const sessions = () => must(leader, 'consul-api', 'session/list?consistent');
   expect(await sessions()).toContain(session);
-  const before = await started(leader);
+  const before = await startedAt(leader);
   await on(leader, ['docker', 'exec', container(), 'pkill', '-KILL', '--exact', 'mariadbd']);
   await eventually(
-    () => started(leader),
+    () => startedAt(leader),
     (since) => since !== before,
   );
   expect(await sessions()).not.toContain(session);
-  await whole();
+  await waitUntilHealthy();
 });
 
-it('the member that is left takes in the two others, whose machines were off at once', async () => {
-  const writer = await writing(LATE);
-  await writer.more();
+it('two members that lost power at the same time rejoin the remaining member', async () => {
+  const writer = await startWriter(JOINER);
+  await writer.waitForRows();
   await Promise.all(OTHERS.map((node) => lab.kill(node)));
   await Promise.all(OTHERS.map((node) => lab.start(node)));
-  await whole();
-  await writer.more();
+  await waitUntilHealthy();
+  await writer.waitForRows();
   await writer.end();
-  await expectSame();
+  await expectSameRows();
 });
 
 outlastsHang(cluster);

@@ -20,9 +20,12 @@ import {
 import { clustered, MASTER, type Recipe } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
-const GENEROUS = 600_000;
+const LONG_TIMEOUT_MS = 600_000;
 
-/** The openssl of Debian 12 can't say since when a certificate counts, so it gets a newer one. */
+/**
+ * Builds on Debian 12 with a newer openssl, because Debian 12's cannot set the start of a
+ * certificate's validity.
+ */
 const onBookworm: Recipe = (dockerfile) => `FROM debian:trixie-slim AS newer
 RUN apt-get update && apt-get install -y --no-install-recommends openssl && mkdir /newer \\
  && ldd /usr/bin/openssl | awk '/\\// { print $(NF - 1) }' | xargs cp -Lt /newer /usr/bin/openssl
@@ -33,91 +36,93 @@ RUN { echo '#!/bin/sh'; echo 'exec /newer/ld-linux* --library-path /newer /newer
 `;
 
 const cluster = clustered(mariadb, onBookworm);
-const { app, container, exec, publish, query, says, whole } = cluster;
+const { app, container, exec, publish, query, waitForMemberStatus, waitUntilHealthy } = cluster;
 
-const docker = (verb: string, ...nodes: NodeName[]) =>
-  Promise.all(nodes.map((node) => must(node, 'docker', verb, container())));
+const docker = (command: string, ...nodes: NodeName[]) =>
+  Promise.all(nodes.map((node) => must(node, 'docker', command, container())));
 const inMember = (node: NodeName, ...argv: string[]) => on(node, ['docker', 'exec', container(), ...argv]);
-/** As the superuser, to the member of that node, once it has all that the others have. */
-const ask = (node: NodeName, sql: string) =>
+/** Runs SQL as the superuser on a node's member, once that member has caught up with the others. */
+const queryAsRoot = (node: NodeName, sql: string) =>
   inMember(node, 'mariadb', '--skip-column-names', '--execute', `SET wsrep_sync_wait = 3; ${sql}`);
 
-it('goes to a newer MariaDB by a deploy, while it is used', { timeout: 2 * GENEROUS }, async () => {
+it('a deploy upgrades MariaDB under load and loses no row', { timeout: 2 * LONG_TIMEOUT_MS }, async () => {
   const version = async () => Number.parseFloat(await query('node1', 'SELECT version()'));
   const before = await version();
-  const writer = await cluster.writing('node3');
-  await writer.more();
+  const writer = await cluster.startWriter('node3');
+  await writer.waitForRows();
   await publish((dockerfile) => dockerfile);
   await deploy('node1', app().http, '--master', MASTER);
-  await whole();
-  await writer.more();
+  await waitUntilHealthy();
+  await writer.waitForRows();
   const { rows, longest } = await writer.end();
   console.log(`newer: ${rows} rows, the longest time without one ${longest} ms`);
   await cluster.expectNothingLost();
   expect(await version()).toBeGreaterThan(before);
 });
 
-it('goes on by itself after all nodes were off at once', { timeout: 2 * GENEROUS }, async () => {
-  const writer = await cluster.writing('node3');
-  await writer.more();
+it('the cluster recovers automatically after all nodes lose power at once', {
+  timeout: 2 * LONG_TIMEOUT_MS,
+}, async () => {
+  const writer = await cluster.startWriter('node3');
+  await writer.waitForRows();
   await query('node1', "CREATE TABLE kept (what text); INSERT INTO kept VALUES ('of before')");
   await writer.end();
   await Promise.all(NODES.map((node) => lab.kill(node)));
   await Promise.all(NODES.map((node) => lab.start(node)));
-  await whole();
-  // Each for itself would take writes too.
+  await waitUntilHealthy();
+  // Check the cluster size, because three separate clusters would accept writes too.
   const size = ['mariadb', '--skip-column-names', '--execute', "SHOW STATUS LIKE 'wsrep_cluster_size'"];
   for (const node of NODES) expect(await must(node, 'docker', 'exec', container(), ...size)).toMatch(/\t3$/m);
   expect(await query('node2', 'SELECT what FROM kept')).toContain('of before');
   await cluster.expectNothingLost();
 });
 
-it('goes on without a node that is lost for good, once somebody says so', {
-  timeout: 2 * GENEROUS,
+it('the cluster starts without a permanently lost node once an operator runs `begin`', {
+  timeout: 2 * LONG_TIMEOUT_MS,
 }, async () => {
-  await whole();
-  // So that none has more than the one that will begin.
+  await waitUntilHealthy();
+  // Flush all members, so that none is ahead of the one that will bootstrap the cluster.
   await query('node1', "INSERT INTO kept VALUES ('on all disks')");
-  for (const node of NODES) await ask(node, 'SELECT * FROM shop.kept; FLUSH ENGINE LOGS');
+  for (const node of NODES) await queryAsRoot(node, 'SELECT * FROM shop.kept; FLUSH ENGINE LOGS');
   await Promise.all(NODES.map((node) => lab.kill(node)));
   await Promise.all(['node1', 'node2'].map((node) => lab.start(node)));
-  await says('node1', 'waiting for members that may have more: node3');
+  await waitForMemberStatus('node1', 'waiting for members that may have more: node3');
   await exec(['begin']);
   await eventually(
     () => cluster.members('node1'),
     (all) => [...all.values()].filter((role) => role !== undefined).length === 2,
-    GENEROUS,
+    LONG_TIMEOUT_MS,
     1_000,
   );
   expect(await query('node2', 'SELECT what FROM kept')).toContain('of before');
   await lab.start('node3');
-  await whole();
+  await waitUntilHealthy();
 });
 
-it('members that have more than one that was told to begin keep it, until somebody says so', {
-  timeout: 2 * GENEROUS,
+it('members that are ahead of a member started with `begin` keep their data until `reinit`', {
+  timeout: 2 * LONG_TIMEOUT_MS,
 }, async () => {
-  await whole();
+  await waitUntilHealthy();
   await docker('stop', 'node1');
-  await ask('node2', "INSERT INTO shop.kept VALUES ('without node1')");
+  await queryAsRoot('node2', "INSERT INTO shop.kept VALUES ('without node1')");
   for (const node of ['node2', 'node3'] as const) await docker('stop', node);
   await docker('start', 'node1');
-  await says('node1', 'waiting for members that may have more: node2, node3');
+  await waitForMemberStatus('node1', 'waiting for members that may have more: node2, node3');
   await exec(['begin']);
-  await says('node1', 'db is the leader');
+  await waitForMemberStatus('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
   for (const node of ['node2', 'node3'] as const) {
-    await says(node, 'changes that the running cluster is missing');
+    await waitForMemberStatus(node, 'changes that the running cluster is missing');
     await inMember(node, 'reinit');
-    await says(node, 'db is a follower');
+    await waitForMemberStatus(node, 'db is a follower');
   }
-  expect((await ask('node3', 'SELECT what FROM shop.kept')).stdout).toBe('of before\non all disks\n');
+  expect((await queryAsRoot('node3', 'SELECT what FROM shop.kept')).stdout).toBe('of before\non all disks\n');
 });
 
-it('members keep their data where one without any has begun, as Consul had forgotten all', {
-  timeout: 2 * GENEROUS,
+it('members keep their data if Consul loses its keys and an empty member starts a new cluster', {
+  timeout: 2 * LONG_TIMEOUT_MS,
 }, async () => {
-  await whole();
+  await waitUntilHealthy();
   for (const node of NODES) await docker('stop', node);
   await must('node1', 'consul', 'kv', 'delete', '-recurse', 'service/mariadb/');
   await must(
@@ -129,27 +134,32 @@ it('members keep their data where one without any has begun, as Consul had forgo
     '-delete',
   );
   await docker('start', 'node1');
-  await says('node1', 'db is the leader');
+  await waitForMemberStatus('node1', 'db is the leader');
   await docker('start', 'node2', 'node3');
-  for (const node of ['node2', 'node3'] as const) await says(node, 'belongs to a different cluster');
+  for (const node of ['node2', 'node3'] as const)
+    await waitForMemberStatus(node, 'belongs to a different cluster');
   await docker('restart', 'node1');
-  await says('node1', 'belongs to a different cluster');
+  await waitForMemberStatus('node1', 'belongs to a different cluster');
   await exec(['reinit']);
-  await whole();
-  expect((await ask('node1', 'SELECT what FROM shop.kept')).stdout).toContain('of before');
+  await waitUntilHealthy();
+  expect((await queryAsRoot('node1', 'SELECT what FROM shop.kept')).stdout).toContain('of before');
   await cluster.expectNothingLost();
 });
 
-it('gives a user no other database, and has no table that one member alone would have', async () => {
+it('a user cannot access another database or create an unreplicated table', async () => {
   const password = (await exec(['database', 's_op'])).trim();
   const other = `mysql://s_op:${password}@172.17.0.1:3306`;
-  const as = (database: string) => inMember('node1', ...mariadb.client(`${other}/${database}`, 'SELECT 1'));
-  expect(await as('s_op')).toMatchObject({ exitCode: 0 });
-  expect(await as('shop')).toMatchObject({ exitCode: 1, stderr: expect.stringContaining('Access denied') });
+  const connectTo = (database: string) =>
+    inMember('node1', ...mariadb.client(`${other}/${database}`, 'SELECT 1'));
+  expect(await connectTo('s_op')).toMatchObject({ exitCode: 0 });
+  expect(await connectTo('shop')).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining('Access denied'),
+  });
   await expect(query('node1', 'CREATE TABLE alone (id int) ENGINE = MyISAM')).rejects.toThrow(/Galera/);
 });
 
-it('has a database as it was at any moment', { timeout: GENEROUS }, async () => {
+it('the backups app restores a database to a point in time', { timeout: LONG_TIMEOUT_MS }, async () => {
   const published = await lab.publish('examples/mariadb-backups', 'mariadb-backups');
   const backups = { ...identify(published.http, 'master'), ...published };
   const set = ['covey', 'secret', 'set', backups.http, 'db-password', '--branch', 'master', '--trim'];
@@ -157,27 +167,27 @@ it('has a database as it was at any moment', { timeout: GENEROUS }, async () => 
   expect(await on('node1', set, { input })).toMatchObject({ exitCode: 0 });
   await deploy('node1', backups.http, '--master', 'node1', '--slave', 'node2');
 
-  const past = (when: string) =>
+  const dumpAt = (when: string) =>
     must('node1', 'covey', 'exec', backups.name, '--service', 'backups', '--', 'past', when, 'shop');
   await query('node1', "CREATE TABLE orders (what text); INSERT INTO orders VALUES ('of the morning')");
   await eventually(
-    () => past('now'),
-    (said) => said.includes('of the morning'),
-    GENEROUS,
+    () => dumpAt('now'),
+    (output) => output.includes('of the morning'),
+    LONG_TIMEOUT_MS,
   );
   const now = async () => (await query('node1', "SELECT date_format(now(), '%Y-%m-%dT%H:%i:%sZ')")).trim();
   const written = await now();
-  // It tells seconds apart.
+  // The restore point has a resolution of one second.
   const before = await eventually(now, (time) => time > written);
   await eventually(now, (time) => time > before);
   await query('node1', 'DELETE FROM orders');
   await eventually(
-    () => past('now'),
-    (said) => !said.includes('of the morning'),
-    GENEROUS,
+    () => dumpAt('now'),
+    (output) => !output.includes('of the morning'),
+    LONG_TIMEOUT_MS,
   );
-  expect(await past(before)).toContain('of the morning');
-  // What a new cluster is given. All members have it then, users too.
+  expect(await dumpAt(before)).toContain('of the morning');
+  // Load the full dump, as for a new cluster. All members must then have the data and the users.
   const all = await must(
     'node1',
     'covey',
@@ -190,10 +200,10 @@ it('has a database as it was at any moment', { timeout: GENEROUS }, async () => 
     before,
     '--all',
   );
-  await ask('node1', 'DROP DATABASE shop; DROP USER shop');
+  await queryAsRoot('node1', 'DROP DATABASE shop; DROP USER shop');
   await exec(['mariadb'], all);
   for (const node of NODES) {
-    const { stdout } = await ask(node, 'SELECT what FROM shop.orders; SHOW GRANTS FOR shop');
+    const { stdout } = await queryAsRoot(node, 'SELECT what FROM shop.orders; SHOW GRANTS FOR shop');
     expect(stdout).toMatch(/of the morning.*ON `shop`/s);
   }
   expect(await query('node2', 'SELECT what FROM orders')).toContain('of the morning');
@@ -201,15 +211,17 @@ it('has a database as it was at any moment', { timeout: GENEROUS }, async () => 
   await dropSnapshots(backups);
 });
 
-it('WordPress uses it on all nodes at once, and goes on without one', { timeout: GENEROUS }, async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-wordpress-'));
-  await cp('examples/wordpress', folder, { recursive: true });
-  await rename(join(folder, 'everywhere.yml'), join(folder, 'docker-compose.yml'));
-  const published = await lab.publish(folder, 'wordpress-everywhere');
-  await rm(folder, { recursive: true });
+it('WordPress uses the database from all nodes, and keeps serving when one node is lost', {
+  timeout: LONG_TIMEOUT_MS,
+}, async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-wordpress-'));
+  await cp('examples/wordpress', directory, { recursive: true });
+  await rename(join(directory, 'everywhere.yml'), join(directory, 'docker-compose.yml'));
+  const published = await lab.publish(directory, 'wordpress-everywhere');
+  await rm(directory, { recursive: true });
   const blog = { ...identify(published.http, 'master'), ...published };
   const secrets = { 'db-password': await exec(['database', 'wordpress']), 'cookie-key': 'Sesame' };
-  // Else it could go without.
+  // Require TLS, or WordPress could connect without it unnoticed.
   await exec(['mariadb', '--execute', 'ALTER USER wordpress REQUIRE SSL']);
   for (const [name, input] of Object.entries(secrets)) {
     const set = ['covey', 'secret', 'set', blog.http, name, '--branch', 'master', '--trim'];
@@ -224,20 +236,20 @@ it('WordPress uses it on all nodes at once, and goes on without one', { timeout:
     expect((await site.ask(node, page)).body).toContain(text);
     expect((await site.ask(node, picture)).headers['content-type']).toBe('image/png');
   }
-  const leader = await whole();
+  const leader = await waitUntilHealthy();
   const lost = leader === 'node1' ? 'node2' : leader;
   await lab.kill(lost);
   try {
     await eventually(
       () => site.visit('node1', page),
       ({ status, body }) => status === 200 && body.includes(text),
-      GENEROUS,
+      LONG_TIMEOUT_MS,
       1_000,
     );
   } finally {
     await lab.start(lost);
   }
-  await whole();
+  await waitUntilHealthy();
   await destroy(blog.http);
   await dropSnapshots(blog);
   expect((await covey('node1', 'status')).stdout).not.toContain('wordpress');

@@ -1,6 +1,6 @@
-"""writer.py ADDRESS FIRST: writes rows from that number on until it is told to stop (SIGTERM).
+"""writer.py ADDRESS FIRST: inserts rows numbered from FIRST until it receives SIGTERM.
 
-Then it says which were acknowledged, and the longest time without any, in milliseconds.
+Then prints the acknowledged rows and the longest gap between two of them, in milliseconds.
 """
 
 import json
@@ -11,14 +11,14 @@ import time
 from urllib.parse import urlsplit
 
 THREADS = 4
-PACE = 0.02
+INTERVAL_SECONDS = 0.02
 
 address, first = sys.argv[1], int(sys.argv[2])
-over = threading.Event()
+stopping = threading.Event()
 acknowledged: list[tuple[float, int]] = []
 
 
-# Who is cut off in the middle of an answer has to hear of it some time.
+# The timeouts let a client notice that it was disconnected in the middle of a response.
 if address.startswith("postgresql:"):
     import psycopg2 as driver
 
@@ -30,13 +30,13 @@ else:
 
     def connect():
         at = urlsplit(address)
-        about = {"host": at.hostname, "port": at.port, "user": at.username, "password": at.password}
-        return driver.connect(**about, database=at.path[1:], connect_timeout=2, read_timeout=3, write_timeout=3)
+        options = {"host": at.hostname, "port": at.port, "user": at.username, "password": at.password}
+        return driver.connect(**options, database=at.path[1:], connect_timeout=2, read_timeout=3, write_timeout=3)
 
 
 def write(number: int) -> None:
     connection = None
-    while not over.wait(PACE):
+    while not stopping.wait(INTERVAL_SECONDS):
         try:
             connection = connection or connect()
             with connection.cursor() as cursor:
@@ -44,17 +44,17 @@ def write(number: int) -> None:
             connection.commit()
             acknowledged.append((time.monotonic(), number))
         except (driver.Error, OSError):
-            # Whether it is there nobody knows, so it does not count.
+            # The row may or may not be stored, so it is not recorded as acknowledged.
             if connection is not None:
                 try:
                     connection.close()
                 except driver.Error:
-                    pass  # it was closed by the other side
+                    pass  # the server has already closed the connection
             connection = None
         number += THREADS
 
 
-signal.signal(signal.SIGTERM, lambda *_: over.set())
+signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 threads = [threading.Thread(target=write, args=[first + index]) for index in range(THREADS)]
 for thread in threads:
     thread.start()
