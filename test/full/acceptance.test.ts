@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, it } from 'vitest';
 import { acceptance } from '../e2e/acceptance/cells.ts';
 import { casesOf, PROJECTS, type Project, titleOf } from '../e2e/acceptance/table.ts';
 
-/** All of docs/reference/acceptance.md. */
-describe.each(Object.keys(PROJECTS) as Project[])('acceptance of a project: %s', (project) => {
+/** Runs every cell of docs/reference/acceptance.md. */
+describe.each(Object.keys(PROJECTS) as Project[])('the acceptance matrix for the project "%s"', (project) => {
   let app: Awaited<ReturnType<typeof acceptance>>;
   beforeAll(async () => {
     app = await acceptance(`whole-accept-${project}`, project);

@@ -16,13 +16,15 @@ import {
 } from '../e2e/support.ts';
 
 const HOST = 'backup-proofs.lab';
-/** Only node2 sees it, so all that is asked of backups is asked there. */
+/** This directory exists only on node2, so all backup commands run there. */
 const BACKUPS = '/var/lib/buttervolume/for-proofs';
-const REACH = 'exit !IO::Socket::INET->new(PeerAddr => shift, Timeout => 5)';
-/** It does not start if its data says so, nor where it reaches an address that is there. */
+const CONNECT_SCRIPT = 'exit !IO::Socket::INET->new(PeerAddr => shift, Timeout => 5)';
+/**
+ * The app exits at startup if /data/broken exists, or if it can reach the address in /data/away.
+ */
 const START = [
   'test ! -e /data/broken || exit 1',
-  `test ! -e /data/away || ! perl -MIO::Socket::INET -e '${REACH}' "$$(cat /data/away)" || exit 1`,
+  `test ! -e /data/away || ! perl -MIO::Socket::INET -e '${CONNECT_SCRIPT}' "$$(cat /data/away)" || exit 1`,
   'exec perl /srv/server.pl',
 ].join('; ');
 let app: PublishedApp;
@@ -44,26 +46,26 @@ afterAll(async () => {
   for (const node of NODES) await on(node, ['rm', '-rf', BACKUPS]);
 });
 
-/** What a copy could have left on a node. */
+/** Checks that the verification left no container, network, volume, image or data on a node. */
 async function expectNoCopy(node: string): Promise<void> {
   for (const kind of ['ps --all', 'network ls', 'volume ls', 'image ls'])
     expect(await must(node, 'docker', ...kind.split(' '))).not.toContain('covey-proof');
   expect(await must(node, 'ls', '/var/lib/buttervolume/backups')).not.toContain('proof');
 }
 
-/** So that another node sees the same backups, as if they were on a NAS. */
-async function share(from: string, to: string): Promise<void> {
+/** Copies the backup store to another node, to simulate shared storage. */
+async function copyBackupStore(from: string, to: string): Promise<void> {
   const input = await must(from, 'sh', '-c', `tar -C ${BACKUPS} -cz . | base64 -w 0`);
   const script = `mkdir -p ${BACKUPS} && base64 -d | tar -C ${BACKUPS} -xz`;
   expect((await on(to, ['sh', '-c', script], { input })).exitCode).toBe(0);
 }
 
-it('a backup proves itself where nobody comes, and from where it reaches nobody', async () => {
+it('`covey verify` starts a backup in an isolated network and removes the copy afterwards', async () => {
   const [address = ''] = (await must('node3', 'hostname', '-i')).trim().split(' ');
-  const ask = ['perl', '-MIO::Socket::INET', '-e', REACH, `${address}:80`];
-  expect((await covey('node2', 'exec', app.name, '--', ...ask)).exitCode).toBe(0);
-  const away = `/var/lib/buttervolume/volumes/${app.project}_data/away`;
-  await must('node1', 'sh', '-c', `printf %s ${address}:80 > ${away}`);
+  const connectCommand = ['perl', '-MIO::Socket::INET', '-e', CONNECT_SCRIPT, `${address}:80`];
+  expect((await covey('node2', 'exec', app.name, '--', ...connectCommand)).exitCode).toBe(0);
+  const addressFile = `/var/lib/buttervolume/volumes/${app.project}_data/away`;
+  await must('node1', 'sh', '-c', `printf %s ${address}:80 > ${addressFile}`);
   expect((await covey('node2', 'backup', app.name)).exitCode).toBe(0);
   const { exitCode, stdout, stderr } = await covey('node2', 'verify', app.name);
   expect([exitCode, stderr]).toEqual([0, '']);
@@ -74,7 +76,7 @@ it('a backup proves itself where nobody comes, and from where it reaches nobody'
   await expectNoCopy('node2');
 });
 
-it('one that does not come up is a problem, and the app goes on', async () => {
+it('a backup that fails verification is reported as a problem, and the app keeps running', async () => {
   await must('node1', 'touch', `/var/lib/buttervolume/volumes/${app.project}_data/broken`);
   expect((await covey('node2', 'backup', app.name)).exitCode).toBe(0);
   const { exitCode, stderr } = await covey('node2', 'verify', app.name);
@@ -89,21 +91,21 @@ it('one that does not come up is a problem, and the app goes on', async () => {
   await expectNoCopy('node2');
 });
 
-it('the backup of an app without a slave is tried where the app never ran', async () => {
-  const alone = await publish('backup-alone', { compose: composeFile('backup-alone.lab') });
+it('the backup of an app without a slave is verified on a node that never ran the app', async () => {
+  const appWithoutSlave = await publish('backup-alone', { compose: composeFile('backup-alone.lab') });
   try {
-    await deploy('node1', alone.http, '--master', 'node1');
-    await share('node2', 'node1');
-    expect((await covey('node1', 'backup', alone.name)).exitCode).toBe(0);
-    for (const node of ['node2', 'node3']) await share('node1', node);
-    const { exitCode, stdout, stderr } = await covey('node1', 'verify', alone.name);
+    await deploy('node1', appWithoutSlave.http, '--master', 'node1');
+    await copyBackupStore('node2', 'node1');
+    expect((await covey('node1', 'backup', appWithoutSlave.name)).exitCode).toBe(0);
+    for (const node of ['node2', 'node3']) await copyBackupStore('node1', node);
+    const { exitCode, stdout, stderr } = await covey('node1', 'verify', appWithoutSlave.name);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toMatch(/node[23] +remove the copy +done/);
     for (const node of ['node2', 'node3']) {
       await expectNoCopy(node);
-      expect(await must(node, 'docker', 'image', 'ls')).not.toContain(alone.project);
+      expect(await must(node, 'docker', 'image', 'ls')).not.toContain(appWithoutSlave.project);
     }
   } finally {
-    await destroy(alone.http);
+    await destroy(appWithoutSlave.http);
   }
 });

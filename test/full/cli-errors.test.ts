@@ -5,6 +5,6 @@ import { asking, expectErrorAsJson } from '../integration/cli/verbs.ts';
 useCertificates();
 
 test.each(Object.keys(asking))(
-  '%s --json tells an error as JSON, with the same exit status',
+  '%s --json prints an error as JSON, with the same exit status',
   expectErrorAsJson,
 );

@@ -24,9 +24,9 @@ networks:
   cluster_default:
     external: true
 `;
-/** So long two machines may take, in milliseconds: three times what they do on two processors. */
-const AIM = 180_000;
-/** What is taken of the disk of whoever develops here. */
+/** The time limit for setting up two machines: three times what it needs on two processors. */
+const MAX_SETUP_MS = 180_000;
+/** Limits the disk space used on the developer's machine. */
 const STORE = ['--store-size', '2G'];
 
 interface Finding {
@@ -38,7 +38,7 @@ let machines: FreshMachines;
 let program: string;
 const addresses: Record<string, string> = {};
 
-/** Runs the installed command as somebody on a laptop; `home` tells one from another. */
+/** Runs the installed CLI like a user on a laptop. Each value of `home` is a different user. */
 function covey(args: string[], home = 'home') {
   return execa(join(program, 'bin/covey'), args, {
     env: { PATH: `${machines.programs}:${process.env.PATH}`, HOME: join(folder, home) },
@@ -51,10 +51,10 @@ function covey(args: string[], home = 'home') {
 }
 
 async function must(args: string[]): Promise<string> {
-  const began = performance.now();
+  const startedAt = performance.now();
   const { exitCode, all } = await covey(args);
   process.stderr.write(
-    `covey ${args.join(' ')}: ${((performance.now() - began) / 1000).toFixed(1)} s\n${all}\n`,
+    `covey ${args.join(' ')}: ${((performance.now() - startedAt) / 1000).toFixed(1)} s\n${all}\n`,
   );
   expect({ args, exitCode, all }).toEqual({ args, exitCode: 0, all: expect.any(String) });
   return all;
@@ -70,24 +70,24 @@ beforeAll(async () => {
 afterAll(() => machines?.remove());
 
 describe('two fresh machines', () => {
-  it('are looked at first, and nothing changes', async () => {
-    const said = await must(['cluster', 'init', 'root@server1', '--dry-run']);
-    expect(said).toContain(`server1 (${addresses.server1}): Debian GNU/Linux 12 (bookworm)`);
-    expect(said).toContain('node: would install Docker and other missing packages');
+  it('are unchanged by `cluster init --dry-run`, which inspects the first one', async () => {
+    const output = await must(['cluster', 'init', 'root@server1', '--dry-run']);
+    expect(output).toContain(`server1 (${addresses.server1}): Debian GNU/Linux 12 (bookworm)`);
+    expect(output).toContain('node: would install Docker and other missing packages');
     await expect(machines.on('server1', 'ls', '/opt/covey')).rejects.toThrow('No such file');
   });
 
-  it('become a cluster by a command each', async () => {
-    const begun = performance.now();
+  it('form a cluster with one command each, even if a command is interrupted and repeated', async () => {
+    const startedAt = performance.now();
     await must(['cluster', 'init', 'root@server1', '--certificates', 'internal', ...STORE]);
-    const first = performance.now() - begun;
-    // The laptop is closed in the midst of it.
-    const lost = covey(['cluster', 'add', 'root@server2', ...STORE]);
-    for await (const line of lost.iterable({ from: 'all' }))
-      if (line.includes('Building the peer image')) lost.kill('SIGKILL');
-    const again = performance.now();
+    const initDurationMs = performance.now() - startedAt;
+    // Interrupt the command halfway, as if the laptop were closed.
+    const interrupted = covey(['cluster', 'add', 'root@server2', ...STORE]);
+    for await (const line of interrupted.iterable({ from: 'all' }))
+      if (line.includes('Building the peer image')) interrupted.kill('SIGKILL');
+    const retriedAt = performance.now();
     await must(['cluster', 'add', 'root@server2', ...STORE]);
-    expect(first + performance.now() - again).toBeLessThan(AIM);
+    expect(initDurationMs + performance.now() - retriedAt).toBeLessThan(MAX_SETUP_MS);
     const { nodes } = JSON.parse((await covey(['nodes', '--json'])).stdout);
     expect(nodes).toMatchObject([
       { name: 'server1', address: addresses.server1, state: 'alive', silent: false },
@@ -111,40 +111,40 @@ describe('two fresh machines', () => {
     }
   });
 
-  it('let nobody else into Consul, as one of an earlier version does once it is closed', async () => {
-    const doors = async () => {
+  it('restrict access to Consul, and `cluster secure` restricts an open cluster without a failed request', async () => {
+    const consulAccessStates = async () => {
       const { findings } = JSON.parse((await covey(['doctor', '--all', '--json'])).stdout);
       const found = (findings as Finding[]).filter(({ check }) => check === 'consul doors');
       return found.map(({ state }) => state);
     };
-    expect(await doors()).toEqual(['ok', 'ok']);
-    // As 0.1.0 has made it.
+    expect(await consulAccessStates()).toEqual(['ok', 'ok']);
+    // Open Consul, as version 0.1.0 set it up.
     for (const name of ['server1', 'server2']) {
       await machines.on(name, 'sed', '-i', '/^CONSUL=/d', '/etc/covey/node.env');
       await machines.on(name, '/opt/covey/node/install.sh', '--start');
     }
-    await until(async () => (await doors()).join() === 'warning,warning' || undefined, {
+    await until(async () => (await consulAccessStates()).join() === 'warning,warning' || undefined, {
       timeout: 60_000,
       describe: () => 'the cluster does not open',
     });
-    const visits: number[] = [];
+    const statuses: number[] = [];
     const closing = new AbortController();
-    const visiting = (async () => {
+    const requestLoop = (async () => {
       while (!closing.signal.aborted)
-        visits.push((await visit({ via: addresses.server1 ?? '', host: HOST })).status);
+        statuses.push((await visit({ via: addresses.server1 ?? '', host: HOST })).status);
     })();
     await must(['cluster', 'secure', 'root@server1', 'root@server2']);
     closing.abort();
-    await visiting;
-    expect(await doors()).toEqual(['ok', 'ok']);
-    expect(visits.length).toBeGreaterThan(10);
-    expect(new Set(visits)).toEqual(new Set([200]));
+    await requestLoop;
+    expect(await consulAccessStates()).toEqual(['ok', 'ok']);
+    expect(statuses.length).toBeGreaterThan(10);
+    expect(new Set(statuses)).toEqual(new Set([200]));
   });
 
-  it('stay as they are when the commands are given again', async () => {
+  it('are unchanged when the setup commands are repeated', async () => {
     const before = await machines.on('server2', 'docker', 'ps', '--no-trunc', '--quiet');
-    const said = await must(['cluster', 'add', 'root@server2']);
-    expect(said).toContain('node: already done');
+    const output = await must(['cluster', 'add', 'root@server2']);
+    expect(output).toContain('node: already done');
     expect(await must(['cluster', 'init', 'root@server1'])).toContain('node: already done');
     expect(await machines.on('server2', 'docker', 'ps', '--no-trunc', '--quiet')).toBe(before);
   });
@@ -155,7 +155,7 @@ describe('two fresh machines', () => {
     [['add', 'root@server2', '--name', 'server1'], 'home', "a node's name and address cannot change"],
     [['init', 'root@server1'], 'elsewhere', 'belongs to another cluster as server1'],
     [['add', 'root@server1'], 'elsewhere', 'was not created from this machine'],
-  ])('are not taken by covey cluster %j from %s', async (args, home, reason) => {
+  ])('reject covey cluster %j run from %s', async (args, home, reason) => {
     const { exitCode, all } = await covey(['cluster', ...args], home);
     expect({ exitCode, all }).toEqual({ exitCode: expect.any(Number), all: expect.stringContaining(reason) });
     expect(exitCode).toBeGreaterThan(1);

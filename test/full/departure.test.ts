@@ -9,7 +9,7 @@ beforeAll(async () => {
   servers = [first];
   for (const node of ['node2', 'node3'])
     servers.push(await startConsul({ node, expect: 2, join: first.lan }));
-  // What a node expects does not matter any more where there is a leader.
+  // `expect` has no effect once the cluster has a leader.
   servers.push(await startConsul({ node: 'node4', expect: 4, join: first.lan }));
   await until(async () => (await votersOf(first)).length === 4, 60_000);
 }, 120_000);
@@ -18,16 +18,17 @@ afterAll(() => Promise.all(servers.map((server) => server.stop())));
 const server = (number: number) => servers[number - 1] as TestConsul;
 const signal = new AbortController().signal;
 
-/** Those that count for the quorum, as one server sees it. */
+/** Returns the voting servers, as one server sees them. */
 async function votersOf({ client }: TestConsul): Promise<string[]> {
-  const answer = await client.call((o) => client.raw.status.peers(o as never)).catch(() => undefined); // none while there is no leader
-  return (answer?.body as string[] | undefined) ?? [];
+  // The call fails while there is no leader.
+  const response = await client.call((o) => client.raw.status.peers(o as never)).catch(() => undefined);
+  return (response?.body as string[] | undefined) ?? [];
 }
 
 const stateAt = async (at: TestConsul, node: string): Promise<Member['state'] | undefined> =>
   (await createMembers(at.client).list()).find(({ name }) => name === node)?.state;
 
-it('a server leaves, one is lost and expelled, and one is left that does without the others', async () => {
+it('Consul keeps its quorum as servers leave or are removed, down to a single server', async () => {
   await createMembers(server(4).client).leave();
   await until(async () => (await stateAt(server(1), 'node4')) === 'left', 20_000);
   await until(async () => (await votersOf(server(1))).length === 3, 20_000);
@@ -45,7 +46,7 @@ it('a server leaves, one is lost and expelled, and one is left that does without
   await until(async () => (await stateAt(server(2), 'node3')) === undefined, 20_000);
   expect(await stateAt(server(1), 'node4')).toBe('left');
 
-  // Of two: what is left has a quorum of its own.
+  // When one of two servers leaves, the remaining one has a quorum on its own.
   await createMembers(server(2).client).leave();
   await until(async () => (await votersOf(server(1))).length === 1, 20_000);
   await until(
@@ -58,7 +59,7 @@ it('a server leaves, one is lost and expelled, and one is left that does without
   );
 }, 240_000);
 
-it('one that was expelled joins anew', async () => {
+it('a removed server can join again', async () => {
   await server(3).start();
   await until(async () => (await stateAt(server(1), 'node3')) === 'alive', 30_000);
   await until(async () => (await votersOf(server(1))).length === 2, 60_000);

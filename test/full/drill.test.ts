@@ -13,10 +13,10 @@ afterAll(async () => {
   await destroy(app.http);
 });
 
-it('while a node is cut off that has no part in the move, none fails by the others', async () => {
+it('no request through the other nodes fails if an uninvolved node is partitioned during a drill', async () => {
   const plans: string[] = [];
   const moving = Promise.withResolvers<void>();
-  // The first plan is that of the redeploy.
+  // The first plan is for the redeploy, and the second for the move.
   const drilling = drill(app, 'node1', [], (line) => {
     if (line.startsWith('{"plan"') && plans.push(line) === 2) moving.resolve();
   });

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
 import { eventful } from '../e2e/eventful.ts';
 
-it('30 events from three nodes are each acted on once, and those of an app in order, whoever restarts meanwhile', () =>
+it('30 events from three nodes are each handled once, in order per app, while peers and Consul restart', () =>
   eventful(5, 6));

@@ -31,48 +31,55 @@ import { seeded } from '../support/gossip-simulation.ts';
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 50);
 const APPS = Number(process.env.COVEY_APPS ?? 16);
-/** Those with these words in their name. */
+/** The strikes whose name contains the text in COVEY_STRIKES. */
 const CHOSEN = (Object.keys(STRIKES) as StrikeName[]).filter((name) =>
   name.includes(process.env.COVEY_STRIKES ?? ''),
 );
 if (CHOSEN.length === 0) throw new Error(`--strikes: expected words of ${Object.keys(STRIKES).join('; ')}`);
-/** What came of the rounds with this seed, in all runs. */
-const TALLY = joinPath(stateFolder, `strikes-${SEED}.json`);
-/** So large a part of the apps is in an operation when something strikes; the others only run. */
-const AT_WORK = 0.4;
-/** For a machine that has much else to do, in milliseconds. */
-const GENEROUS = 600_000;
+/** The file with the cumulative results of all runs with this seed. */
+const TALLY_FILE = joinPath(stateFolder, `strikes-${SEED}.json`);
+/**
+ * The share of the apps that are in an operation during a strike. The others only serve requests.
+ */
+const BUSY_SHARE = 0.4;
+/** Long enough for a heavily loaded host. */
+const LONG_TIMEOUT_MS = 600_000;
 
 const count = z.number().default(0);
-const tally = z.object({
+const tallySchema = z.object({
   strikes: count,
-  /** One app under one strike, in an operation or at rest. */
+  /** A round is one app under one strike, in an operation or idle. */
   rounds: count,
-  /** Of these: in an operation; and those operations that were done all the same. */
+  /**
+   * The rounds with an operation. `done` counts the operations that succeeded despite the strike.
+   */
   operations: count,
   done: count,
-  /** Rows that apps have acknowledged. */
+  /** The rows that the apps have acknowledged. */
   written: count,
-  /** Of these: those that are nowhere; those that a restore or a takeover has put aside. */
+  /**
+   * The acknowledged rows that are nowhere to be found. `aside` counts those that a restore, a
+   * failover or an undo moved to a snapshot.
+   */
   lost: count,
   aside: count,
-  /** Times in which two nodes ran one app. */
+  /** The periods in which two nodes ran the same app. */
   together: count,
   takeovers: count,
-  /** What struck -> rounds. */
+  /** The number of rounds by strike name. */
   by: z.record(z.string(), z.number()).default({}),
 });
-type Tally = z.infer<typeof tally>;
+type Tally = z.infer<typeof tallySchema>;
 
-/** Anew for each strike: so one of them can be done again alone. */
+/** Reseeded for each strike, so that a single strike can be reproduced. */
 let random = seeded(SEED);
 const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
-/** A line for each strike, as it comes. */
-const say = (text: string) => process.stdout.write(text);
+/** Prints progress immediately. Each strike builds up one line. */
+const print = (text: string) => process.stdout.write(text);
 
 const members: Member[] = [];
-let isWell = true;
+let isHealthy = true;
 
 beforeAll(async () => {
   for (const node of NODES) await lab.heal(node);
@@ -80,7 +87,7 @@ beforeAll(async () => {
   await forgetWrites();
   const names = Array.from({ length: APPS }, (_, index) => `fleet${index + 1}`);
   members.push(...(await Promise.all(names.map((name, index) => join(name, index % 3 === 0)))));
-  await undisturbed(
+  await runWithoutFaults(
     members.flatMap((member, index): Work[] => {
       if (!member.isNew) return [];
       const third = NODES[index % 3] as NodeName;
@@ -89,31 +96,32 @@ beforeAll(async () => {
       return [{ member, what: 'is new', argv, roles: { old, next, third } }];
     }),
   );
-  await well();
-  for (const member of members) member.visit();
-}, 3 * GENEROUS);
+  await waitUntilHealthy();
+  for (const member of members) member.startWriting();
+}, 3 * LONG_TIMEOUT_MS);
 
 afterAll(async () => {
-  await Promise.all(members.map((member) => member.leave()));
-  if (!isWell) return; // for a look at what is not
+  await Promise.all(members.map((member) => member.stopWriting()));
+  if (!isHealthy) return; // Leave the apps for inspection.
   for (const { app } of members) await destroy(app.http);
   await forgetWrites();
-}, GENEROUS);
+}, LONG_TIMEOUT_MS);
 
 /**
- * What nothing strikes has to succeed: on a busy machine perhaps not at once, nor many at a time.
+ * Runs operations without a fault, which must succeed. Retries them and limits their concurrency,
+ * because the host may be busy.
  */
-async function undisturbed(all: readonly Work[]): Promise<void> {
+async function runWithoutFaults(all: readonly Work[]): Promise<void> {
   const succeed = (work: Work) =>
     eventually(
       async () => {
         const problem = await perform(work, '--wait');
         if (problem !== undefined)
-          say(`\n  ${work.member.name} ${work.what}, though nothing struck: ${problem}\n`);
+          print(`\n  ${work.member.name} ${work.what}, though nothing struck: ${problem}\n`);
         return problem;
       },
       (problem) => problem === undefined,
-      GENEROUS,
+      LONG_TIMEOUT_MS,
       1_000,
     );
   await limited(
@@ -123,20 +131,20 @@ async function undisturbed(all: readonly Work[]): Promise<void> {
 }
 
 /**
- * Every node is there and nothing is left to do. Each app runs on its master alone, and has a slave
- * that could take over.
+ * Waits until every node is up and no operation is pending. Each app must run only on its master
+ * and have a slave that is ready for a failover. Adds a slave to the apps that have none.
  */
-async function well(): Promise<void> {
+async function waitUntilHealthy(): Promise<void> {
   const apps = members.map(({ app }) => app);
-  await settled(apps, GENEROUS);
-  const lone = (await places(members)).flatMap(({ master, slave, free }, index): Work[] => {
+  await settled(apps, LONG_TIMEOUT_MS);
+  const addSlaves = (await places(members)).flatMap(({ master, slave, free }, index): Work[] => {
     if (slave !== null) return [];
     const member = members[index] as Member;
     const argv = ['deploy', member.app.http, 'master', '--master', master, '--slave', free];
     return [{ member, what: 'gets a slave', argv, roles: { old: master, next: master, third: free } }];
   });
-  await undisturbed(lone);
-  await expectAllRoles(apps, GENEROUS);
+  await runWithoutFaults(addSlaves);
+  await expectAllRoles(apps, LONG_TIMEOUT_MS);
   await eventually(
     () => covey('node3', 'status', '--json'),
     ({ exitCode, stdout }) => {
@@ -144,118 +152,120 @@ async function well(): Promise<void> {
       const { details } = JSON.parse(stdout) as { details: Problem[] };
       return details.every(({ kind }) => kind !== 'failover');
     },
-    GENEROUS,
+    LONG_TIMEOUT_MS,
     2_000,
   );
 }
 
 /**
- * Begins all operations, and waits until most of them are held at a step, or at their end. What
- * waits for what is held is hit after a while, wherever it is.
+ * Starts all operations, and waits until a random 40 to 100% of them are paused at a step or have
+ * finished. Gives up after 40 s, because an operation may be waiting for a paused one; the strike
+ * then hits it wherever it is.
  */
-async function begin(works: readonly Work[], how: 'wait' | 'fail') {
+async function startOperations(works: readonly Work[], mode: 'wait' | 'fail') {
   const steps = works.map(() => pick(STEPS));
   const enough = Math.ceil(works.length * (0.4 + 0.6 * random()));
-  await Promise.all(works.map((work, index) => armStep(work, steps[index] as (typeof STEPS)[number], how)));
+  await Promise.all(works.map((work, index) => armStep(work, steps[index] as (typeof STEPS)[number], mode)));
   let ended = 0;
   const problems = works.map(async (work) => {
     const problem = await perform(work);
     ended += 1;
     return problem;
   });
-  const latest = Date.now() + 40_000;
+  const deadline = Date.now() + 40_000;
   let held = 0;
-  while (held + ended < enough && Date.now() < latest) {
-    await pause(1_000); // between two looks
+  while (held + ended < enough && Date.now() < deadline) {
+    await pause(1_000); // The polling interval.
     const listed = await Promise.all(NODES.map((node) => on(node, ['ls', '/var/lib/covey/faults'])));
     held = listed.flatMap(({ stdout }) => stdout.match(/\.reached$/gm) ?? []).length;
   }
   return { problems: Promise.all(problems), held, ended };
 }
 
-/** One strike on all apps, and what came of it. */
-async function strike(all: Tally): Promise<void> {
-  const begun = Date.now();
-  const seconds = () => `${Math.round((Date.now() - begun) / 1_000)} s`;
+/** Runs one strike on all apps, checks the results and adds them to the totals. */
+async function runStrike(totals: Tally): Promise<void> {
+  const startedAt = Date.now();
+  const seconds = () => `${Math.round((Date.now() - startedAt) / 1_000)} s`;
   const name = pick(CHOSEN);
   const { prepare, strike: hit, mend, settle }: Strike = STRIKES[name];
   const old = pick(NODES);
   const next = pick(NODES.filter((node) => node !== old));
   const roles: Roles = { old, next, third: NODES.find((node) => node !== old && node !== next) as NodeName };
-  const lasts = Math.floor(random() * 26_000);
+  const durationMs = Math.floor(random() * 26_000);
   const before = await places(members);
-  const works = before.flatMap((place, index): Work[] => {
-    const what = random() < AT_WORK ? pick(operations) : undefined;
+  const works = before.flatMap((placement, index): Work[] => {
+    const what = random() < BUSY_SHARE ? pick(operations) : undefined;
     const coordinator = pick(NODES);
-    return what === undefined ? [] : [workOn(members[index] as Member, place, what, coordinator)];
+    return what === undefined ? [] : [workOn(members[index] as Member, placement, what, coordinator)];
   });
-  const resting = members
+  const idleApps = members
     .filter((member, index) => before[index]?.master === old && !works.some((work) => work.member === member))
     .map(({ app }) => app.name);
   await prepare?.(roles);
-  const { problems, held, ended } = await begin(works, name === 'a step fails' ? 'fail' : 'wait');
+  const { problems, held, ended } = await startOperations(works, name === 'a step fails' ? 'fail' : 'wait');
   const kinds = `${works.length} at work, of which ${held} held and ${ended} ended`;
-  say(`${name} (${old}, ${next}) after ${seconds()}, for ${Math.round(lasts / 1_000)} s; ${kinds}`);
-  await hit(roles, resting);
+  print(`${name} (${old}, ${next}) after ${seconds()}, for ${Math.round(durationMs / 1_000)} s; ${kinds}`);
+  await hit(roles, idleApps);
   await Promise.all(NODES.map(disarm));
   if (mend) {
-    await pause(lasts); // slaves may take over meanwhile, or not
-    await mend(roles, resting);
+    await pause(durationMs); // The random duration may or may not be long enough for a failover.
+    await mend(roles, idleApps);
   }
   await Promise.all(NODES.map(disarm));
   const found = await problems;
   const failed = works.filter((_, index) => found[index] !== undefined);
-  say(`; ${works.length - failed.length} done`);
+  print(`; ${works.length - failed.length} done`);
   await settle?.();
-  await well();
-  say(`; well after ${seconds()}`);
+  await waitUntilHealthy();
+  print(`; well after ${seconds()}`);
   if (failed.length > 0) {
-    await undisturbed(failed.map(again));
-    await well();
+    await runWithoutFaults(failed.map(again));
+    await waitUntilHealthy();
   }
-  const done = await doneSince(begun);
-  const judged = await Promise.all(members.map((member) => member.judge(done)));
+  const done = await doneSince(startedAt);
+  const rowChecks = await Promise.all(members.map((member) => member.checkRows(done)));
   const byNode = await Promise.all(NODES.map(writingsByFile));
   await forgetWrites();
   const problemsFound: string[] = [];
   for (const [index, member] of members.entries()) {
-    const { lost, aside } = judged[index] as (typeof judged)[number];
-    const both = overlaps(byNode.flatMap((files) => files.get(member.name) ?? []));
-    all.lost += lost.length;
-    all.aside += aside;
-    all.together += both.length;
+    const { lost, aside } = rowChecks[index] as (typeof rowChecks)[number];
+    const overlapping = overlaps(byNode.flatMap((files) => files.get(member.name) ?? []));
+    totals.lost += lost.length;
+    totals.aside += aside;
+    totals.together += overlapping.length;
     if (lost.length > 0) problemsFound.push(`${member.name} has lost ${lost.join(', ')}`);
-    if (both.length > 0) problemsFound.push(`${member.name} ran twice: ${JSON.stringify(both)}`);
+    if (overlapping.length > 0)
+      problemsFound.push(`${member.name} ran twice: ${JSON.stringify(overlapping)}`);
   }
-  all.takeovers += done.filter(({ takeover }) => takeover).length;
-  all.operations += works.length;
-  all.done += works.length - failed.length;
-  all.rounds += members.length;
-  all.by[name] = (all.by[name] ?? 0) + members.length;
-  say(`; judged after ${seconds()}\n`);
+  totals.takeovers += done.filter(({ takeover }) => takeover).length;
+  totals.operations += works.length;
+  totals.done += works.length - failed.length;
+  totals.rounds += members.length;
+  totals.by[name] = (totals.by[name] ?? 0) + members.length;
+  print(`; judged after ${seconds()}\n`);
   expect(problemsFound).toEqual([]);
 }
 
-it(`${ROUNDS} rounds of random faults lose no row, and give no two writers`, {
+it(`${ROUNDS} rounds of random faults lose no row and never let two nodes write at once`, {
   timeout: ROUNDS * 300_000,
 }, async () => {
-  const all = tally.parse(JSON.parse((await readIfThere(TALLY)) ?? '{}'));
+  const all = tallySchema.parse(JSON.parse((await readIfThere(TALLY_FILE)) ?? '{}'));
   const before = all.written;
   while (all.rounds < ROUNDS) {
     all.strikes += 1;
     random = seeded(SEED * 1_000_003 + all.strikes);
-    say(`strike ${all.strikes}, rounds ${all.rounds + 1} to ${all.rounds + APPS}: `);
-    isWell = false;
+    print(`strike ${all.strikes}, rounds ${all.rounds + 1} to ${all.rounds + APPS}: `);
+    isHealthy = false;
     try {
-      await strike(all);
-      isWell = true;
+      await runStrike(all);
+      isHealthy = true;
     } finally {
       all.written = before + members.reduce((sum, member) => sum + member.written(), 0);
-      await writeFile(TALLY, JSON.stringify(all));
+      await writeFile(TALLY_FILE, JSON.stringify(all));
     }
   }
-  say(`seed ${SEED}: ${JSON.stringify(all)}\n`);
+  print(`seed ${SEED}: ${JSON.stringify(all)}\n`);
   expect(all).toMatchObject({ lost: 0, together: 0 });
-  // Else nothing was shown.
+  // With fewer rows, the test would be meaningless.
   expect(all.written).toBeGreaterThan(ROUNDS);
 });

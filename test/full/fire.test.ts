@@ -12,16 +12,17 @@ import { deploy, destroy, eventually, must, NODES, on, type PublishedApp, throug
 import { startS3 } from '../support/s3.ts';
 import { startSshd } from '../support/sshd.ts';
 
-// All machines burn, with their disks and Consul's data, and what is left is a store of backups.
+// Disaster recovery: all machines are lost with their disks and Consul's data, and only the backup
+// store remains.
 
 const HOST = 'guestbook.lab';
 const PASSWORD = 'RESTIC_PASSWORD=correct horse battery staple';
 const log = (line: string) => void process.stderr.write(`lab: ${line}\n`);
 const stack = new AsyncDisposableStack();
 let app: PublishedApp;
-/** Outside of the machines: what they do not take with them. */
+/** A directory on the host, which survives the loss of the machines. */
 let outside: string;
-/** Of the host, where the machines see it. */
+/** The host's address on the lab's network. */
 let address: string;
 
 beforeAll(async () => {
@@ -42,19 +43,19 @@ beforeAll(async () => {
 });
 afterAll(() => stack.disposeAsync());
 
-/** A place for backups, and how machines reach it, which new ones have to be told. */
-interface Place {
+/** A backup store and the setup that each new machine needs to reach it. */
+interface BackupTarget {
   url: string;
   credentials: Record<string, string>;
-  /** Does what an operator does on a machine, as docs/guides/restore-backup.md says. */
+  /** Gives a machine access to the store, as described in docs/guides/restore-backup.md. */
   admit(node: string): Promise<void>;
-  /** The last moment before the fire. */
+  /** Runs just before the machines are destroyed. */
   save?(): Promise<void>;
 }
 
-const PLACES: Record<string, () => Promise<Place>> = {
-  'a folder of each node': async () => {
-    // As if it were on a disk that is carried from the old machines to the new ones.
+const BACKUP_TARGETS: Record<string, () => Promise<BackupTarget>> = {
+  'a directory on each node': async () => {
+    // Simulates a disk that is carried from the old machines to the new ones.
     const [url, disk] = ['/var/lib/buttervolume/disk', join(outside, 'disk')];
     await mkdir(disk);
     const inMachine = (node: string, ...argv: string[]) => [
@@ -71,7 +72,8 @@ const PLACES: Record<string, () => Promise<Place>> = {
         await must(node, 'sh', '-ec', 'rm -rf "$1"; mkdir "$1"', 'sh', url);
         await pipe(['tar', '-C', disk, '-c', '.'], inMachine(node, 'tar', '-C', url, '-x'));
       },
-      // The slave sends it, and alone has it. A later place finds the app on other nodes.
+      // Only node2 has the backup, because the slave sends it. This store must be tested first: in
+      // later cases, the app is on other nodes.
       save: async () => {
         await pipe(inMachine('node2', 'tar', '-C', url, '-c', '.'), ['tar', '-C', disk, '-x']);
       },
@@ -94,28 +96,30 @@ const PLACES: Record<string, () => Promise<Place>> = {
     const sshd = await startSshd(outside, address);
     if (!sshd) throw new Error('There is no sshd.');
     stack.defer(sshd.stop);
-    const own = join(outside, 'node-key');
-    await writeFile(own, await must('node1', 'cat', '/etc/covey/ssh/id'), { mode: 0o600 });
-    const letIn = await run(['ssh-keygen', '-y', '-f', own]);
-    await writeFile(join(outside, 'authorized'), `${letIn}\n`);
+    const nodeKeyFile = join(outside, 'node-key');
+    await writeFile(nodeKeyFile, await must('node1', 'cat', '/etc/covey/ssh/id'), { mode: 0o600 });
+    const publicKey = await run(['ssh-keygen', '-y', '-f', nodeKeyFile]);
+    await writeFile(join(outside, 'authorized'), `${publicKey}\n`);
     const [type, key] = (await readFile(`${sshd.key}.pub`, 'utf8')).split(' ');
-    const known = `[${address}]:${sshd.port} ${type} ${key}\n`;
+    const knownHostsLine = `[${address}]:${sshd.port} ${type} ${key}\n`;
     return {
       url: `sftp://root@${address}:${sshd.port}/${outside}/by-sftp`,
       credentials: {},
       admit: async (node) => {
-        const { exitCode } = await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: known });
+        const { exitCode } = await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], {
+          input: knownHostsLine,
+        });
         expect(exitCode).toBe(0);
       },
     };
   },
 };
 
-/** Writes until told to stop; gives what was acknowledged, and when. */
-function signing(prefix: string) {
+/** Writes notes until `end` is called. `signed` lists the acknowledged notes with their times. */
+function startWriter(prefix: string) {
   const signed: { text: string; at: number }[] = [];
   let isOver = false;
-  const ended = (async () => {
+  const finished = (async () => {
     for (let count = 1; !isOver; count++) {
       const text = `${prefix} ${count}`;
       const { status } = await through('node3', { host: HOST, path: '/notes', form: { text } });
@@ -124,64 +128,64 @@ function signing(prefix: string) {
       await pause(20);
     }
   })();
-  ended.catch(() => undefined); // thrown by `end`
+  finished.catch(() => undefined); // `end` throws the error.
   return {
     signed,
     end: async () => {
       isOver = true;
-      await ended;
+      await finished;
     },
   };
 }
 
-it.each(Object.entries(PLACES))(
-  'three new machines bring all back from %s, and no row is missing',
+it.each(Object.entries(BACKUP_TARGETS))(
+  'three new machines restore everything from %s, and no backed-up row is missing',
   async (name, open) => {
-    const place = await open();
-    const secrets = Object.entries(place.credentials).map(([key, value]) => `${key}=${value}`);
+    const target = await open();
+    const secrets = Object.entries(target.credentials).map(([key, value]) => `${key}=${value}`);
     const store = (...options: string[]) =>
-      on('node2', ['covey', 'backup-store', place.url, ...options], {
+      on('node2', ['covey', 'backup-store', target.url, ...options], {
         input: [PASSWORD, ...secrets].join('\n'),
       });
-    for (const node of NODES) await place.admit(node);
+    for (const node of NODES) await target.admit(node);
     const set = await store();
     expect([set.exitCode, set.stderr]).toEqual([0, '']);
 
-    const visitors = signing(name);
+    const writer = startWriter(name);
     await eventually(
-      async () => visitors.signed.length,
+      async () => writer.signed.length,
       (count) => count > 20,
     );
     await must('node2', 'covey', 'backup', '--consul');
     await must('node2', 'covey', 'backup', app.name);
-    const seen = visitors.signed.length;
+    const seen = writer.signed.length;
     await eventually(
-      async () => visitors.signed.length,
+      async () => writer.signed.length,
       (count) => count > seen + 20,
     );
-    await visitors.end();
-    await place.save?.();
+    await writer.end();
+    await target.save?.();
 
     for (const node of NODES) await lab.remove(node, { log });
     await lab.up(3, { log });
-    const began = performance.now();
-    for (const node of NODES) await place.admit(node);
+    const startedAt = performance.now();
+    for (const node of NODES) await target.admit(node);
     const again = await store('--adopt');
     expect([again.exitCode, again.stderr]).toEqual([0, '']);
     await must('node2', 'covey', 'restore', '--consul', '--from-backup', '--yes');
     expect(await must('node2', 'covey', 'user', 'list')).toMatch(/fire-anna +viewer/);
     const { backups } = JSON.parse(await must('node2', 'covey', 'backups', app.name, '--json'));
-    const back = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
+    const restoreOutput = await must('node2', 'covey', 'restore', '--all', '--from-backup', '--yes');
     const at = Number(backups.at(-1).at);
-    expect(back).toContain(new Date(at).toISOString().slice(0, 19));
-    expect(back).toContain('Restored 1 of 1 apps.');
+    expect(restoreOutput).toContain(new Date(at).toISOString().slice(0, 19));
+    expect(restoreOutput).toContain('Restored 1 of 1 apps.');
     const { body } = await through('node1', { host: HOST, path: '/notes' });
     log(
-      `all back from ${name} ${Math.round(performance.now() - began)} ms after the new machines were there`,
+      `all back from ${name} ${Math.round(performance.now() - startedAt)} ms after the new machines were there`,
     );
 
     const rows = new Set(JSON.parse(body).map(({ text }: { text: string }) => text));
-    const before = visitors.signed.filter((each) => each.at < at);
+    const before = writer.signed.filter((each) => each.at < at);
     expect(before.length).toBeGreaterThan(20);
     expect(before.filter(({ text }) => !rows.has(text))).toEqual([]);
   },

@@ -8,6 +8,6 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-it('a release that does not answer on the new master is undone while visitors wait', async () => {
+it('a move is undone without a failed request if the release does not respond on the new master', async () => {
   expect(await failsUnnoticed(app, elsewhere, MOVES)).toMatch(IDLE);
 });

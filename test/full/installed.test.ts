@@ -9,7 +9,7 @@ import { root } from '../../lab/settings.ts';
 import { deploy, destroy, must, NODES, type PublishedApp, publish, through } from '../e2e/support.ts';
 import { folder, install, pack, useFolder } from '../integration/peer/installed.ts';
 
-const MINUTES = 600_000;
+const TIMEOUT_MS = 600_000;
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 
 useFolder();
@@ -23,13 +23,13 @@ beforeAll(async () => {
   await mkdir(tls);
   for (const name of ['ca.pem', 'operator.pem', 'operator.key'])
     await writeFile(join(tls, name), await must('node1', 'cat', `/etc/covey/tls/${name}`), { mode: 0o600 });
-}, MINUTES);
+}, TIMEOUT_MS);
 afterAll(async () => {
   await lab.reload(options);
   await destroy(app.http);
-}, MINUTES);
+}, TIMEOUT_MS);
 
-async function serves(release: string): Promise<void> {
+async function expectServed(release: string): Promise<void> {
   for (const node of NODES) {
     const page = await through(node, { host: 'installed.lab', path: '/release' });
     expect([node, page.status, page.body]).toEqual([node, 200, `${release}\n`]);
@@ -45,7 +45,7 @@ it.each([
   ['package', pack],
   ['clone', cloned],
 ])(
-  'the command that npm installs of a %s deploys from a machine that is no node',
+  'the CLI that npm installs from a %s deploys from a machine outside the cluster',
   async (release, source) => {
     const prefix = await install(await source(), `from-${release}`);
     await publish('installed', { release });
@@ -59,21 +59,21 @@ it.each([
       all: true,
     });
     expect({ exitCode, all }).toEqual({ exitCode: 0, all: expect.stringContaining('http://installed.lab') });
-    await serves(release);
+    await expectServed(release);
   },
-  MINUTES,
+  TIMEOUT_MS,
 );
 
 it(
-  'a peer whose image docker build made of the address of a repository deploys',
+  'a peer whose image was built from a repository URL deploys an app',
   async () => {
     const image = () => must('node3', 'docker', 'inspect', '--format', '{{.Image}}', 'covey-peer');
     const before = await image();
-    await lab.bringCommit('node3', 'HEAD', options);
+    await lab.installCommit('node3', 'HEAD', options);
     expect(await image()).not.toBe(before);
     await publish('installed', { release: 'image' });
     await deploy('node3', app.http, '--master', 'node3', '--slave', 'node1');
-    await serves('image');
+    await expectServed('image');
   },
-  MINUTES,
+  TIMEOUT_MS,
 );

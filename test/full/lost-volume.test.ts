@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => destroy(app.http));
 
-it('an app whose volume is lost is not started on nothing, but as soon as the volume is back', async () => {
+it('an app whose volume is lost is not started without its data, and starts once the volume is back', async () => {
   const volume = `${app.project}_data`;
   const snapshot = `${STORE}/snapshots/${volume}@2001-02-03T04:05:06.000007`;
   const before = await record(app.name);
@@ -35,16 +35,16 @@ it('an app whose volume is lost is not started on nothing, but as soon as the vo
   await must('node1', 'btrfs', 'subvolume', 'delete', `${STORE}/volumes/${volume}`);
   await must('node1', 'docker', 'start', 'covey-peer');
 
-  const says = `The master node1 has lost volume ${volume}`;
+  const message = `The master node1 has lost volume ${volume}`;
   await eventually(
     () => on('node1', ['docker', 'logs', '--since', '5m', 'covey-peer']),
-    ({ stdout }) => stdout.includes(says),
+    ({ stdout }) => stdout.includes(message),
   );
   for (const master of ['node1', 'node3']) {
     const { exitCode, stderr } = await covey(
       ...['node3', 'deploy', app.http, 'master', '--master', master, '--slave', 'node2', '--wait'],
     );
-    expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining(says)]);
+    expect([exitCode === 0, stderr]).toEqual([false, expect.stringContaining(message)]);
     expect(stderr).toContain('--master node2 --from-replica');
   }
   expect(await record(app.name)).toEqual(before);

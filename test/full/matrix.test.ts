@@ -12,6 +12,6 @@ beforeAll(async () => {
 });
 afterAll(() => moving.end());
 
-it.each(casesOfShard(cases))('an app that is moved while %s survives it at %s', (fault, step) =>
+it.each(casesOfShard(cases))('a move loses no write if %s at step %s', (fault, step) =>
   moving.survive(step, fault),
 );

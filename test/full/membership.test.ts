@@ -24,61 +24,70 @@ import {
 import { visiting } from '../e2e/visiting.ts';
 
 /** The fourth machine. */
-const NEW = 'node4';
+const NEW_NODE = 'node4';
 const HOST = 'membership.lab';
-const STAYS = 'membership-stays.lab';
+const UNINVOLVED_HOST = 'membership-stays.lab';
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 
 let app: PublishedApp;
-let stays: PublishedApp;
-let visits: ReturnType<typeof visiting>;
+let uninvolvedApp: PublishedApp;
+let traffic: ReturnType<typeof visiting>;
 
-/** What a node says of the fourth one: its state in Consul, or that there is no such node. */
+/** Returns the fourth node's state as another node reports it, or 'none' if it is not listed. */
 const stateOf = async (node: string): Promise<string> => {
-  const said = JSON.parse(await must(node, 'covey', 'nodes', '--json')) as {
+  const result = JSON.parse(await must(node, 'covey', 'nodes', '--json')) as {
     nodes: { name: string; state: string; silent: boolean }[];
   };
-  const found = said.nodes.find(({ name }) => name === NEW);
+  const found = result.nodes.find(({ name }) => name === NEW_NODE);
   if (found === undefined) return 'none';
   return found.state === 'alive' && !found.silent ? 'alive answers' : found.state;
 };
-const everyoneSays = async (state: string) => {
+const waitForState = async (state: string) => {
   for (const node of NODES)
     await eventually(
       () => stateOf(node),
-      (said) => said === state,
+      (result) => result === state,
     );
 };
 
-/** Until the fourth machine has no Consul any more, which Docker would start again. */
-const consulIsGone = () =>
+/**
+ * Waits until the fourth machine's Consul container is removed, so that Docker cannot restart it.
+ */
+const waitUntilConsulRemoved = () =>
   eventually(
-    () => must(NEW, 'docker', 'ps', '--all', '--format', '{{.Names}}'),
+    () => must(NEW_NODE, 'docker', 'ps', '--all', '--format', '{{.Names}}'),
     (names) => !names.includes('covey-consul'),
   );
 
-/** How many servers Consul counts its majority of. */
-const servers = async () => {
-  const said = await must('node1', 'consul-api', 'status/peers');
-  return (JSON.parse(said) as string[]).length;
+/** Returns the number of voting Consul servers. */
+const countVoters = async () => {
+  const result = await must('node1', 'consul-api', 'status/peers');
+  return (JSON.parse(result) as string[]).length;
 };
 
-/** What the new machine joins with, as its operator makes it. */
-async function bundle(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
+/** Creates the join bundle for the new machine, as an operator would, and returns its contents. */
+async function createJoinBundle(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
   try {
-    const like = join(folder, 'node1.env');
+    const like = join(directory, 'node1.env');
     await writeFile(like, await must('node1', 'cat', '/etc/covey/node.env'), { mode: 0o600 });
     const dir = join(stateFolder, 'ca');
-    const address = await lab.address(NEW);
-    const file = await makeBundle({ name: NEW, address, like, dir, out: join(folder, 'join'), force: false });
+    const address = await lab.address(NEW_NODE);
+    const file = await makeBundle({
+      name: NEW_NODE,
+      address,
+      like,
+      dir,
+      out: join(directory, 'join'),
+      force: false,
+    });
     return await readFile(file, 'utf8');
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   }
 }
 
-const notes = async (...nodes: string[]) => {
+const expectNotesVia = async (...nodes: string[]) => {
   for (const node of nodes) {
     const page = await eventually(
       () => through(node, { host: HOST, path: '/notes' }),
@@ -90,59 +99,59 @@ const notes = async (...nodes: string[]) => {
 
 beforeAll(async () => {
   app = await publish('membership');
-  stays = await publish('membership-stays', { compose: composeFile(STAYS) });
+  uninvolvedApp = await publish('membership-stays', { compose: composeFile(UNINVOLVED_HOST) });
   await destroy(app.http);
-  await destroy(stays.http);
+  await destroy(uninvolvedApp.http);
   await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
-  await deploy('node1', stays.http, '--master', 'node2');
+  await deploy('node1', uninvolvedApp.http, '--master', 'node2');
   await sign('node2', HOST, 'one');
-  visits = visiting(STAYS, '/release');
+  traffic = visiting(UNINVOLVED_HOST, '/release');
 });
 afterAll(async () => {
-  await visits?.end();
+  await traffic?.end();
   await destroy(app.http);
-  await destroy(stays.http);
-  // Also where a test failed: nobody else expects a fourth one.
-  if ((await lab.machineNames()).includes(NEW)) await lab.remove(NEW, options);
+  await destroy(uninvolvedApp.http);
+  // Remove the fourth machine even after a failure, because other test files expect three.
+  if ((await lab.machineNames()).includes(NEW_NODE)) await lab.remove(NEW_NODE, options);
   await eventually(
     () => stateOf('node1'),
-    (said) => !said.startsWith('alive'),
+    (result) => !result.startsWith('alive'),
   );
-  while ((await stateOf('node1')) !== 'none') await must('node1', 'covey', 'remove', NEW);
+  while ((await stateOf('node1')) !== 'none') await must('node1', 'covey', 'remove', NEW_NODE);
 });
 
 describe('a fourth machine', () => {
-  it('joins by one command, and takes an app with its data', async () => {
+  it('joins the cluster, and an app moves to it with its data', async () => {
     await lab.up(4, options);
-    await everyoneSays('alive answers');
-    expect(await servers()).toBe(4);
-    await must('node3', 'covey', 'move', app.name, '--to', NEW, '--slave', 'node1');
-    expect(await record(app.name)).toMatchObject({ master: NEW, slave: 'node1' });
-    await notes(...NODES, NEW);
+    await waitForState('alive answers');
+    expect(await countVoters()).toBe(4);
+    await must('node3', 'covey', 'move', app.name, '--to', NEW_NODE, '--slave', 'node1');
+    expect(await record(app.name)).toMatchObject({ master: NEW_NODE, slave: 'node1' });
+    await expectNotesVia(...NODES, NEW_NODE);
   });
 
-  it('does not leave, and is not removed, while an app is on it', async () => {
-    const leaving = await covey('node2', 'leave', NEW);
+  it('cannot leave or be removed while it is an app’s master', async () => {
+    const leaving = await covey('node2', 'leave', NEW_NODE);
     expect([leaving.exitCode, leaving.stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW} is still the master of ${shortName(app)}.`),
+      expect.stringContaining(`${NEW_NODE} is still the master of ${shortName(app)}.`),
     ]);
-    const removing = await covey('node2', 'remove', NEW);
+    const removing = await covey('node2', 'remove', NEW_NODE);
     expect([removing.exitCode, removing.stderr]).toEqual([
       72,
-      expect.stringContaining(`Cannot remove ${NEW}, because it is alive.`),
+      expect.stringContaining(`Cannot remove ${NEW_NODE}, because it is alive.`),
     ]);
-    await everyoneSays('alive answers');
+    await waitForState('alive answers');
   });
 
-  it('is emptied and leaves, and nobody waits for it', async () => {
-    await must('node3', 'covey', 'drain', NEW, '--replicas', '--yes');
+  it('leaves after it is drained, and operations no longer wait for it', async () => {
+    await must('node3', 'covey', 'drain', NEW_NODE, '--replicas', '--yes');
     const { master } = (await record(app.name)) ?? {};
     expect(master).toBe('node1');
-    expect(await must('node2', 'covey', 'leave', NEW)).toContain(`${NEW} has left the cluster.`);
-    await everyoneSays('left');
-    expect(await servers()).toBe(3);
-    await consulIsGone();
+    expect(await must('node2', 'covey', 'leave', NEW_NODE)).toContain(`${NEW_NODE} has left the cluster.`);
+    await waitForState('left');
+    expect(await countVoters()).toBe(3);
+    await waitUntilConsulRemoved();
     const deployed = await covey(
       'node3',
       'deploy',
@@ -156,59 +165,61 @@ describe('a fourth machine', () => {
     );
     const outcome = JSON.parse(deployed.stdout.trim().split('\n').at(-1) ?? '') as { outcome: object };
     expect(outcome).toMatchObject({ outcome: { silentNodes: [] } });
-    expect((await covey('node1', 'status')).stdout).not.toContain(NEW);
-    await notes(...NODES);
+    expect((await covey('node1', 'status')).stdout).not.toContain(NEW_NODE);
+    await expectNotesVia(...NODES);
   });
 
-  it('joins anew by the one file that is made for it, and leaves when it is asked itself', async () => {
-    await must(NEW, 'docker', 'compose', '--project-directory', '/opt/covey', 'down');
-    await must(NEW, 'sh', '-c', 'rm -r /etc/covey/tls /etc/covey/node.env /etc/covey/consul');
-    await on(NEW, ['sh', '-c', 'umask 77; cat > /root/node4.join'], { input: await bundle() });
-    await must(NEW, '/opt/covey/node/install.sh', '--bundle', '/root/node4.join', '--start');
-    await everyoneSays('alive answers');
-    expect(await servers()).toBe(4);
-    await must(NEW, 'covey', 'leave', NEW);
-    await consulIsGone();
-    await everyoneSays('left');
-    expect(await servers()).toBe(3);
+  it('rejoins with a join bundle, and leaves with a command run on the machine itself', async () => {
+    await must(NEW_NODE, 'docker', 'compose', '--project-directory', '/opt/covey', 'down');
+    await must(NEW_NODE, 'sh', '-c', 'rm -r /etc/covey/tls /etc/covey/node.env /etc/covey/consul');
+    await on(NEW_NODE, ['sh', '-c', 'umask 77; cat > /root/node4.join'], { input: await createJoinBundle() });
+    await must(NEW_NODE, '/opt/covey/node/install.sh', '--bundle', '/root/node4.join', '--start');
+    await waitForState('alive answers');
+    expect(await countVoters()).toBe(4);
+    await must(NEW_NODE, 'covey', 'leave', NEW_NODE);
+    await waitUntilConsulRemoved();
+    await waitForState('left');
+    expect(await countVoters()).toBe(3);
   });
 
-  it('goes off the list', async () => {
-    await lab.remove(NEW, options);
-    await must('node3', 'covey', 'remove', NEW);
-    await everyoneSays('none');
+  it('is no longer listed after `covey remove`', async () => {
+    await lab.remove(NEW_NODE, options);
+    await must('node3', 'covey', 'remove', NEW_NODE);
+    await waitForState('none');
   });
 });
 
-describe('another fourth machine', () => {
-  it('is lost for good while it has a replica', async () => {
+describe('a fourth machine that is permanently lost', () => {
+  it('cannot be removed while it is an app’s slave', async () => {
     await lab.up(4, options);
-    await everyoneSays('alive answers');
-    await deploy('node3', app.http, '--master', 'node1', '--slave', NEW);
-    await lab.remove(NEW, options);
-    await everyoneSays('failed');
-    const { exitCode, stderr } = await covey('node2', 'remove', NEW);
+    await waitForState('alive answers');
+    await deploy('node3', app.http, '--master', 'node1', '--slave', NEW_NODE);
+    await lab.remove(NEW_NODE, options);
+    await waitForState('failed');
+    const { exitCode, stderr } = await covey('node2', 'remove', NEW_NODE);
     expect([exitCode, stderr]).toEqual([
       72,
-      expect.stringContaining(`${NEW} is still the slave of ${shortName(app)}.`),
+      expect.stringContaining(`${NEW_NODE} is still the slave of ${shortName(app)}.`),
     ]);
   });
 
-  it('is removed, and nobody waits for it', async () => {
+  it('is removed once it has no role, and the cluster is healthy again', async () => {
     await deploy('node3', app.http, '--master', 'node1');
-    expect(await must('node2', 'covey', 'remove', NEW)).toContain(`Removed ${NEW} from the cluster.`);
-    await everyoneSays('left');
-    expect(await servers()).toBe(3);
+    expect(await must('node2', 'covey', 'remove', NEW_NODE)).toContain(
+      `Removed ${NEW_NODE} from the cluster.`,
+    );
+    await waitForState('left');
+    expect(await countVoters()).toBe(3);
     await eventually(
       () => must('node3', 'covey', 'status'),
-      (said) => said.includes('All is well.'),
+      (result) => result.includes('All is well.'),
     );
-    await notes(...NODES);
+    await expectNotesVia(...NODES);
   });
 });
 
-it('the app that nobody touched was there all the time, for who came by any node', async () => {
-  const { failed, served } = await visits.end();
+it('an uninvolved app served every request through every node during the membership changes', async () => {
+  const { failed, served } = await traffic.end();
   expect(failed).toEqual([]);
   for (const node of NODES) expect(served[node]).toBeGreaterThan(20);
 });

@@ -15,24 +15,24 @@ import {
 useCertificates();
 useFolder();
 
-const MINUTES = 600_000;
+const TIMEOUT_MS = 600_000;
 let prefix: string;
 beforeAll(async () => {
   const clone = `${folder}/clone`;
   await run(['git', 'clone', '--quiet', root, clone]);
   prefix = await install(`git+${pathToFileURL(clone)}`, 'prefix');
-}, MINUTES);
+}, TIMEOUT_MS);
 
 test.each([20, 22, 24, 26])(
-  'installed from git, it works with Node %i',
+  'the package installed from git works with Node %i',
   async (major) => {
     await expectWorks(prefix, await nodeOf(major));
   },
-  MINUTES,
+  TIMEOUT_MS,
 );
 
 test.each([16, 18])(
-  'with Node %i it says in a sentence that this is too old',
+  'the CLI exits with a one-line error on Node %i, which is too old',
   async (major) => {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, await nodeOf(major), ['apps']);
     expect({ exitCode, stdout, stderr }).toEqual({
@@ -43,5 +43,5 @@ test.each([16, 18])(
       ),
     });
   },
-  MINUTES,
+  TIMEOUT_MS,
 );

@@ -47,7 +47,7 @@ afterAll(async () => {
   await must('node1', 'rm', '-f', `${LOGIN}/config.json`);
 });
 
-it('a private image needs the operator’s login', async () => {
+it('a private image is deployed only after the operator has logged in to its registry', async () => {
   const refused = await covey('node2', 'deploy', app.http, 'master', '--master', 'node1');
   expect(refused.exitCode).not.toBe(0);
   expect(refused.stderr).toMatch(/private/);

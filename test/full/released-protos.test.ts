@@ -5,7 +5,7 @@ import { RELEASES } from '../../lab/releases.ts';
 import { presentProtos, publishedProtos } from '../support/proto-baseline.ts';
 import { incompatibilities } from '../support/proto-compatibility.ts';
 
-it.each(Object.entries(RELEASES))('proto/baseline.json guards the whole API of %s', async (_, commit) => {
+it.each(Object.entries(RELEASES))('proto/baseline.json covers the complete API of %s', async (_, commit) => {
   const released = await withCheckout(commit, undefined, async (checkout) =>
     presentProtos(join(checkout, 'proto')),
   );

@@ -20,63 +20,63 @@ beforeAll(async () => {
 afterAll(() => destroy(app.http));
 
 describe('a service on all nodes', () => {
-  it('keeps the old release everywhere where the new one does not get up', async () => {
+  it('keeps the old release on every node if the new one does not start', async () => {
     await publishOn('all', 'broken', '    command: "false"');
-    const visitors = visiting(HOST, '/release');
+    const traffic = visiting(HOST, '/release');
     const { exitCode, stderr } = await covey('node2', 'deploy', app.http, 'master', '--master', 'node1');
     expect(exitCode).not.toBe(0);
     expect(stderr).toContain('The operation was undone.');
-    expect((await visitors.end()).failed).toEqual([]);
+    expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
     expect(await releases()).toEqual(['200 one']);
   });
 
-  it('mends a master whose container is gone, and the others answer meanwhile', async () => {
+  it('is served by the other nodes if the master’s container is missing, and a deploy recreates it', async () => {
     await must('node1', 'docker', 'rm', '-f', `${app.project}-web-1`);
     await eventually(
       () => releases(),
       (found) => `${found}` === '200 one',
     );
     await publishOn('all', 'mended');
-    const visitors = visiting(HOST, '/release');
+    const traffic = visiting(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node1');
-    expect((await visitors.end()).failed).toEqual([]);
+    expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
     expect(await releases()).toEqual(['200 mended']);
   });
 
-  it('moves to another master, and the old one follows', async () => {
+  it('changes its master without a failed request, and the old master runs the new release too', async () => {
     await publishOn('all', 'three');
-    const visitors = visiting(HOST, '/release');
+    const traffic = visiting(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node2');
-    expect((await visitors.end()).failed).toEqual([]);
+    expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
     expect(await releases()).toEqual(['200 three']);
   });
 
-  it('goes from a node that is none of them any more, and leaves nothing there', async () => {
+  it('is removed completely from a node that `covey.nodes` no longer lists', async () => {
     await publishOn('node1,node2', 'five');
-    const visitors = visiting(HOST, '/release');
-    // The node that was away may still be at it.
+    const traffic = visiting(HOST, '/release');
+    // Use --wait, because a node may still hold the lock to catch up with the last release.
     await deploy('node1', app.http, '--master', 'node2', '--wait');
-    expect((await visitors.end()).failed).toEqual([]);
+    expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, ['node1', 'node2']);
     expect(await must('node3', 'ls', '/deploy')).not.toContain(app.name);
   });
 
-  it('names no node that is not there', async () => {
+  it('is not deployed if `covey.nodes` lists an unknown node', async () => {
     await publishOn('node1,node9', 'none');
-    const asked = ['deploy', app.http, 'master', '--master', 'node1', '--wait'];
-    const { exitCode, stderr } = await covey('node1', ...asked);
+    const args = ['deploy', app.http, 'master', '--master', 'node1', '--wait'];
+    const { exitCode, stderr } = await covey('node1', ...args);
     expect(exitCode).not.toBe(0);
     expect(stderr).toContain('The label `covey.nodes` lists nodes that are not in the cluster: node9.');
     await expectOn(app, ['node1', 'node2']);
   });
 
-  it('is as recorded beside the master once the same commit is deployed again', async () => {
+  it('runs from the recorded release directory on the other nodes after a redeploy of the same commit', async () => {
     await publishOn('all', 'six');
     for (const _ of ['first', 'again']) await deploy('node1', app.http, '--master', 'node2', '--wait');
-    const folder = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
-    expect(await running(app)).toMatchObject({ node1: folder, node3: folder });
+    const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
+    expect(await running(app)).toMatchObject({ node1: directory, node3: directory });
   });
 });

@@ -8,6 +8,6 @@ beforeAll(async () => {
 });
 afterAll(() => moving.end());
 
-it.each(Object.keys(SITUATIONS) as SituationName[])('loses nothing: %s', (situation) =>
+it.each(Object.keys(SITUATIONS) as SituationName[])('an app loses no acknowledged write if %s', (situation) =>
   moving.endure(situation),
 );

@@ -37,7 +37,7 @@ const running = async (node: string) =>
     .split('\n')
     .filter((name) => name.includes(app.project)).length;
 
-it('a new master that is cut off before the commit stops what it has started, and the old one goes on', async () => {
+it('a new master that is partitioned before the commit stops the app, and the old master resumes it', async () => {
   const point = await arm('node3', 'end:start@node2', 'wait');
   const moving = covey('node3', 'deploy', app.http, 'master', ...MOVE);
   await point.reached();
@@ -50,7 +50,7 @@ it('a new master that is cut off before the commit stops what it has started, an
   );
   await point.release();
   expect((await moving).exitCode).not.toBe(0);
-  // Its containers and its data wait there for the undo.
+  // The old master restarts the app, while the undo on the partitioned node is still pending.
   await eventually(
     () => running('node1'),
     (count) => count === 1,

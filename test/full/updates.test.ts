@@ -8,7 +8,7 @@ import { visiting } from '../e2e/visiting.ts';
 const HOST = 'updates.lab';
 const BASE = `${REGISTRY}/base:1`;
 const TOOL = `${REGISTRY}/tool:1`;
-const OWN = 'covey-test/updates';
+const TEMPORARY_TAG = 'covey-test/updates';
 
 const compose = `services:
   web:
@@ -37,12 +37,12 @@ CMD echo "$STAMP" > /srv/release; exec perl /srv/server.pl
 `;
 let app: PublishedApp;
 
-/** Has the registry give another image by a name: one with this in its environment. */
-async function release(name: string, variable: string): Promise<void> {
+/** Pushes a new image to the registry under `name`, with `variable` in its environment. */
+async function pushImage(name: string, variable: string): Promise<void> {
   const container = (await must('node1', 'docker', 'create', 'debian:trixie-slim')).trim();
-  await must('node1', 'docker', 'commit', '--change', `ENV ${variable}`, container, OWN);
+  await must('node1', 'docker', 'commit', '--change', `ENV ${variable}`, container, TEMPORARY_TAG);
   await must('node1', 'docker', 'rm', container);
-  await push('node1', OWN, name);
+  await push('node1', TEMPORARY_TAG, name);
 }
 
 const served = async () => (await through('node2', { host: HOST, path: '/release' })).body.trim();
@@ -50,7 +50,9 @@ const served = async () => (await through('node2', { host: HOST, path: '/release
 async function outdated(): Promise<Record<string, boolean>> {
   const { stdout } = await covey('node2', 'outdated', app.name, '--json');
   const { images } = JSON.parse(stdout) as { images: AppImage[] };
-  return Object.fromEntries(images.map(({ service, image, outdated: is }) => [`${service} ${image}`, is]));
+  return Object.fromEntries(
+    images.map(({ service, image, outdated: isOutdated }) => [`${service} ${image}`, isOutdated]),
+  );
 }
 
 async function lastOperation(): Promise<string> {
@@ -60,11 +62,13 @@ async function lastOperation(): Promise<string> {
   return `${operation} ${outcome}`;
 }
 
-/** An update while visitors come by every node, of whom none may notice. */
+/**
+ * Runs `covey update` while clients send requests through every node, and checks that none fails.
+ */
 async function update() {
-  const visitors = visiting(HOST, '/release');
+  const traffic = visiting(HOST, '/release');
   const result = await covey('node3', 'update', app.name);
-  const { failed } = await visitors.end();
+  const { failed } = await traffic.end();
   expect(failed).toEqual([]);
   return result;
 }
@@ -73,19 +77,19 @@ beforeAll(async () => {
   app = await publish('updates', { compose, files: { Dockerfile, release: null } });
   await destroy(app.http);
   await startRegistry('node1');
-  await release(BASE, 'STAMP=one');
-  await release(TOOL, 'STAMP=one');
+  await pushImage(BASE, 'STAMP=one');
+  await pushImage(TOOL, 'STAMP=one');
   await deploy('node2', app.http, '--master', 'node1');
 });
 afterAll(async () => {
   await destroy(app.http);
   await stopRegistry('node1');
-  await must('node1', 'docker', 'rmi', OWN);
+  await must('node1', 'docker', 'rmi', TEMPORARY_TAG);
 });
 
-it('an image that is newer in its registry is shown, taken, and undone where it does not come up', async () => {
+it('a newer image in the registry is reported and deployed, and the update is undone if it does not start', async () => {
   expect(await served()).toBe('one');
-  await release(BASE, 'STAMP=two');
+  await pushImage(BASE, 'STAMP=two');
   expect(await outdated()).toEqual({ [`web ${BASE}`]: true, [`tool ${TOOL}`]: false });
   expect((await covey('node2', 'app', app.name)).stdout).toContain(`outdated    ${BASE} (web)`);
 
@@ -94,8 +98,8 @@ it('an image that is newer in its registry is shown, taken, and undone where it 
   expect(await outdated()).toEqual({ [`web ${BASE}`]: false, [`tool ${TOOL}`]: false });
   expect((await covey('node2', 'update', app.name)).stdout).toContain('Nothing is deployed');
 
-  // No program is found there.
-  await release(BASE, 'PATH=/nowhere');
+  // With this PATH, the app cannot start.
+  await pushImage(BASE, 'PATH=/nowhere');
   const broken = await update();
   expect(broken.exitCode).not.toBe(0);
   expect([await served(), await lastOperation()]).toEqual(['two', 'update failed']);

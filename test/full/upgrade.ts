@@ -87,14 +87,14 @@ export function testUpgradeFrom(version: keyof typeof RELEASES, writeMoreData?: 
 
   it.each(['node1', 'node2'])('the other nodes serve every request while %s is upgraded', async (node) => {
     const others = NODES.filter((other) => other !== node);
-    const visits = visiting('kept.lab', '/release', others);
+    const traffic = visiting('kept.lab', '/release', others);
     try {
       await upgradeNode(node, options);
       for (const each of NODES) await healthy(each);
     } finally {
-      await visits.end();
+      await traffic.end();
     }
-    const { failed, served } = await visits.end();
+    const { failed, served } = await traffic.end();
     expect(failed).toEqual([]);
     for (const other of others) expect(served[other]).toBeGreaterThan(10);
     await expectServed('kept.lab', '/release', 'two\n');

@@ -6,61 +6,61 @@ import { identify } from '../../../src/app/identity.ts';
 import { covey, type NodeName, type PublishedApp } from '../../e2e/support.ts';
 import type { Browser } from './browser.ts';
 
-/** What somebody has written on a site. */
+/** A page that a user has published on a site. */
 export interface Writing {
   text: string;
-  /** Path of the page with the text and the picture. */
+  /** The path of the page that contains the text and the picture. */
   page: string;
-  /** Path of the picture, as the page shows it. */
+  /** The path of the picture, as the page references it. */
   picture: string;
 }
 
-/** One of the examples, as those see it who use it. */
+/** An example app from its users' point of view. */
 export interface Application {
-  /** Its folder below `examples`. */
+  /** Its directory under `examples`. */
   name: string;
-  /** What its update.sh says at the end. */
+  /** Matches the final output of its update.sh. */
   updated: RegExp;
-  /** Sets a new site up through a node, as its README says. */
+  /** Sets up a new site through a node, following the example's README. */
   setUp(site: Browser, node: NodeName, app: PublishedApp, master: NodeName): Promise<void>;
-  /** Logs its operator in. */
+  /** Logs in as the site's administrator. */
   logIn(site: Browser, node: NodeName): Promise<void>;
-  /** Writes a page with a picture, with what it takes to be logged in. */
+  /** Publishes a page with a picture. Requires a login. */
   write(site: Browser, node: NodeName, text: string): Promise<Writing>;
 }
 
-/** The smallest picture: one point. */
+/** A PNG image of one pixel. */
 export const PICTURE = Buffer.from(
   'iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==',
   'base64',
 );
-/** Only in the lab, and only for as long as a test runs. */
+/** Used only in the lab, for the duration of a test. */
 export const PASSWORD = 'Sesame-of-the-lab-4711';
-/** What is gone (410) in the second release. */
+/** A path that responds with 410 Gone in the second release. */
 export const RETIRED = '/retired';
 
-/** Publishes the example's folder to a branch, for a site with this host. */
+/** Publishes the example's directory to a branch, configured for this host name. */
 export async function publishExample(
   name: string,
   branch: string,
   host: string,
   release: 'first' | 'second' = 'first',
 ): Promise<PublishedApp> {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-example-'));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-example-'));
   try {
-    await cp(new URL(`../../../examples/${name}`, import.meta.url).pathname, folder, { recursive: true });
-    await edit(join(folder, '.env'), /^SITE=.*$/m, `SITE=${host}`);
+    await cp(new URL(`../../../examples/${name}`, import.meta.url).pathname, directory, { recursive: true });
+    await edit(join(directory, '.env'), /^SITE=.*$/m, `SITE=${host}`);
     if (release === 'second')
       await edit(
-        join(folder, `web/${name}.conf`),
+        join(directory, `web/${name}.conf`),
         /^ *DocumentRoot .*$/m,
         `$&\n    Redirect gone ${RETIRED}`,
       );
-    const published = await lab.publish(folder, `example-${name}`, branch);
+    const published = await lab.publish(directory, `example-${name}`, branch);
     const identity = identify(published.http, branch);
     return { ...published, name: identity.name, project: identity.project };
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -70,14 +70,14 @@ async function edit(path: string, from: RegExp, to: string): Promise<void> {
   await writeFile(path, text.replace(from, to));
 }
 
-/** `covey` on node3, which has to succeed. */
+/** Runs `covey` on node3 and returns its output. Throws if the command fails. */
 export async function run(...args: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await covey('node3', ...args);
   if (exitCode !== 0) throw new Error(`covey ${args.join(' ')}: ${exitCode}\n${stdout}${stderr}`);
   return stdout;
 }
 
-/** Removes an app if it is there. */
+/** Destroys an app if it exists. */
 export async function remove({ http }: PublishedApp, branch: string): Promise<void> {
   const { exitCode, stderr } = await covey('node3', 'destroy', http, branch, '--yes', '--wait');
   if (exitCode !== 0 && !stderr.includes('There is no app')) throw new Error(`destroy of ${http}: ${stderr}`);

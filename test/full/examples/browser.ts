@@ -2,16 +2,16 @@ import * as lab from '../../../lab/lab.ts';
 import { type Page, type Visit, visit } from '../../../lab/visitor.ts';
 import { NODES, type NodeName, rootCertificate } from '../../e2e/support.ts';
 
-/** Someone who visits one site over HTTPS and keeps its cookies. */
+/** An HTTPS client for one site that stores the site's cookies. */
 export interface Browser {
   host: string;
-  /** One request through a node, whatever comes of it; redirects are not followed. */
+  /** Sends one request through a node and returns any response. Does not follow redirects. */
   visit(node: NodeName, path: string, request?: Pick<Visit, 'form' | 'body' | 'headers'>): Promise<Page>;
-  /** The same, where it has to succeed. */
+  /** Like `visit`, but throws if the status is 400 or higher. */
   ask(node: NodeName, path: string, request?: Pick<Visit, 'form' | 'body' | 'headers'>): Promise<Page>;
 }
 
-/** A browser that trusts the authorities of all machines, and no other. */
+/** Returns a browser that trusts only the CAs of the lab's machines. */
 export async function browser(host: string): Promise<Browser> {
   const ca = (await Promise.all(NODES.map(rootCertificate))).join('\n');
   const cookies = new Map<string, string>();

@@ -25,22 +25,23 @@ const SHOP = 'pushed.lab';
 const LOGIN = '/etc/covey/docker';
 const IMAGE = `${REGISTRY}/shop/base:1`;
 
-let folder: string;
+let directory: string;
 let forge: PublishedApp;
-/** Of the forge, through a node that does not run it. */
+/** The repository's SSH URL on the forge, through a node that does not run the forge. */
 let url: string;
 let shop: ReturnType<typeof identify>;
 const stack = new AsyncDisposableStack();
 
-/** In the folder of the app, with a key that the forge knows. */
+/** Runs git in the app's directory, with a key that is registered on the forge. */
 const git = (...args: string[]) => {
-  const ssh = `ssh -i ${folder}/key -o UserKnownHostsFile=${folder}/known_hosts`;
-  const env = { GIT_SSH_COMMAND: ssh, GIT_SSL_CAINFO: join(folder, 'root.pem') };
-  return capture(['git', '-C', join(folder, 'shop'), ...args], { env });
+  const ssh = `ssh -i ${directory}/key -o UserKnownHostsFile=${directory}/known_hosts`;
+  const env = { GIT_SSH_COMMAND: ssh, GIT_SSL_CAINFO: join(directory, 'root.pem') };
+  return capture(['git', '-C', join(directory, 'shop'), ...args], { env });
 };
 
 async function commit(files: Record<string, string>, text: string): Promise<void> {
-  for (const [name, content] of Object.entries(files)) await writeFile(join(folder, 'shop', name), content);
+  for (const [name, content] of Object.entries(files))
+    await writeFile(join(directory, 'shop', name), content);
   for (const args of [
     ['add', '--all'],
     ['-c', 'user.name=lab', '-c', 'user.email=lab@lab', 'commit', '--quiet', '--message', text],
@@ -50,15 +51,15 @@ async function commit(files: Record<string, string>, text: string): Promise<void
 
 const push = () => git('push', '--quiet', url, 'master');
 const release = async () => (await through('node3', { host: SHOP, path: '/release' })).body;
-const operator = (...args: string[]) =>
+const forgeCommand = (...args: string[]) =>
   must('node3', 'covey', 'exec', forge.name, '--service', 'git', '--', 'forge', ...args);
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-forge-'));
-  stack.defer(() => rm(folder, { recursive: true }));
-  await cp('examples/forge', join(folder, 'forge'), { recursive: true });
-  await writeFile(join(folder, 'forge/git/ca.pem'), await must('node1', 'cat', '/etc/covey/tls/ca.pem'));
-  const published = await lab.publish(join(folder, 'forge'), 'forge');
+  directory = await mkdtemp(join(tmpdir(), 'covey-forge-'));
+  stack.defer(() => rm(directory, { recursive: true }));
+  await cp('examples/forge', join(directory, 'forge'), { recursive: true });
+  await writeFile(join(directory, 'forge/git/ca.pem'), await must('node1', 'cat', '/etc/covey/tls/ca.pem'));
+  const published = await lab.publish(join(directory, 'forge'), 'forge');
   forge = { ...identify(published.http, 'master'), ...published };
   await destroy(forge.http);
   stack.defer(() => dropSnapshots(forge));
@@ -68,34 +69,34 @@ beforeAll(async () => {
   const deploy = ['covey', 'deploy', published.http, 'master', '--master', 'node1', '--slave', 'node2'];
   await must('node3', ...deploy);
 
-  // All that a new repository takes: its place, the keys of who pushes and of the nodes.
-  await operator('create', 'shop');
-  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(folder, 'key')]);
-  await operator('key', await readFile(join(folder, 'key.pub'), 'utf8'));
-  await writeFile(join(folder, 'node'), await must('node1', 'cat', '/etc/covey/ssh/id'), { mode: 0o600 });
-  await operator('key', await run(['ssh-keygen', '-y', '-f', join(folder, 'node')]));
+  // A new repository needs only to be created, and the keys of its users and of the nodes.
+  await forgeCommand('create', 'shop');
+  await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', join(directory, 'key')]);
+  await forgeCommand('key', await readFile(join(directory, 'key.pub'), 'utf8'));
+  await writeFile(join(directory, 'node'), await must('node1', 'cat', '/etc/covey/ssh/id'), { mode: 0o600 });
+  await forgeCommand('key', await run(['ssh-keygen', '-y', '-f', join(directory, 'node')]));
   const address = await lab.address('node3');
   url = `ssh://git@${address}:2222/shop.git`;
-  const known = await eventually(
+  const hostKeys = await eventually(
     () => run(['ssh-keyscan', '-t', 'ed25519', '-p', '2222', address]),
-    (said) => said.includes('ssh-ed25519'),
+    (output) => output.includes('ssh-ed25519'),
   );
-  await writeFile(join(folder, 'known_hosts'), `${known}\n`);
+  await writeFile(join(directory, 'known_hosts'), `${hostKeys}\n`);
   for (const node of NODES)
     expect(
-      (await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: `${known}\n` })).exitCode,
+      (await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: `${hostKeys}\n` })).exitCode,
     ).toBe(0);
   shop = identify(url, 'master');
   stack.defer(() => dropSnapshots(shop));
   stack.defer(() => destroy(url));
 
-  await mkdir(join(folder, 'shop'));
-  await cp('test/e2e/app', join(folder, 'shop'), { recursive: true });
+  await mkdir(join(directory, 'shop'));
+  await cp('test/e2e/app', join(directory, 'shop'), { recursive: true });
   await git('init', '--quiet', '--initial-branch=master');
 });
 afterAll(() => stack.disposeAsync());
 
-it('a push is live, with the image that it is built upon from the forge’s registry', async () => {
+it('a push is deployed, with its base image from the forge’s registry', async () => {
   const address = await lab.address('node2');
   const root = await rootCertificate('node1');
   for (const node of NODES) {
@@ -127,19 +128,19 @@ it('a push is live, with the image that it is built upon from the forge’s regi
   await must('node3', 'covey', 'deploy', url, 'master', '--master', 'node1', '--slave', 'node2');
   expect(await release()).toBe('one\n');
 
-  const said = await must('node3', 'covey', 'follow', shop.name, '--webhook', '--json');
-  const hook = JSON.parse(said) as { url: string; secret: string };
-  const reached = hook.url.replace(/\/\/[^:]+/, `//${address}`);
-  await operator('hook', 'shop', reached, hook.secret);
+  const output = await must('node3', 'covey', 'follow', shop.name, '--webhook', '--json');
+  const hook = JSON.parse(output) as { url: string; secret: string };
+  const hookUrl = hook.url.replace(/\/\/[^:]+/, `//${address}`);
+  await forgeCommand('hook', 'shop', hookUrl, hook.secret);
   await commit({ release: 'two\n' }, 'Something new');
-  const begun = performance.now();
+  const startedAt = performance.now();
   const pushed = await push();
   expect([pushed.exitCode, pushed.stderr]).toEqual([0, '']);
   await eventually(release, (body) => body === 'two\n', 120_000);
-  process.stdout.write(`${Math.round(performance.now() - begun)} ms from git push to the new page\n`);
+  process.stdout.write(`${Math.round(performance.now() - startedAt)} ms from git push to the new page\n`);
 });
 
-it('no visitor notices a push that does not come up', async () => {
+it('a push that fails to start leaves the previous release serving every request', async () => {
   const compose = composeFile(SHOP, '    command: ["perl", "-e", "exit 1"]\n');
   await commit({ 'compose.yaml': compose, release: 'broken\n' }, 'Something broken');
   expect((await push()).exitCode).toBe(0);
@@ -158,13 +159,13 @@ it('no visitor notices a push that does not come up', async () => {
   await eventually(release, (body) => body === 'three\n', 120_000);
 });
 
-it('people push while the forge moves', async () => {
+it('no acknowledged push is lost while the forge moves', async () => {
   const branches: string[] = [];
   let isOver = false;
   const pushing = (async () => {
     for (let count = 1; !isOver; count++) {
       const { exitCode } = await git('push', '--quiet', url, `master:refs/heads/while-it-moves-${count}`);
-      // Who is refused while it is stopped tries again, and loses nothing.
+      // A push that is rejected while the forge is stopped is simply repeated, and loses nothing.
       if (exitCode === 0) branches.push(`refs/heads/while-it-moves-${count}`);
     }
   })();
@@ -184,22 +185,22 @@ it('people push while the forge moves', async () => {
   expect(branches.filter((name) => !stdout.includes(name))).toEqual([]);
 });
 
-it('its page lists the repositories for who signs in, and it is cloned by HTTPS', async () => {
+it('the forge lists its repositories only after a login, and serves clones over HTTPS', async () => {
   const ca = await rootCertificate('node2');
-  const asked = { host: FORGE, ca };
-  expect((await through('node3', asked)).status).toBe(401);
+  const request = { host: FORGE, ca };
+  expect((await through('node3', request)).status).toBe(401);
   const authorization = `Basic ${Buffer.from('anna:Sesame').toString('base64')}`;
-  const page = await through('node3', { ...asked, headers: { authorization } });
+  const page = await through('node3', { ...request, headers: { authorization } });
   expect([page.status, page.body]).toEqual([200, expect.stringContaining('shop.git')]);
-  await writeFile(join(folder, 'root.pem'), ca);
-  const by = ['-c', `http.curloptResolve=${FORGE}:443:${await lab.address('node3')}`];
+  await writeFile(join(directory, 'root.pem'), ca);
+  const resolveOption = ['-c', `http.curloptResolve=${FORGE}:443:${await lab.address('node3')}`];
   const clone = await git(
-    ...by,
+    ...resolveOption,
     'clone',
     '--quiet',
     `https://anna:Sesame@${FORGE}/shop.git`,
-    join(folder, 'cloned'),
+    join(directory, 'cloned'),
   );
   expect([clone.exitCode, clone.stderr]).toEqual([0, '']);
-  expect(await readFile(join(folder, 'cloned/release'), 'utf8')).toBe('three\n');
+  expect(await readFile(join(directory, 'cloned/release'), 'utf8')).toBe('three\n');
 });

@@ -13,18 +13,18 @@ const uploaded = z.looseObject({
   upload: z.looseObject({ result: z.literal('Success'), imageinfo: z.looseObject({ url: z.url() }) }),
 });
 
-/** One call of the API. */
+/** Calls the MediaWiki API and validates the response. */
 async function call<T>(
   site: Browser,
   node: NodeName,
-  answer: z.ZodType<T>,
+  schema: z.ZodType<T>,
   request: Parameters<Browser['ask']>[2],
   query = '',
 ): Promise<T> {
   const { body } = await site.ask(node, `/api.php?format=json${query}`, request);
-  const read = answer.safeParse(JSON.parse(body));
-  if (!read.success) throw new Error(`the API of MediaWiki says ${body}`);
-  return read.data;
+  const parsed = schema.safeParse(JSON.parse(body));
+  if (!parsed.success) throw new Error(`the API of MediaWiki says ${body}`);
+  return parsed.data;
 }
 
 async function token(site: Browser, node: NodeName, type: 'login' | 'csrf'): Promise<string> {
@@ -32,7 +32,9 @@ async function token(site: Browser, node: NodeName, type: 'login' | 'csrf'): Pro
   return query.tokens[`${type}token`] ?? '';
 }
 
-/** MediaWiki, whose operator sets a password by hand and which is written to by its API. */
+/**
+ * MediaWiki. Its password is set with a maintenance script, and pages are written through its API.
+ */
 export const mediawiki: Application = {
   name: 'mediawiki',
   updated: /Done in [\d.]+ s\./,

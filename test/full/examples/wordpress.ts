@@ -10,7 +10,10 @@ const pathOf = (url: string): string => {
   return `${pathname}${search}`;
 };
 
-/** WordPress, set up by the form of its first page and written to by its REST API. */
+/**
+ * WordPress. It is set up through its installation form, and posts are written through its REST
+ * API.
+ */
 export const wordpress: Application = {
   name: 'wordpress',
   updated: /The database schema is at version \d+\./,
@@ -34,7 +37,7 @@ export const wordpress: Application = {
   },
 
   async logIn(site, node) {
-    // It wants to see that the browser keeps cookies.
+    // WordPress first checks that the browser stores cookies.
     await site.ask(node, '/wp-login.php');
     const login = await site.ask(node, '/wp-login.php', {
       form: { log: USER, pwd: PASSWORD, testcookie: '1' },
@@ -72,7 +75,7 @@ export const wordpress: Application = {
   },
 };
 
-/** What a page of the administration carries along, so that no other site can post for its user. */
+/** Returns the nonce that the REST API requires as CSRF protection. */
 async function nonceOf(site: Browser, node: Parameters<Browser['ask']>[0]): Promise<string> {
   const { body } = await site.ask(node, '/wp-admin/admin-ajax.php?action=rest-nonce');
   if (!/^[0-9a-f]{10}$/.test(body)) throw new Error(`not logged in: ${body}`);

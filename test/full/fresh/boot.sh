@@ -1,11 +1,11 @@
 #!/bin/sh
-# What a kernel and its first programs would have done on a real machine: mounts, devices, cgroups. Then SSH.
+# Sets up mounts, devices and cgroups, as the kernel and init do on a real machine, and starts SSH.
 set -eu
 . /usr/local/lib/fresh/lib.sh
 mount --make-rshared /
 loop_nodes
 parent=$(prepare_cgroups)
-# As the network around it asks: where names are found, how large packets may be, where images come from.
+# Configure Docker for the test network: DNS servers, MTU and registry mirror.
 mkdir -p /etc/docker
 sed "s|PARENT|$parent|" /etc/docker/daemon.json.in > /etc/docker/daemon.json
 mkdir -p /run/sshd

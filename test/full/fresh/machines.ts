@@ -15,24 +15,27 @@ const PULLED_BY_NODES = [images.consul, images.haproxy, images.caddy, images.nod
 const log = (line: string) => process.stderr.write(`${line}\n`);
 
 /**
- * Machines with SSH and nothing else, on a network of their own, which has what the internet has.
+ * Machines with only SSH installed, on their own network, with a registry and a git server in place
+ * of the internet.
  */
 export interface FreshMachines {
-  /** A machine that has just been handed over; returns its address. */
+  /** Creates a machine as a hosting provider would deliver it, and returns its address. */
   add(name: string, debian: 'bookworm' | 'trixie'): Promise<string>;
-  /** A folder whose `ssh` has the key and the names of the machines; for the front of PATH. */
+  /**
+   * A directory to prepend to PATH. Its `ssh` wrapper supplies the machines' key and host names.
+   */
   programs: string;
-  /** Makes a repository of these files; returns where nodes clone it from. */
+  /** Creates a repository with these files, and returns the URL from which nodes clone it. */
   publish(name: string, files: Record<string, string>): Promise<string>;
-  /** Runs a command on a machine that must succeed. */
+  /** Runs a command on a machine and returns its output. Throws if the command fails. */
   on(name: string, ...argv: string[]): Promise<string>;
   remove(): Promise<void>;
 }
 
-/** @param folder for keys and settings of SSH */
-export async function freshMachines(folder: string): Promise<FreshMachines> {
+/** @param directory stores the SSH keys and configuration */
+export async function freshMachines(directory: string): Promise<FreshMachines> {
   const prefix = `covey-test-${randomBytes(3).toString('hex')}`;
-  const made: string[] = [];
+  const containers: string[] = [];
   const { cgroupVersion } = await ensureDocker(log);
   const needed = [images.bookworm, images.git, ...PULLED_BY_NODES];
   for (const tag of needed) await ensureImages(log, undefined, tag);
@@ -42,14 +45,23 @@ export async function freshMachines(folder: string): Promise<FreshMachines> {
     return (await inspect('container', container, format)) ?? '';
   };
   const remove = async () => {
-    if (made.length > 0) await docker(['rm', '-f', '-v', ...made]);
+    if (containers.length > 0) await docker(['rm', '-f', '-v', ...containers]);
     if (await inspect('network', prefix, '{{.Id}}')) await docker(['network', 'rm', prefix]);
   };
   const start = async (name: string, options: string[], image: string, args: string[] = []) => {
     const container = `${prefix}-${name}`;
-    made.push(container);
-    const place = ['--name', container, '--hostname', name, '--network', prefix, '--network-alias', name];
-    await docker(['create', ...place, ...options, image, ...args]);
+    containers.push(container);
+    const networkOptions = [
+      '--name',
+      container,
+      '--hostname',
+      name,
+      '--network',
+      prefix,
+      '--network-alias',
+      name,
+    ];
+    await docker(['create', ...networkOptions, ...options, image, ...args]);
     return container;
   };
   try {
@@ -57,21 +69,21 @@ export async function freshMachines(folder: string): Promise<FreshMachines> {
     await startRegistry(start);
     const git = await start('git', [], images.git);
     await docker(['start', git]);
-    const key = join(folder, 'key');
+    const key = join(directory, 'key');
     await run(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key]);
-    const programs = join(folder, 'programs');
+    const programs = join(directory, 'programs');
     await mkdir(programs);
-    const config = join(folder, 'ssh-config');
+    const config = join(directory, 'ssh-config');
     const settings = [`IdentityFile ${key}`, 'StrictHostKeyChecking accept-new'];
-    await writeFile(config, [...settings, `UserKnownHostsFile ${folder}/known_hosts`, ''].join('\n'));
+    await writeFile(config, [...settings, `UserKnownHostsFile ${directory}/known_hosts`, ''].join('\n'));
     await writeFile(join(programs, 'ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${config} "$@"\n`);
     await chmod(join(programs, 'ssh'), 0o755);
 
     const add = async (name: string, debian: string): Promise<string> => {
-      const image = await machineImage(debian, join(folder, `image-${name}`));
+      const image = await machineImage(debian, join(directory, `image-${name}`));
       const disk = ['--volume', '/var/lib/docker'];
       const container = await start(name, [...engineOptions(cgroupVersion), ...disk], image);
-      const files = join(folder, name);
+      const files = join(directory, name);
       await mkdir(join(files, 'root/.ssh'), { recursive: true, mode: 0o700 });
       await mkdir(join(files, 'etc/docker'), { recursive: true });
       await copyFile(`${key}.pub`, join(files, 'root/.ssh/authorized_keys'));
@@ -82,7 +94,7 @@ export async function freshMachines(folder: string): Promise<FreshMachines> {
         const probe = ['exec', container, 'test', '-e', '/run/fresh-ready'];
         return docker(probe).then(
           () => true,
-          () => undefined, // asked again; the wait says when it takes too long
+          () => undefined, // Retried until the timeout.
         );
       };
       await until(isReady, { timeout: 30_000, describe: () => `${container} does not come up` });
@@ -91,12 +103,12 @@ export async function freshMachines(folder: string): Promise<FreshMachines> {
       return address;
     };
     const publish = async (name: string, files: Record<string, string>): Promise<string> => {
-      const tree = join(folder, `repository-${name}`);
+      const tree = join(directory, `repository-${name}`);
       await mkdir(tree);
       for (const [path, text] of Object.entries(files)) await writeFile(join(tree, path), text);
       const tar = ['tar', '-C', tree, '-cf', '-', '.'];
       await pipe(tar, ['docker', 'exec', '-i', '--user', 'git', git, 'git-publish', name, 'master']);
-      // Names of this network are unknown in containers of the machines.
+      // Use the address, because containers on the machines cannot resolve this network's names.
       return `http://${await addressOf(git)}/${name}.git`;
     };
     const on = (name: string, ...argv: string[]) => mustExec(`${prefix}-${name}`, argv);
@@ -109,7 +121,7 @@ export async function freshMachines(folder: string): Promise<FreshMachines> {
 
 type Start = (name: string, options: string[], image: string) => Promise<string>;
 
-/** A registry with the images that a node takes from Docker's own. */
+/** Starts a registry with the images that a node would pull from Docker Hub. */
 async function startRegistry(start: Start): Promise<void> {
   const tag = 'covey-test/registry:1';
   const file = join(source, 'registry.Dockerfile');
@@ -119,12 +131,12 @@ async function startRegistry(start: Start): Promise<void> {
   const port = (await docker(['port', container, '5000'])).split(':').at(-1);
   await Promise.all(
     PULLED_BY_NODES.map(async (image) => {
-      const there = `127.0.0.1:${port}/${image.includes('/') ? image : `library/${image}`}`;
-      await docker(['tag', image, there]);
+      const mirrorTag = `127.0.0.1:${port}/${image.includes('/') ? image : `library/${image}`}`;
+      await docker(['tag', image, mirrorTag]);
       try {
-        await docker(['push', '--quiet', there]);
+        await docker(['push', '--quiet', mirrorTag]);
       } finally {
-        await docker(['rmi', there]);
+        await docker(['rmi', mirrorTag]);
       }
     }),
   );
@@ -140,7 +152,7 @@ async function machineImage(debian: string, context: string): Promise<string> {
   return tag;
 }
 
-/** As /etc/docker/daemon.json takes them. */
+/** Returns the settings for a machine's /etc/docker/daemon.json. */
 async function engineSettings(mtu: number) {
   const names = (await readFile('/etc/resolv.conf', 'utf8')).matchAll(/^nameserver\s+(\S+)/gm);
   const dns = [...names].flatMap(([, address = '']) => (address.startsWith('127.') ? [] : [address]));

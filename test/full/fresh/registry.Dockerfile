@@ -1,4 +1,4 @@
-# Where the fresh machines have images from, in the place of Docker's own registry.
+# The registry from which the fresh machines pull images instead of Docker Hub.
 FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends docker-registry && rm -rf /var/lib/apt/lists/* \
  && printf 'version: 0.1\nstorage: { filesystem: { rootdirectory: /srv } }\nhttp: { addr: ":5000" }\n' > /etc/registry.yml

@@ -8,14 +8,14 @@ import { carriedRate } from '../../integration/proxy/carried-rate.ts';
 import { HOST, type HoldNodes, holdNodes, names } from '../../integration/proxy/hold-nodes.ts';
 
 /**
- * Requests a second, over three nodes and all kinds of connections, if the machine carries them.
+ * Requests per second across three nodes and all connection types, if the host can sustain them.
  */
-const RATE = 150;
+const REQUESTS_PER_SECOND = 150;
 
-let held: HoldNodes;
-afterEach(() => held.dispose());
+let cluster: HoldNodes;
+afterEach(() => cluster.dispose());
 
-/** What is asked would wait. */
+/** Performs only a TLS handshake, because a request would be held. */
 async function handshake(host: string): Promise<'done'> {
   const socket = connect({ host, port: 443, servername: HOST, rejectUnauthorized: false });
   try {
@@ -26,18 +26,19 @@ async function handshake(host: string): Promise<'done'> {
   }
 }
 
-it('none of the requests that come all the time fails, neither at a redeploy nor at a move and back', async () => {
+it('no request of a continuous load fails during a redeploy, a move and the move back', async () => {
   const signal = AbortSignal.timeout(150_000);
-  // as a node has it: who has a connection already is told in that time to come by another one
-  held = await holdNodes({ leaving: 500 });
-  await held.apply(...names);
+  // As on a real node, Caddy's old servers stay up this long after a reload, and ask clients with
+  // an open connection to reconnect.
+  cluster = await holdNodes({ leaving: 500 });
+  await cluster.apply(...names);
   const targets = names.flatMap((node) =>
     (['http', 'https'] as const).map((scheme) => {
       const port = scheme === 'http' ? 80 : 443;
-      return { node, address: held.nodes[node].address, port, site: { scheme, host: HOST, path: '/' } };
+      return { node, address: cluster.nodes[node].address, port, site: { scheme, host: HOST, path: '/' } };
     }),
   );
-  // Caddy has to make its certificate first.
+  // Wait until Caddy has issued its certificate.
   await expect
     .poll(
       async () => {
@@ -48,13 +49,15 @@ it('none of the requests that come all the time fails, neither at a redeploy nor
       { timeout: 20_000 },
     )
     .toBe(15);
-  // A move takes the certificate along; here the other Caddy has to make it.
-  const ahead = { node: 'n2', from: 'n1' } as const;
-  await held.hold(ahead, 'preparing', ['n2']);
-  await expect.poll(() => handshake(held.nodes.n2.address).catch(String), { timeout: 20_000 }).toBe('done');
-  await held.hold(ahead, 'returned');
-  await held.end();
-  const rate = await carriedRate(targets, RATE, signal);
+  // A real move copies the certificate. Here, the other Caddy must issue its own.
+  const warmUpHold = { node: 'n2', from: 'n1' } as const;
+  await cluster.hold(warmUpHold, 'preparing', ['n2']);
+  await expect
+    .poll(() => handshake(cluster.nodes.n2.address).catch(String), { timeout: 20_000 })
+    .toBe('done');
+  await cluster.hold(warmUpHold, 'returned');
+  await cluster.end();
+  const rate = await carriedRate(targets, REQUESTS_PER_SECOND, signal);
   const samples: Sample[] = [];
   const load = startLoad(
     {
@@ -66,29 +69,29 @@ it('none of the requests that come all the time fails, neither at a redeploy nor
   );
   await load.underWay(signal);
 
-  const here = { node: 'n1', from: 'n1' } as const;
-  await held.hold(here, 'held');
-  await held.apps.n1.stop();
-  await held.another();
-  await held.another();
-  await held.apps.n1.start('first');
-  await held.hold(here, 'open', names, 'n1');
-  await held.end();
+  const redeployHold = { node: 'n1', from: 'n1' } as const;
+  await cluster.hold(redeployHold, 'held');
+  await cluster.apps.n1.stop();
+  await cluster.another();
+  await cluster.another();
+  await cluster.apps.n1.start('first');
+  await cluster.hold(redeployHold, 'open', names, 'n1');
+  await cluster.end();
 
   for (const [from, node, phase] of [
     ['n1', 'n2', 'move'],
     ['n2', 'n1', 'back'],
   ] as const) {
     load.mark(phase);
-    const away = { node, from };
-    await held.apps[node].stop();
-    await held.hold(away, 'preparing', [node]);
-    await held.hold(away, 'held', ['n3', node, from]);
-    await held.apps[from].stop();
-    await held.another();
-    await held.apps[node].start('first');
-    await held.hold(away, 'open', names, node);
-    await held.end();
+    const moveHold = { node, from };
+    await cluster.apps[node].stop();
+    await cluster.hold(moveHold, 'preparing', [node]);
+    await cluster.hold(moveHold, 'held', ['n3', node, from]);
+    await cluster.apps[from].stop();
+    await cluster.another();
+    await cluster.apps[node].start('first');
+    await cluster.hold(moveHold, 'open', names, node);
+    await cluster.end();
   }
   await load.stop();
 

@@ -5,77 +5,83 @@ import { type HoldNodes, holdNodes, type Name } from '../../integration/proxy/ho
 import { openWire, type Wire } from '../../integration/proxy/streams.ts';
 
 const TCP = 2222;
-/** Where the other nodes come in, who say whose connection it is. */
-const PEERS = 2223;
+/** The port for connections from other nodes, which pass the client's address by PROXY protocol. */
+const PEER_PORT = 2223;
 const STAYS = { node: 'n1', from: 'n1' } as const;
-let held: HoldNodes;
+let cluster: HoldNodes;
 const disposals: (() => unknown)[] = [];
 afterEach(async () => {
   for (const dispose of disposals.splice(0)) await dispose();
-  await held.dispose();
+  await cluster.dispose();
 });
 
-const begin = async (options: Parameters<typeof holdNodes>[0]) => {
-  held = await holdNodes({ tcp: TCP, ...options });
-  await held.serving();
+const startCluster = async (options: Parameters<typeof holdNodes>[0]) => {
+  cluster = await holdNodes({ tcp: TCP, ...options });
+  await cluster.serving();
 };
 
 const connect = async (node: Name): Promise<Wire> => {
-  const wire = await openWire(await held.nodes[node].port(TCP));
+  const wire = await openWire(await cluster.nodes[node].port(TCP));
   disposals.push(wire.close);
   return wire;
 };
 
-/** How a new connection ends: with what it is told first, or with nothing. */
+/** Opens a connection and returns the first data received, or the reason why none arrived. */
 const greeting = (port: number): Promise<string> =>
   new Promise((resolve) => {
     const socket = createConnection({ host: '127.0.0.1', port });
-    const end = (said: string) => {
+    const end = (received: string) => {
       socket.destroy();
-      resolve(said);
+      resolve(received);
     };
     socket.setTimeout(20_000, () => end('silence'));
-    socket.on('data', (said) => end(String(said)));
+    socket.on('data', (received) => end(String(received)));
     socket.on('error', ({ message }) => end(message));
     socket.on('close', () => end('closed'));
   });
 
-/** Opens one connection after the other by some nodes; ends with what each of them was told. */
-async function knock(nodes: readonly Name[]): Promise<() => Promise<Record<string, number>>> {
-  const told: Record<string, number> = {};
+/**
+ * Opens connections one after another through each node. The returned function stops and returns
+ * how often each node sent each greeting.
+ */
+async function connectRepeatedly(nodes: readonly Name[]): Promise<() => Promise<Record<string, number>>> {
+  const greetingCounts: Record<string, number> = {};
   let isOver = false;
   const loops = nodes.map(async (node) => {
-    const port = await held.nodes[node].port(TCP);
+    const port = await cluster.nodes[node].port(TCP);
     while (!isOver) {
-      const said = `${node} ${await greeting(port)}`;
-      told[said] = (told[said] ?? 0) + 1;
+      const received = `${node} ${await greeting(port)}`;
+      greetingCounts[received] = (greetingCounts[received] ?? 0) + 1;
     }
   });
   return async () => {
     isOver = true;
     await Promise.all(loops);
-    return told;
+    return greetingCounts;
   };
 }
 
-describe('the lines of a port whose connections wait', () => {
-  it('give the container the visitor as ever, once, where it asks for him', async () => {
-    await begin({
-      frontend: { bind: [`*:${TCP}`, `*:${PEERS} accept-proxy`] },
-      backend: () => ({ peer_port: PEERS, server_option: 'send-proxy' }),
+describe('custom HAProxy lines of a port with held connections', () => {
+  it('send the client’s address to the container exactly once with `send-proxy`', async () => {
+    await startCluster({
+      frontend: { bind: [`*:${TCP}`, `*:${PEER_PORT} accept-proxy`] },
+      backend: () => ({ peer_port: PEER_PORT, server_option: 'send-proxy' }),
     });
-    const { host } = held.apps.n1;
-    const visitor = new RegExp(`^ready second\\nsecond: PROXY TCP4 ${host} \\S+ \\d+ ${TCP}\\r\\nhi\\n$`);
-    await held.hold(STAYS, 'held');
-    await held.apps.n1.stop();
+    const { host } = cluster.apps.n1;
+    const expectedOutput = new RegExp(
+      `^ready second\\nsecond: PROXY TCP4 ${host} \\S+ \\d+ ${TCP}\\r\\nhi\\n$`,
+    );
+    await cluster.hold(STAYS, 'held');
+    await cluster.apps.n1.stop();
     const wires = [await connect('n1'), await connect('n3')];
-    const asked = wires.map((wire) => wire.ask('hi\n', 'hi\n'));
-    await held.apps.n1.start('second');
-    await held.hold(STAYS, 'open', undefined, 'n1');
-    for (const said of await Promise.all(asked)) expect(said.replace('second: hi', 'hi')).toMatch(visitor);
+    const responses = wires.map((wire) => wire.ask('hi\n', 'hi\n'));
+    await cluster.apps.n1.start('second');
+    await cluster.hold(STAYS, 'open', undefined, 'n1');
+    for (const received of await Promise.all(responses))
+      expect(received.replace('second: hi', 'hi')).toMatch(expectedOutput);
   }, 120_000);
 
-  it('are applied once to a request, of a port of HTTP; what is for its own server is not for the one where it waits', async () => {
+  it('apply once to a held HTTP request, and their server options do not affect the hold', async () => {
     const options = [
       'default-server check inter 200ms fall 1',
       'timeout connect 100ms',
@@ -83,80 +89,80 @@ describe('the lines of a port whose connections wait', () => {
       'use-server n1 if { path_beg /x }',
       'http-request add-header x-forwarded-for %[src]-once if { path_beg /x }',
     ];
-    await begin({
+    await startCluster({
       frontend: { mode: 'http' },
       backend: ({ sitePort }) => ({ port: sitePort, options }),
     });
-    const ask = async (node: Name) =>
-      fetch(`http://127.0.0.1:${await held.nodes[node].port(TCP)}/x`).then(async (answer) => ({
-        status: answer.status,
-        ...((await answer.json()) as { by: string; client: string }),
+    const request = async (node: Name) =>
+      fetch(`http://127.0.0.1:${await cluster.nodes[node].port(TCP)}/x`).then(async (response) => ({
+        status: response.status,
+        ...((await response.json()) as { by: string; client: string }),
       }));
-    await held.hold(STAYS, 'held');
-    await held.apps.n1.stop();
-    const asked = [ask('n1'), ask('n3')];
-    await held.another();
-    await held.apps.n1.start('second');
-    await held.hold(STAYS, 'open', undefined, 'n1');
-    const [direct, passed] = await Promise.all(asked);
+    await cluster.hold(STAYS, 'held');
+    await cluster.apps.n1.stop();
+    const responses = [request('n1'), request('n3')];
+    await cluster.another();
+    await cluster.apps.n1.start('second');
+    await cluster.hold(STAYS, 'open', undefined, 'n1');
+    const [direct, passed] = await Promise.all(responses);
     expect(direct).toEqual(
-      expect.objectContaining({ status: 200, by: 'second', client: `${held.apps.n1.host}-once` }),
+      expect.objectContaining({ status: 200, by: 'second', client: `${cluster.apps.n1.host}-once` }),
     );
     expect(passed).toMatchObject({ status: 200, by: 'second' });
   }, 120_000);
 
   it.each([
-    ['where it stays', STAYS],
-    ['where it moves', { node: 'n2', from: 'n1' }],
+    ['on the same master', STAYS],
+    ['during a move', { node: 'n2', from: 'n1' }],
   ] as const)(
-    'turn nobody away while HAProxy asks where the name of its container leads, %s',
-    async (_, where) => {
-      const known = (): ReturnType<Lookup> => [held.apps.n1.host];
-      let look = known;
+    'reject no connection while HAProxy resolves the container’s name, %s',
+    async (_, hold) => {
+      const resolveToApp = (): ReturnType<Lookup> => [cluster.apps.n1.host];
+      let lookup = resolveToApp;
       const names = await serveNames({ host: '0.0.0.0', port: 0 }, (name) =>
-        name === 'held-web-1' ? look() : 'none',
+        name === 'held-web-1' ? lookup() : 'none',
       );
       disposals.push(names.close);
-      await begin({ ct: 'held-web-1', names: names.port });
-      const { node, from } = where;
+      await startCluster({ ct: 'held-web-1', names: names.port });
+      const { node, from } = hold;
       for (const state of node === from ? (['held'] as const) : (['preparing', 'held'] as const))
-        await held.hold(where, state);
-      await held.apps[from].stop();
-      if (node !== from) await held.apps[node].stop();
-      look = () => 'none';
-      const told = await knock(['n1', 'n2', 'n3']);
-      await held.apps[node].start('second');
-      look = known;
-      await held.hold(where, 'open', undefined, node);
-      await held.another();
-      await held.end();
-      const all = await told();
+        await cluster.hold(hold, state);
+      await cluster.apps[from].stop();
+      if (node !== from) await cluster.apps[node].stop();
+      lookup = () => 'none';
+      const greetingCounts = await connectRepeatedly(['n1', 'n2', 'n3']);
+      await cluster.apps[node].start('second');
+      lookup = resolveToApp;
+      await cluster.hold(hold, 'open', undefined, node);
+      await cluster.another();
+      await cluster.end();
+      const all = await greetingCounts();
       console.log(all);
       expect(Object.keys(all).sort()).toEqual(['n1', 'n2', 'n3'].map((each) => `${each} ready second\n`));
     },
     120_000,
   );
 
-  it('let those that wait go on only once HAProxy knows where the name of its container leads', async () => {
-    const known = (): ReturnType<Lookup> => [held.apps.n1.host];
-    let look = known;
+  it('release held connections only after HAProxy has resolved the container’s name', async () => {
+    const resolveToApp = (): ReturnType<Lookup> => [cluster.apps.n1.host];
+    let lookup = resolveToApp;
     const names = await serveNames({ host: '0.0.0.0', port: 0 }, (name) =>
-      name === 'held-web-1' ? look() : 'none',
+      name === 'held-web-1' ? lookup() : 'none',
     );
     disposals.push(names.close);
-    await begin({ ct: 'held-web-1', names: names.port });
-    await held.hold(STAYS, 'held');
-    await held.apps.n1.stop();
+    await startCluster({ ct: 'held-web-1', names: names.port });
+    await cluster.hold(STAYS, 'held');
+    await cluster.apps.n1.stop();
     const wires = await Promise.all((['n1', 'n3'] as const).map(connect));
-    const asked = wires.map((wire) => wire.ask('hi\n', 'second: hi\n'));
-    await held.apps.n1.start('second');
-    // It does not know at its first question, and asks again.
-    look = () => {
-      look = known;
+    const responses = wires.map((wire) => wire.ask('hi\n', 'second: hi\n'));
+    await cluster.apps.n1.start('second');
+    // The first DNS query fails, so HAProxy must retry.
+    lookup = () => {
+      lookup = resolveToApp;
       return 'unknown';
     };
-    await held.hold(STAYS, 'open', undefined, 'n1');
-    await Promise.all(asked);
-    expect(look).toBe(known);
+    await cluster.hold(STAYS, 'open', undefined, 'n1');
+    await Promise.all(responses);
+    expect(lookup).toBe(resolveToApp);
   }, 120_000);
 });
