@@ -1,7 +1,8 @@
-// Random faults, `npm run test:faults -- [--seed N] [--rounds N] [--apps N]`: goes on where the
-// last run with that seed has ended, until so many rounds are done in all, and says what became of
-// what apps have acknowledged. With `--of databases`, or one of them, such as `--of postgres`, a
-// database on several nodes loses its leader so often. `--strikes WORDS`: faults of such names.
+// Random fault injection: `npm run test:faults -- [--seed N] [--rounds N] [--apps N]`. Resumes the
+// last run with the same seed until the total number of rounds is reached, and reports what
+// happened to the writes that the apps acknowledged.
+// `--of databases`, `--of postgres` or `--of mariadb` instead makes a clustered database lose its
+// leader once per round. `--strikes WORDS` selects the faults whose name contains WORDS.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -38,7 +39,7 @@ const env = {
   COVEY_APPS: values.apps,
   COVEY_STRIKES: strikes,
 };
-// The paths first: what follows an option counts as its value.
+// The paths come first, because vitest would parse a path after an option as its value.
 const test = [...files, '--project=e2e', '--project=full', '--disable-console-intercept'];
 const tests = spawn('vitest', ['run', ...test], { stdio: 'inherit', env });
 const [status] = await once(tests, 'exit');

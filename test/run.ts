@@ -1,7 +1,7 @@
-// `npm test`: lint, types, imports, unused code, then unit, integration and end-to-end tests, and a
-// look at what they left on the machine; ends with one line for all.
-// `npm run test:full` adds the tests that take hours; `-- --shard 3/8` runs a part of them all.
-// `npm run test:changed -- [COMMIT]` runs the checks, and the tests close to the files that differ
+// `npm test` runs the lint, type, import and unused-code checks, then the unit, integration and
+// end-to-end tests, and then checks the machine for leftovers. The last line is the total.
+// `npm run test:full` adds the tests that take hours; `-- --shard 3/8` runs one part of them all.
+// `npm run test:changed -- [COMMIT]` runs the checks and the tests related to the files that differ
 // from the last commit, or from COMMIT.
 import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
@@ -17,7 +17,7 @@ import { expectedDurations } from './sharding/durations.ts';
 import { filesOfShard, parseShard, SHARD_VARIABLE, type Shard } from './sharding/shards.ts';
 import { traces } from './traces.ts';
 
-const report = z.object({
+const reportSchema = z.object({
   numPassedTests: z.number(),
   numFailedTests: z.number(),
   numTotalTests: z.number(),
@@ -36,19 +36,20 @@ const report = z.object({
     }),
   ),
 });
-/** `npm run check` has them all, one after the other. */
-const manifest = z.object({ scripts: z.object({ check: z.string() }) });
-/** Tests by how long they took, in milliseconds, of all suites. */
+/** The script `check` in package.json lists all checks in order. */
+const manifestSchema = z.object({ scripts: z.object({ check: z.string() }) });
+/** The duration of every test in all suites. */
 const durations: { name: string; ms: number }[] = [];
 /**
- * What failed, and how: told once more at the end, since of a long log the end is what people see.
+ * The failure messages. They are repeated at the end, because people read only the end of a long
+ * log.
  */
 const failures: string[] = [];
-const say = (line: string): void => {
+const print = (line: string): void => {
   process.stdout.write(`${line}\n`);
 };
 
-/** Runs a command with our terminal; its exit status. */
+/** Runs a command with this process's terminal and returns its exit status. */
 function run(command: string, args: readonly string[]): Promise<number> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: 'inherit' });
@@ -57,20 +58,23 @@ function run(command: string, args: readonly string[]): Promise<number> {
   });
 }
 
-/** One tool that either passes or fails as a whole. */
-async function check(line: string): Promise<[number, number]> {
-  say(`\n== ${line}`);
+/** Runs one check command. Returns the counts [passed, failed], one of which is 1. */
+async function runCheck(line: string): Promise<[number, number]> {
+  print(`\n== ${line}`);
   const [command = '', ...args] = line.split(' ');
   if ((await run(command, args)) === 0) return [1, 0];
   failures.push(`${line}: see above`);
   return [0, 1];
 }
 
-/** A suite of tests; one that could not even run counts as a failure. */
-async function suite(name: string, filters: readonly string[]): Promise<[number, number]> {
-  say(`\n== ${name} tests`);
-  const folder = await mkdtemp(join(tmpdir(), 'covey-test-'));
-  const file = join(folder, 'report.json');
+/**
+ * Runs a test suite and returns the counts [passed, failed]. A suite that cannot run is counted as
+ * one failure.
+ */
+async function runSuite(name: string, filters: readonly string[]): Promise<[number, number]> {
+  print(`\n== ${name} tests`);
+  const directory = await mkdtemp(join(tmpdir(), 'covey-test-'));
+  const file = join(directory, 'report.json');
   try {
     const reporters = [
       '--reporter=default',
@@ -79,7 +83,7 @@ async function suite(name: string, filters: readonly string[]): Promise<[number,
       `--outputFile.json=${file}`,
     ];
     const status = await run('vitest', ['run', '--project', name, ...reporters, ...filters]);
-    const found = report.parse(JSON.parse(await readFile(file, 'utf8')));
+    const found = reportSchema.parse(JSON.parse(await readFile(file, 'utf8')));
     const { numPassedTests: passed, numTotalTests: total } = found;
     for (const { name: path, message, assertionResults } of found.testResults) {
       const file = relative(process.cwd(), path);
@@ -98,15 +102,15 @@ async function suite(name: string, filters: readonly string[]): Promise<[number,
     failures.push(`The ${name} tests did not run: ${String(error)}`);
     return [0, 1];
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
-/** Tests take away what they made, also where they fail. */
-async function nothingLeft(before: ReadonlySet<string>): Promise<[number, number]> {
-  say('\n== what is left behind');
+/** Checks that the tests removed everything that they created, even if they failed. */
+async function checkLeftovers(before: ReadonlySet<string>): Promise<[number, number]> {
+  print('\n== what is left behind');
   const left = [...(await traces())].filter((trace) => !before.has(trace));
-  say(left.length === 0 ? 'nothing' : left.join('\n'));
+  print(left.length === 0 ? 'nothing' : left.join('\n'));
   if (left.length === 0) return [1, 0];
   failures.push(`left behind: ${left.join(', ')}`);
   return [0, 1];
@@ -119,7 +123,7 @@ async function testsOfShard(shard: Shard): Promise<Map<string, string[]>> {
     .parse(JSON.parse(await output(['vitest', 'list', '--filesOnly', '--json'])));
   const suites = new Map(listed.map(({ file, projectName }) => [relative(process.cwd(), file), projectName]));
   const { files, seconds } = filesOfShard(expectedDurations([...suites.keys()]), shard);
-  say(
+  print(
     `shard ${shard.number}/${shard.count}: ${files.length} files, about ${Math.ceil(seconds / 60)} minutes`,
   );
   return Map.groupBy(files, (file) => suites.get(file) ?? '');
@@ -133,39 +137,43 @@ if (values.shard !== undefined && (!values.full || values.changed || positionals
   throw new Error('--shard takes no suite or file name, and works only with npm run test:full.');
 const shard = parseShard(values.shard ?? '1/1');
 process.env[SHARD_VARIABLE] = `${shard.number}/${shard.count}`;
-const near = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
+const changedTests = values.changed ? await testsOfChanges(positionals[0] ?? 'HEAD') : undefined;
 /** The files to run, by suite. Undefined if the filters below decide. */
-const selected = values.shard === undefined ? near : await testsOfShard(shard);
-const [only, ...named] = near ? [] : positionals;
-const filters = values.full || named.length > 0 ? named : ['--mode=short'];
-// The tests of proxies and the others that use real programs wait as much as they work: they run
-// beside each other.
+const selected = values.shard === undefined ? changedTests : await testsOfShard(shard);
+const [only, ...fileFilters] = changedTests ? [] : positionals;
+const filters = values.full || fileFilters.length > 0 ? fileFilters : ['--mode=short'];
+// The proxy tests and the other integration tests spend half their time waiting, so they run in
+// parallel.
 const groups = [['unit'], ['integration', 'proxies'], ['e2e'], ...(values.full ? [['full']] : [])];
-const began = Date.now();
+const startedAt = Date.now();
 const results: [number, number][] = [];
-// Docker may have things of an earlier run, which show once it is started.
-if (!only) await ensureDocker(say);
-const before = only || near ? undefined : await traces();
-// It loads packages, while the checks and the first tests compute. Who needs the lab tries again.
-const prepared = before && prepare({ log: say }).catch((thrown) => say(`lab: ${thrown}`));
+// Start Docker first, so that the leftovers of earlier runs are part of the baseline.
+if (!only) await ensureDocker(print);
+const before = only || changedTests ? undefined : await traces();
+// Download the lab's packages while the checks and the first tests use the CPU. After a failure,
+// the tests that need the lab retry.
+const prepared = before && prepare({ log: print }).catch((thrown) => print(`lab: ${thrown}`));
 if ((!only || only === 'check') && shard.number === 1) {
-  const { scripts } = manifest.parse(JSON.parse(await readFile('package.json', 'utf8')));
-  for (const line of scripts.check.split(' && ')) results.push(await check(line));
+  const { scripts } = manifestSchema.parse(JSON.parse(await readFile('package.json', 'utf8')));
+  for (const line of scripts.check.split(' && ')) results.push(await runCheck(line));
 }
 for (const group of groups) {
   if (group.includes('integration')) await prepared;
-  const wanted = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
-  results.push(...(await Promise.all(wanted.map((name) => suite(name, selected?.get(name) ?? filters)))));
+  const suiteNames = group.filter((name) => (selected ? selected.get(name)?.length : !only || only === name));
+  results.push(
+    ...(await Promise.all(suiteNames.map((name) => runSuite(name, selected?.get(name) ?? filters)))),
+  );
 }
-if (before) results.push(await nothingLeft(before));
-// On a machine of continuous integration the lab goes too.
-if (process.env.CI) await down({ log: say });
+if (before) results.push(await checkLeftovers(before));
+// In CI, remove the lab too.
+if (process.env.CI) await down({ log: print });
 const passed = results.reduce((sum, [each]) => sum + each, 0);
 const failed = results.reduce((sum, [, each]) => sum + each, 0);
-say('\n== the slowest ten tests');
+print('\n== the slowest ten tests');
 for (const { name, ms } of durations.toSorted((a, b) => b.ms - a.ms).slice(0, 10))
-  say(`${(ms / 1000).toFixed(1)} s  ${name}`);
-if (failures.length > 0) say(`\n== what failed\n${failures.map((each) => each.slice(0, 1500)).join('\n\n')}`);
-say(`\n${((Date.now() - began) / 60_000).toFixed(1)} minutes`);
-say(`${passed} passed, ${failed} failed`);
+  print(`${(ms / 1000).toFixed(1)} s  ${name}`);
+if (failures.length > 0)
+  print(`\n== what failed\n${failures.map((each) => each.slice(0, 1500)).join('\n\n')}`);
+print(`\n${((Date.now() - startedAt) / 60_000).toFixed(1)} minutes`);
+print(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -4,16 +4,20 @@ import { join } from 'node:path';
 import { capture } from '../lab/run.ts';
 import { hasCode } from '../src/lib/files.ts';
 
-/** Everything that our tests make on a machine has this in its name, or in its command line. */
-const OURS = /covey-/;
+/** Everything that the tests create on a machine has this in its name or command line. */
+const TEST_RESOURCE = /covey-/;
 
-/** The lab stays up for the next run, and compose has one folder of its own for all builds. */
-const STAYS = /covey-lab|covey-buildx/;
+/** The lab stays up for the next run, and compose uses one directory for all its builds. */
+const PERSISTENT_RESOURCE = /covey-lab|covey-buildx/;
 
-/** What there is on the machine of tests that run, or that ran and left it: a line each. */
+/**
+ * Returns one line for each file, mount, process and Docker object of running or finished tests.
+ */
 export async function traces(): Promise<Set<string>> {
-  const found = await Promise.all([files(), mounts(), processes(), dockers()]);
-  return new Set(found.flat().filter((trace) => OURS.test(trace) && !STAYS.test(trace)));
+  const found = await Promise.all([files(), mounts(), processes(), dockerObjects()]);
+  return new Set(
+    found.flat().filter((trace) => TEST_RESOURCE.test(trace) && !PERSISTENT_RESOURCE.test(trace)),
+  );
 }
 
 async function files(): Promise<string[]> {
@@ -25,7 +29,7 @@ async function mounts(): Promise<string[]> {
   return lines.map((line) => `mount ${line.split(' ')[1]}`);
 }
 
-/** Those that work in a folder of a test's. */
+/** Lists the processes whose command line mentions a test's temporary directory. */
 async function processes(): Promise<string[]> {
   const ids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   const lines = await Promise.all(
@@ -37,7 +41,7 @@ async function processes(): Promise<string[]> {
   return lines.flat();
 }
 
-/** Empty for one that has ended meanwhile. */
+/** Returns the command line of a process, or '' if the process has exited. */
 async function commandOf(id: string): Promise<string> {
   try {
     return await readFile(`/proc/${id}/cmdline`, 'utf8');
@@ -47,8 +51,10 @@ async function commandOf(id: string): Promise<string> {
   }
 }
 
-/** What Docker has; a line that says so where it refuses to tell. */
-async function dockers(): Promise<string[]> {
+/**
+ * Lists Docker's containers, networks and volumes. Returns an error line for a listing that fails.
+ */
+async function dockerObjects(): Promise<string[]> {
   const lists: [string, string[]][] = [
     ['container', ['ps', '--all', '--format', '{{.Names}}']],
     ['network', ['network', 'ls', '--format', '{{.Name}}']],
@@ -57,7 +63,7 @@ async function dockers(): Promise<string[]> {
   const found = await Promise.all(
     lists.map(async ([kind, args]) => {
       const listed = await capture(['docker', ...args], { timeout: 60_000 });
-      // At the end it is a trace of its own: nobody could look.
+      // This line matches `TEST_RESOURCE`, so a failed listing after the tests fails the run.
       if (listed.exitCode !== 0) return [`${kind}: Docker cannot be asked for those of covey-`];
       return listed.stdout.split('\n').map((name) => `${kind} ${name}`);
     }),

@@ -51,10 +51,10 @@ export function filesOfShard(
   const longestFirst = [...secondsByFile].sort(([a, ofA], [b, ofB]) => ofB - ofA || (a < b ? -1 : 1));
   for (const [file, seconds] of longestFirst) {
     const lightest = shards.reduce((least, shard) => (shard.seconds < least.seconds ? shard : least));
-    const takers = SPLIT_FILES.includes(file) ? shards : [lightest];
-    for (const shard of takers) {
+    const targetShards = SPLIT_FILES.includes(file) ? shards : [lightest];
+    for (const shard of targetShards) {
       shard.files.push(file);
-      shard.seconds += seconds / takers.length;
+      shard.seconds += seconds / targetShards.length;
     }
   }
   return shards[number - 1] ?? { files: [], seconds: 0 };
