@@ -4,17 +4,17 @@ import { type RunOutcome, run } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { ifThere, readMounts } from '../lib/files.ts';
 
-/** What BTRFS knows of one subvolume. UUIDs are lower-case with dashes. */
+/** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
 export interface Subvolume {
-  /** Where it lies, as the caller named the folder. */
+  /** The subvolume's path, based on the path that the caller passed. */
   path: string;
   id: number;
   uuid: string;
-  /** Of the subvolume that this one is a snapshot of. */
+  /** The UUID of the subvolume that this one is a snapshot of. */
   parentUuid: string | null;
-  /** Of the subvolume on the sending machine, if this one was received whole. */
+  /** The UUID of the subvolume on the sending machine, if this one was received completely. */
   receivedUuid: string | null;
-  /** Grows with every transaction that changes it. */
+  /** Increases with every transaction that changes the subvolume. */
   generation: number;
   createdAtGeneration: number;
   readonly: boolean;
@@ -24,20 +24,23 @@ export interface BtrfsOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** Type of the filesystem, as `statfs` says. */
+/** The file system type that `statfs` reports for BTRFS. */
 export const BTRFS_MAGIC = 0x9123683e;
-/** The root of every subvolume has this inode number, and no other folder on BTRFS has. */
+/** The root of every subvolume has this inode number, and no other directory on BTRFS does. */
 const SUBVOLUME_INODE = 256;
 
-/** Makes an empty, writable subvolume. Errors: `failed` if something of that name is there. */
+/** Creates an empty, writable subvolume. Errors: `failed` if `target` exists. */
 export async function createSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
   await btrfs(['subvolume', 'create', target], options);
 }
 
-/** Deletes a subvolume and those inside. Errors: `not-found`, `conflict` (no subvolume). */
+/**
+ * Deletes a subvolume and its nested ones. Errors: `not-found`, `conflict` if it is not a
+ * subvolume.
+ */
 export async function deleteSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
   await assertSubvolume(target);
-  if (await holdsSubvolumes(target, options)) await deleteInner(target, options);
+  if (await holdsSubvolumes(target, options)) await deleteNested(target, options);
   await btrfs(['subvolume', 'delete', target], options);
 }
 
@@ -45,16 +48,26 @@ export async function holdsSubvolumes(target: string, options: BtrfsOptions = {}
   return (await btrfs(['subvolume', 'list', '-o', target], options)).stdout !== '';
 }
 
-/** `find` hands their names on itself: they may be any bytes. */
-async function deleteInner(target: string, { signal }: BtrfsOptions): Promise<void> {
-  const inner = ['-mindepth', '1', '-type', 'd', '-inum', `${SUBVOLUME_INODE}`, '-exec', 'btrfs'];
+/**
+ * Lets `find` pass the names of the nested subvolumes to `btrfs`, because they may contain any
+ * bytes.
+ */
+async function deleteNested(target: string, { signal }: BtrfsOptions): Promise<void> {
+  const nestedArgs = ['-mindepth', '1', '-type', 'd', '-inum', `${SUBVOLUME_INODE}`, '-exec', 'btrfs'];
   const options = { signal, timeoutMs: 0 };
-  // What lies in one that is read-only can't be deleted.
-  await run('find', [target, ...inner, 'property', 'set', '-f', '-ts', '{}', 'ro', 'false', ';'], options);
-  await run('find', [target, '-depth', ...inner, 'subvolume', 'delete', '{}', '+'], options);
+  // A subvolume inside a read-only subvolume cannot be deleted.
+  await run(
+    'find',
+    [target, ...nestedArgs, 'property', 'set', '-f', '-ts', '{}', 'ro', 'false', ';'],
+    options,
+  );
+  await run('find', [target, '-depth', ...nestedArgs, 'subvolume', 'delete', '{}', '+'], options);
 }
 
-/** Snapshots `source`, atomically. Errors: `conflict` if `target` exists: it would go inside. */
+/**
+ * Snapshots `source` atomically. Errors: `conflict` if `target` exists, because BTRFS would create
+ * the snapshot inside it.
+ */
 export async function snapshotSubvolume(
   source: string,
   target: string,
@@ -65,15 +78,17 @@ export async function snapshotSubvolume(
   await btrfs(['subvolume', 'snapshot', ...(readonly ? ['-r'] : []), source, target], { signal });
 }
 
-/** True for the root of a BTRFS subvolume; false for anything else, and for nothing at all. */
+/** Returns true for the root of a BTRFS subvolume, and false for any other or a missing path. */
 export async function isSubvolume(target: string): Promise<boolean> {
   const stat = await lstatOrNull(target);
   if (!stat?.isDirectory() || stat.ino !== SUBVOLUME_INODE) return false;
-  // It may have gone since it was looked at: a restore puts another one in its place.
+  // The path may have disappeared since the `lstat`, because a restore replaces the volume.
   return (await ifThere(statfs(target)))?.type === BTRFS_MAGIC;
 }
 
-/** Errors: `not-found` if nothing is there, `conflict` if it is a plain folder or file. */
+/**
+ * Errors: `not-found` if `target` does not exist, `conflict` if it is a plain directory or a file.
+ */
 export async function assertSubvolume(target: string): Promise<void> {
   if (await isSubvolume(target)) return;
   if ((await lstatOrNull(target)) === null) throw new CoveyError('not-found', `${target} does not exist.`);
@@ -86,32 +101,36 @@ export async function assertSubvolume(target: string): Promise<void> {
   );
 }
 
-/** Errors: as `assertSubvolume`. */
+/** Errors: those of `assertSubvolume`. */
 export async function showSubvolume(target: string, options: BtrfsOptions = {}): Promise<Subvolume> {
   await assertSubvolume(target);
   return parseShow((await btrfs(['subvolume', 'show', target], options)).stdout, target);
 }
 
-/** The subvolumes directly inside `folder`, in the order of their creation. */
-export async function subvolumesIn(folder: string, options: BtrfsOptions = {}): Promise<Subvolume[]> {
-  // `-o`: not those inside of other subvolumes, whose names whoever writes to a volume may choose.
+/** Returns the subvolumes directly inside `directory`, in the order of their creation. */
+export async function subvolumesIn(directory: string, options: BtrfsOptions = {}): Promise<Subvolume[]> {
+  // `-o` omits nested subvolumes, whose names are controlled by any container that writes to a
+  // volume.
   const columns = ['subvolume', 'list', '-o', '-u', '-q', '-R', '-c', '-g'];
   const [all, readonly, prefix] = await Promise.all([
-    btrfs([...columns, folder], options),
-    btrfs([...columns, '-r', folder], options),
-    pathInFilesystem(folder),
+    btrfs([...columns, directory], options),
+    btrfs([...columns, '-r', directory], options),
+    pathInFilesystem(directory),
   ]);
-  const frozen = new Set(parseList(readonly.stdout).map(({ id }) => id));
+  const readonlyIds = new Set(parseList(readonly.stdout).map(({ id }) => id));
   return parseList(all.stdout)
     .filter((entry) => path.posix.dirname(`/${entry.path}`) === prefix)
     .map((entry) => ({
       ...entry,
-      path: path.join(folder, path.posix.basename(entry.path)),
-      readonly: frozen.has(entry.id),
+      path: path.join(directory, path.posix.basename(entry.path)),
+      readonly: readonlyIds.has(entry.id),
     }));
 }
 
-/** Freezes or thaws a subvolume. Refuses to thaw received ones, which lose their received UUID. */
+/**
+ * Makes a subvolume read-only or writable. Fails to make a received subvolume writable, because it
+ * would lose its received UUID.
+ */
 export async function setReadonly(
   target: string,
   readonly: boolean,
@@ -121,36 +140,37 @@ export async function setReadonly(
   await btrfs(['property', 'set', '-ts', target, 'ro', String(readonly)], options);
 }
 
-/** Puts everything on the disk that was written to the filesystem of `folder` so far. */
-export async function syncFilesystem(folder: string, options: BtrfsOptions = {}): Promise<void> {
-  await btrfs(['filesystem', 'sync', folder], options);
+/** Commits all pending writes of the file system that contains `directory`. */
+export async function syncFilesystem(directory: string, options: BtrfsOptions = {}): Promise<void> {
+  await btrfs(['filesystem', 'sync', directory], options);
 }
 
-/** Errors: `refused` if `folder` is not on a BTRFS filesystem, with what to do about it. */
-export async function assertBtrfs(folder: string): Promise<void> {
+/** Errors: `refused`, with a hint, if `directory` is not on a BTRFS file system. */
+export async function assertBtrfs(directory: string): Promise<void> {
   // The peer's container cannot see whether the host has a store that is only unmounted.
   const hint =
-    `If this node already has a volume store, mount it: run \`mount ${folder}\` on the host. If that fails, ` +
+    `If this node already has a volume store, mount it: run \`mount ${directory}\` on the host. If that fails, ` +
     "check `dmesg | grep -i btrfs`. Do not format or resize the store's file. On a new node, or one without " +
     'an entry in /etc/fstab, run `node/install.sh --storage-only`, which preserves an existing store.';
-  const type = await statfs(folder).then(
+  const type = await statfs(directory).then(
     (stat) => stat.type,
     (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return null;
       throw error;
     },
   );
-  if (type === null) throw new CoveyError('refused', `The volume store ${folder} does not exist.`, { hint });
+  if (type === null)
+    throw new CoveyError('refused', `The volume store ${directory} does not exist.`, { hint });
   if (type !== BTRFS_MAGIC)
-    throw new CoveyError('refused', `The volume store ${folder} is not on BTRFS.`, { hint });
+    throw new CoveyError('refused', `The volume store ${directory} is not on BTRFS.`, { hint });
 }
 
-/** The output of `btrfs subvolume show`. Exported for its test. */
+/** Parses the output of `btrfs subvolume show`. Exported for its test. */
 export function parseShow(output: string, target: string): Subvolume {
   const fields = new Map<string, string>();
-  // At its end are names of snapshots, which may hold anything.
-  const [own = ''] = output.split(/^\s+Snapshot\(s\):/m);
-  for (const line of own.split('\n')) {
+  // The output ends with the names of snapshots, which may contain anything.
+  const [header = ''] = output.split(/^\s+Snapshot\(s\):/m);
+  for (const line of header.split('\n')) {
     const match = /^\s+([A-Za-z ]+):\s+(.*)$/.exec(line);
     if (match?.[1] !== undefined && match[2] !== undefined)
       fields.set(match[1].toLowerCase(), match[2].trim());
@@ -173,14 +193,14 @@ export function parseShow(output: string, target: string): Subvolume {
 const LIST_ENTRY =
   /^ID (\d+) gen (\d+) cgen (\d+) top level \d+ parent_uuid (\S+)\s+received_uuid (\S+)\s+uuid (\S+)\s+path (.*)$/s;
 
-/** Reads `btrfs subvolume list -uqRcg`. Names may have line breaks. Exported for its test. */
+/** Parses `btrfs subvolume list -uqRcg`. Names may contain line breaks. Exported for its test. */
 export function parseList(output: string): Omit<Subvolume, 'readonly'>[] {
   if (output === '') return [];
   const entries = output.replace(/\n$/, '').split(/\n(?=ID \d+ gen )/);
-  const found = entries.flatMap((entry) => {
-    const [whole, id, generation, created, parent, received, uuid = '', name = ''] =
+  const subvolumes = entries.flatMap((entry) => {
+    const [match, id, generation, created, parent, received, uuid = '', name = ''] =
       LIST_ENTRY.exec(entry) ?? [];
-    if (whole === undefined) return [];
+    if (match === undefined) return [];
     return {
       path: name,
       id: Number(id),
@@ -191,21 +211,24 @@ export function parseList(output: string): Omit<Subvolume, 'readonly'>[] {
       createdAtGeneration: Number(created),
     };
   });
-  if (found.length > 0) return found;
+  if (subvolumes.length > 0) return subvolumes;
   throw new CoveyError(
     'internal',
     `Cannot parse the output of \`btrfs subvolume list\`: ${JSON.stringify(entries[0])}.`,
   );
 }
 
-/** `folder` from the top of its filesystem, as `btrfs subvolume list` writes paths. */
-async function pathInFilesystem(folder: string): Promise<string> {
-  const real = await realpath(folder);
+/**
+ * Returns the path of `directory` from the top of its file system, as `btrfs subvolume list` prints
+ * it.
+ */
+async function pathInFilesystem(directory: string): Promise<string> {
+  const real = await realpath(directory);
   let best: { root: string; point: string } | null = null;
   for (const mount of await readMounts()) {
-    const holds = real === mount.point || real.startsWith(mount.point === '/' ? '/' : `${mount.point}/`);
-    // Of two mounts on one point the later covers the earlier, hence >=.
-    if (holds && mount.point.length >= (best?.point.length ?? 0)) best = mount;
+    const contains = real === mount.point || real.startsWith(mount.point === '/' ? '/' : `${mount.point}/`);
+    // `>=` because the later of two mounts on the same point hides the earlier one.
+    if (contains && mount.point.length >= (best?.point.length ?? 0)) best = mount;
   }
   if (!best) throw new CoveyError('internal', `Cannot find the mount that contains ${real}.`);
   return path.posix.join(best.root, path.posix.relative(best.point, real));
@@ -224,9 +247,11 @@ export async function lstatOrNull(target: string) {
   }
 }
 
-/** Has the kernel write out what it holds of the filesystem. An abort does not end that. */
-export async function flushFilesystem(folder: string, { signal }: BtrfsOptions = {}): Promise<void> {
-  await run('sync', ['--file-system', folder], { signal });
+/**
+ * Makes the kernel write out the file system's cached data. An abort does not stop the write-out.
+ */
+export async function flushFilesystem(directory: string, { signal }: BtrfsOptions = {}): Promise<void> {
+  await run('sync', ['--file-system', directory], { signal });
 }
 
 function btrfs(args: string[], { signal }: BtrfsOptions): Promise<RunOutcome> {

@@ -11,12 +11,14 @@ import { REMOVED } from './snapshot-name.ts';
 import type { Store } from './store.ts';
 import { keepOnlyCopy } from './unchanged.ts';
 
-/** What the driver needs of the rest of the peer. */
 export interface DriverDeps {
   store: Pick<Store, 'create' | 'remove' | 'list'> & Parameters<typeof keepOnlyCopy>[0];
-  /** Asked before each mount, for 30 s at most. Its error is Docker's answer. */
+  /** Called before each mount, and takes at most 30 s. If it throws, Docker receives the error. */
   mayMount: (volume: string) => Promise<void>;
-  /** Asked before a volume is made, unless `empty` is set. Its error is Docker's answer. */
+  /**
+   * Called before a volume is created, unless `empty` is set. If it throws, Docker receives the
+   * error.
+   */
   mayCreate: (volume: string) => Promise<void>;
   log: { info(fields: object, message: string): void; error(fields: object, message: string): void };
 }
@@ -25,14 +27,16 @@ const request = z.object({ Name: z.string().default(''), Opts: z.record(z.string
 type DriverRequest = z.infer<typeof request>;
 type Call = (request: DriverRequest) => Promise<Record<string, unknown>>;
 
-/** A request of Docker's is a name and a few options, never as large as this. */
+/**
+ * Docker's requests contain a name and a few options, so they are always much smaller than this.
+ */
 const MAX_BODY_BYTES = 64 * 1024;
 const CONTENT_TYPE = 'application/vnd.docker.plugins.v1.2+json';
 
 /**
- * Docker's volume plugin protocol, version 1:
- * https://docs.docker.com/engine/extend/plugins_volume/. Answers are HTTP 200, with what is wrong
- * in `Err`; an unknown call is 404. It never throws.
+ * Returns a handler for version 1 of Docker's volume plugin protocol
+ * (https://docs.docker.com/engine/extend/plugins_volume/). It responds with HTTP 200 and reports
+ * errors in `Err`. An unknown call gets 404. The handler never throws.
  */
 export function volumeDriver(
   deps: DriverDeps,
@@ -71,19 +75,23 @@ function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<strin
     'Plugin.Activate': async () => ({ Implements: ['VolumeDriver'] }),
     'VolumeDriver.Capabilities': async () => ({ Capabilities: { Scope: 'local' } }),
     'VolumeDriver.Create': async ({ Name, Opts }) => {
-      const copyOnWrite = readSwitch('copyonwrite', Opts?.copyonwrite ?? 'true');
-      const isMeant = readSwitch('empty', Opts?.empty ?? 'false');
-      if (!isMeant && !(await store.exists(Name))) await mayCreate(Name);
+      const copyOnWrite = parseBooleanOption('copyonwrite', Opts?.copyonwrite ?? 'true');
+      const allowsEmpty = parseBooleanOption('empty', Opts?.empty ?? 'false');
+      if (!allowsEmpty && !(await store.exists(Name))) await mayCreate(Name);
       if (await store.create(Name, { copyOnWrite }))
         log.info({ volume: Name, copyOnWrite }, `Created volume ${Name}`);
       return {};
     },
     'VolumeDriver.Remove': async ({ Name }) => {
-      // `docker compose down -v` asks nobody, and what the volume holds may be the only copy.
-      const kept = await keepOnlyCopy(store, Name, REMOVED);
-      // Docker asks for what it believes to exist: a volume that is gone is fine.
+      // `docker compose down -v` asks for no confirmation, and the volume may be the only copy of
+      // its data.
+      const safetySnapshot = await keepOnlyCopy(store, Name, REMOVED);
+      // Docker's list of volumes may be outdated, so a missing volume is not an error.
       if (await store.remove(Name))
-        log.info({ volume: Name, ...(kept && { kept }) }, `Removed volume ${Name} and kept its snapshots`);
+        log.info(
+          { volume: Name, ...(safetySnapshot && { kept: safetySnapshot }) },
+          `Removed volume ${Name} and kept its snapshots`,
+        );
       return {};
     },
     'VolumeDriver.Mount': async ({ Name }) => {
@@ -103,16 +111,16 @@ function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<strin
   return new Map(Object.entries(calls));
 }
 
-function readSwitch(option: string, value: string): boolean {
-  const known: Record<string, boolean> = { true: true, '1': true, false: false, '0': false };
-  const answer = known[value.trim().toLowerCase()];
-  if (answer === undefined) {
+function parseBooleanOption(option: string, value: string): boolean {
+  const values: Record<string, boolean> = { true: true, '1': true, false: false, '0': false };
+  const parsed = values[value.trim().toLowerCase()];
+  if (parsed === undefined) {
     throw new CoveyError(
       'invalid',
       `The volume option \`${option}\` must be true or false, not ${JSON.stringify(value)}.`,
     );
   }
-  return answer;
+  return parsed;
 }
 
 function parse(body: string): DriverRequest {
@@ -135,7 +143,7 @@ function parse(body: string): DriverRequest {
 async function readBody(message: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   let size = 0;
-  // Reads the rest of a body that is too large too, so that the answer reaches its sender.
+  // An oversized body is read to its end too, so that the error response reaches the client.
   for await (const chunk of message as AsyncIterable<Buffer>) {
     size += chunk.length;
     if (size <= MAX_BODY_BYTES) chunks.push(chunk);
@@ -156,32 +164,33 @@ function send(response: ServerResponse, status: number, body: object): void {
   response.end(JSON.stringify(body));
 }
 
-/** Where Docker looks for drivers that are not installed as a plugin of its own. */
-const DOCKER_PLUGINS = '/run/docker/plugins';
+/** The directory in which Docker discovers drivers that are not installed as managed plugins. */
+const DOCKER_PLUGINS_DIR = '/run/docker/plugins';
 
 export interface DriverSocket {
   readonly socket: string;
-  /** Takes no new call, waits for those that run, and removes the socket. */
+  /** Stops accepting calls, waits for the running ones, and removes the socket. */
   close(): Promise<void>;
 }
 
 /**
- * Serves `listener` under the driver's name, `anybox/buttervolume:latest` say, and replaces the
- * socket that a crashed peer left. Errors: `invalid` (the name), `conflict` (it is served by
- * another process, or is no socket).
+ * Serves `listener` under the driver's name, such as `anybox/buttervolume:latest`. Replaces a
+ * socket that a crashed peer left behind.
+ * Errors: `invalid` for a bad name, `conflict` if another process serves the socket or the path is
+ * not a socket.
  */
 export async function serveDriver(
   name: string,
   listener: RequestListener,
-  { folder = DOCKER_PLUGINS }: { folder?: string } = {},
+  { folder: directory = DOCKER_PLUGINS_DIR }: { folder?: string } = {},
 ): Promise<DriverSocket> {
-  const socket = driverSocketPath(name, folder);
+  const socket = driverSocketPath(name, directory);
   await mkdir(path.dirname(socket), { recursive: true, mode: 0o755 });
-  await clearStale(socket, name);
+  await removeStaleSocket(socket, name);
   const server = createServer(listener);
   server.listen(socket);
   await once(server, 'listening');
-  // Whoever may write here may delete volumes.
+  // Anyone who can write to the socket can delete volumes.
   await chmod(socket, 0o600);
   return {
     socket,
@@ -195,16 +204,18 @@ export async function serveDriver(
   };
 }
 
-/** Errors: `invalid` for a name that Docker could not look up, or that leaves the folder. */
-export function driverSocketPath(name: string, folder: string = DOCKER_PLUGINS): string {
+/**
+ * Errors: `invalid` for a name that Docker could not look up, or that leads out of the directory.
+ */
+export function driverSocketPath(name: string, directory: string = DOCKER_PLUGINS_DIR): string {
   const parts = name.split('/');
   if (parts.length > 2 || !parts.every((part) => /^[A-Za-z0-9][A-Za-z0-9_.:-]*$/.test(part))) {
     throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid volume driver name.`, {
       hint: 'Use the form NAME or OWNER/NAME:TAG.',
     });
   }
-  const socket = path.join(folder, `${name}.sock`);
-  // The kernel's limit for the path of a unix socket, its closing zero included.
+  const socket = path.join(directory, `${name}.sock`);
+  // The kernel limits the path of a Unix socket to 108 bytes, including the terminating zero.
   if (Buffer.byteLength(socket) > 107)
     throw new CoveyError('invalid', `The path ${socket} is too long for a Unix socket.`, {
       hint: 'Use a shorter name for the volume driver.',
@@ -212,7 +223,7 @@ export function driverSocketPath(name: string, folder: string = DOCKER_PLUGINS):
   return socket;
 }
 
-async function clearStale(socket: string, name: string): Promise<void> {
+async function removeStaleSocket(socket: string, name: string): Promise<void> {
   const stat = await lstatOrNull(socket);
   if (stat === null) return;
   if (!stat.isSocket())
@@ -223,7 +234,7 @@ async function clearStale(socket: string, name: string): Promise<void> {
         hint: 'Move the file elsewhere and start the peer again.',
       },
     );
-  if (await answers(socket)) {
+  if (await isListening(socket)) {
     throw new CoveyError(
       'conflict',
       `Another process already serves the volume driver ${name} on ${socket}.`,
@@ -235,7 +246,7 @@ async function clearStale(socket: string, name: string): Promise<void> {
   await unlink(socket);
 }
 
-async function answers(socket: string): Promise<boolean> {
+async function isListening(socket: string): Promise<boolean> {
   const client = connect(socket);
   try {
     await once(client, 'connect', { signal: AbortSignal.timeout(5_000) });
@@ -243,7 +254,7 @@ async function answers(socket: string): Promise<boolean> {
   } catch (error) {
     const { code, name } = error as NodeJS.ErrnoException;
     if (code === 'ECONNREFUSED' || code === 'ENOENT') return false;
-    // Listening but too busy to accept is alive all the same.
+    // A server that is too busy to accept the connection is still alive.
     if (name === 'AbortError' || code === 'EAGAIN') return true;
     throw error;
   } finally {

@@ -1,24 +1,24 @@
 import { abortError } from '../lib/command.ts';
 
 /**
- * Runs `work` after all that was asked for before under the same key. An abort of `signal` ends the
- * waiting, not what has begun, with its reason as a CoveyError.
+ * Runs `work` after all earlier calls with the same key have finished. Aborting `signal` stops the
+ * wait and rejects with the reason as a CoveyError. It does not affect work that has started.
  */
 export type KeyedLock = <T>(key: string, work: () => Promise<T>, signal?: AbortSignal) => Promise<T>;
 
 export function keyedLock(): KeyedLock {
   const tails = new Map<string, Promise<unknown>>();
   return async (key, work, signal) => {
-    const before = tails.get(key) ?? Promise.resolve();
+    const previous = tails.get(key) ?? Promise.resolve();
     const { promise: aborted, reject } = Promise.withResolvers<never>();
     const onAbort = () => signal && reject(abortError(signal, `Waiting for ${key}`));
-    const mine = before.then(() => {
+    const result = previous.then(() => {
       signal?.removeEventListener('abort', onAbort);
       if (signal?.aborted) throw abortError(signal, `Waiting for ${key}`);
       return work();
     });
-    // The next in line waits for the end of this one, not for its success.
-    const tail = mine.then(
+    // The next call waits until this one has finished, whether or not it succeeded.
+    const tail = result.then(
       () => undefined,
       () => undefined,
     );
@@ -26,6 +26,6 @@ export function keyedLock(): KeyedLock {
     void tail.then(() => tails.get(key) === tail && tails.delete(key));
     if (signal?.aborted) onAbort();
     else signal?.addEventListener('abort', onAbort, { once: true });
-    return Promise.race([mine, aborted]);
+    return Promise.race([result, aborted]);
   };
 }

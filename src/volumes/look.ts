@@ -2,24 +2,24 @@ import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, opendir } from 'node:fs/promises';
 import { CoveyError } from '../lib/errors.ts';
 
-/** Something of a folder. */
+/** An entry of a directory. */
 export interface Entry {
   name: string;
   kind: 'file' | 'folder' | 'link' | 'other';
-  /** Bytes. */
+  /** In bytes. */
   size: number;
-  /** Unix milliseconds. */
+  /** In unix milliseconds. */
   modifiedAt: number;
 }
 
-/** Linux's O_PATH: names what is there, and opens neither a device nor a pipe. */
-const PATH_ONLY = 0o10000000;
+/** Linux's O_PATH. It returns a handle for the path without opening a device or a pipe. */
+const O_PATH = 0o10000000;
 
 /**
- * What is at a path below a folder whose owner nobody trusts: of a folder its entries, of a file
- * its bytes. Each part of the path is opened below the one before and is no link, so nothing leads
- * out of `root`, also if somebody replaces a folder by a link meanwhile.
- * @throws CoveyError `invalid`, `not-found`, and `refused` for what is neither
+ * Yields the entries of a directory, or the bytes of a file, under an untrusted `root`. Each path
+ * component is opened relative to the previous one and must not be a symbolic link. The path
+ * therefore cannot lead out of `root`, even if a directory is concurrently replaced with a link.
+ * @throws CoveyError `invalid`, `not-found`, or `refused` for any other file type
  */
 export async function* lookAt(root: string, path: string): AsyncGenerator<Entry | Buffer, void, undefined> {
   const names = path.split('/').filter((name) => name !== '');
@@ -28,10 +28,10 @@ export async function* lookAt(root: string, path: string): AsyncGenerator<Entry 
       hint: 'Specify the path from the root of the volume, without "." or "..".',
     });
   }
-  await using found = await find(root, names, path);
-  const stats = await found.stat();
-  if (stats.isDirectory()) yield* entriesOf(placeOf(found));
-  else if (stats.isFile()) yield* bytesOf(placeOf(found));
+  await using handle = await openUnderRoot(root, names, path);
+  const stats = await handle.stat();
+  if (stats.isDirectory()) yield* entriesOf(fdPath(handle));
+  else if (stats.isFile()) yield* bytesOf(fdPath(handle));
   else {
     throw new CoveyError('refused', `${path} is not a regular file or a directory.`, {
       hint: 'If it is a symbolic link, specify the path of its target. Links are not followed.',
@@ -39,27 +39,29 @@ export async function* lookAt(root: string, path: string): AsyncGenerator<Entry 
   }
 }
 
-/** Leads to the very thing that is open, whatever has its name by now. */
-const placeOf = ({ fd }: FileHandle) => `/proc/self/fd/${fd}`;
+/** Returns a path to the open file itself, even if its name now refers to another file. */
+const fdPath = ({ fd }: FileHandle) => `/proc/self/fd/${fd}`;
 
-/** What Linux says where there is nothing, or a link or a file in place of a folder. */
-const MISSING = ['ENOENT', 'ENOTDIR', 'ELOOP'];
+/** The errors for a missing path, and for a link or a file in place of a directory. */
+const MISSING_PATH_CODES = ['ENOENT', 'ENOTDIR', 'ELOOP'];
 
-async function find(root: string, names: readonly string[], path: string): Promise<FileHandle> {
-  let at: FileHandle | undefined;
+async function openUnderRoot(root: string, names: readonly string[], path: string): Promise<FileHandle> {
+  let current: FileHandle | undefined;
   try {
-    at = await open(root, PATH_ONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
+    current = await open(root, O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW);
     for (const name of names) {
-      const above = at;
-      at = await open(`${placeOf(above)}/${name}`, PATH_ONLY | constants.O_NOFOLLOW);
-      await above.close();
+      const parent = current;
+      current = await open(`${fdPath(parent)}/${name}`, O_PATH | constants.O_NOFOLLOW);
+      await parent.close();
     }
-    return at;
+    return current;
   } catch (cause) {
-    await at?.close();
+    await current?.close();
     const { code = '', message } = cause as NodeJS.ErrnoException;
-    const what = path ? `${path} in the volume` : 'the volume';
-    const text = MISSING.includes(code) ? `Cannot find ${what}.` : `Cannot open ${what}: ${message}.`;
+    const description = path ? `${path} in the volume` : 'the volume';
+    const text = MISSING_PATH_CODES.includes(code)
+      ? `Cannot find ${description}.`
+      : `Cannot open ${description}: ${message}.`;
     throw new CoveyError('not-found', text, {
       cause,
       hint: 'List the parent directory to check whether the path still exists.',
@@ -67,9 +69,9 @@ async function find(root: string, names: readonly string[], path: string): Promi
   }
 }
 
-async function* entriesOf(folder: string): AsyncGenerator<Entry, void, undefined> {
-  for await (const { name } of await opendir(folder)) {
-    const stats = await lstat(`${folder}/${name}`).catch(() => undefined); // it has just gone
+async function* entriesOf(directory: string): AsyncGenerator<Entry, void, undefined> {
+  for await (const { name } of await opendir(directory)) {
+    const stats = await lstat(`${directory}/${name}`).catch(() => undefined); // removed concurrently
     if (stats) yield { name, kind: kindOf(stats), size: stats.size, modifiedAt: Math.floor(stats.mtimeMs) };
   }
 }
@@ -85,7 +87,10 @@ async function* bytesOf(file: string): AsyncGenerator<Buffer, void, undefined> {
   yield* orNone(opened.createReadStream({ autoClose: false }));
 }
 
-/** The bytes of a file. Where there are none they come once, unlike an empty folder's entries. */
+/**
+ * Yields the chunks of a file. An empty file yields one empty chunk, which distinguishes it from an
+ * empty directory.
+ */
 export async function* orNone(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
   let isEmpty = true;
   for await (const each of bytes) {

@@ -6,50 +6,60 @@ import { singleLine } from '../lib/output-block.ts';
 import { assertSubvolume, deleteSubvolume, holdsSubvolumes, lstatOrNull, showSubvolume } from './btrfs.ts';
 import { HOW_TO_MEND, type Trouble } from './tell.ts';
 
-/** Hidden names beside volumes: half-made, or on its way out; the volume's name follows. */
-const HALF_MADE = '.new@';
-const REPLACED = '.old@';
+/**
+ * The prefixes of the hidden names of a volume that is being created, and of one being replaced.
+ */
+const STAGING_PREFIX = '.new@';
+const REPLACED_PREFIX = '.old@';
 
-/** How volumes come into their folder. Not for two calls on one volume at a time. */
+/** Creates and replaces volumes in their directory. Calls for the same volume must not overlap. */
 export interface Places {
   /**
-   * Replaces a volume by what `make` makes, by a rename: it is seen whole or not at all. Leftovers
-   * are deleted; one that can't be is a trouble, and no error.
+   * Creates or replaces a volume with the subvolume that `make` creates. The subvolume is renamed
+   * into place, so a partial volume is never visible. Leftovers are deleted. If that fails, the
+   * call still succeeds and `troubles` reports them.
    */
   appear(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
-  /** Those that are still there. */
+  /** Returns the leftovers that could not be deleted and still exist. */
   troubles(): Promise<Trouble[]>;
 }
 
-/** Where something of the volume may lie for a time: after a crash it is deleted. */
+/** Returns the path for a temporary subvolume of the volume. It is deleted after a crash. */
 export const stagingOf = (volumesDir: string, volume: string) =>
-  path.join(volumesDir, `${HALF_MADE}${volume}`);
+  path.join(volumesDir, `${STAGING_PREFIX}${volume}`);
 
-/** Ends what a crash left half done. @param keep keeps the state of a volume at `leftover` */
+/**
+ * Finishes or reverts the replacements that a crash interrupted.
+ * @param saveLeftover saves the state of a volume that is at the path `leftover` as a snapshot
+ */
 export async function openPlaces(
   volumesDir: string,
-  keep: (volume: string, leftover: string) => Promise<unknown>,
+  saveLeftover: (volume: string, leftover: string) => Promise<unknown>,
 ): Promise<Places> {
   const failed = new Map<string, Trouble>();
   const target = (volume: string) => path.join(volumesDir, volume);
   const staging = (volume: string) => stagingOf(volumesDir, volume);
-  const replaced = (volume: string) => path.join(volumesDir, `${REPLACED}${volume}`);
+  const replaced = (volume: string) => path.join(volumesDir, `${REPLACED_PREFIX}${volume}`);
 
-  /** Brings back what was not replaced in the end, and removes the half-made volume. */
-  async function recover(volume: string, isKept = false): Promise<void> {
-    await tryTo(volume, replaced(volume), async () => {
+  /**
+   * Moves the old volume back if nothing replaced it, otherwise deletes it. Deletes the staged
+   * volume.
+   */
+  async function recover(volume: string, isSaved = false): Promise<void> {
+    await tryCleanup(volume, replaced(volume), async () => {
       if (!(await present(replaced(volume)))) return;
       if (!(await present(target(volume)))) return rename(replaced(volume), target(volume));
-      // Snapshots have its state, but not its inner subvolumes where an older version replaced it.
-      if (!isKept && (await holdsSubvolumes(replaced(volume)))) await keep(volume, replaced(volume));
+      // A snapshot has its state, but without the nested subvolumes if an older version replaced
+      // it.
+      if (!isSaved && (await holdsSubvolumes(replaced(volume)))) await saveLeftover(volume, replaced(volume));
       await deleteSubvolume(replaced(volume));
     });
-    await tryTo(volume, staging(volume), async () => {
+    await tryCleanup(volume, staging(volume), async () => {
       if (await present(staging(volume))) await deleteSubvolume(staging(volume));
     });
   }
 
-  async function tryTo(volume: string, leftover: string, work: () => Promise<void>): Promise<void> {
+  async function tryCleanup(volume: string, leftover: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
       failed.delete(leftover);
@@ -59,7 +69,7 @@ export async function openPlaces(
   }
 
   for (const name of await readdir(volumesDir)) {
-    const prefix = [HALF_MADE, REPLACED].find((one) => name.startsWith(one));
+    const prefix = [STAGING_PREFIX, REPLACED_PREFIX].find((one) => name.startsWith(one));
     if (prefix !== undefined) await recover(name.slice(prefix.length));
   }
 
@@ -67,11 +77,11 @@ export async function openPlaces(
     async appear(volume, make) {
       await recover(volume);
       for (const leftover of [replaced(volume), staging(volume)]) {
-        const trouble = failed.get(leftover);
-        if (trouble) {
+        const blocker = failed.get(leftover);
+        if (blocker) {
           throw new CoveyError(
             'conflict',
-            `${leftover} is in the way of volume ${volume}: ${trouble.error}`,
+            `${leftover} is in the way of volume ${volume}: ${blocker.error}`,
             {
               hint: HOW_TO_MEND,
             },
@@ -83,20 +93,21 @@ export async function openPlaces(
         if (await present(target(volume))) await rename(target(volume), replaced(volume));
         await rename(staging(volume), target(volume));
       } finally {
-        // Not under the caller's signal: an abort is just when the leftovers have to go.
+        // This ignores the caller's signal, because the leftovers must also be removed after an
+        // abort.
         await recover(volume, true);
       }
     },
 
     async troubles() {
       const found: Trouble[] = [];
-      for (const trouble of failed.values()) if (await lstatOrNull(trouble.path)) found.push(trouble);
+      for (const blocker of failed.values()) if (await lstatOrNull(blocker.path)) found.push(blocker);
       return found;
     },
   };
 }
 
-/** Whether a subvolume is there. Errors: `conflict` if something else is. */
+/** Whether a subvolume exists at `target`. Errors: `conflict` if something else exists there. */
 export async function present(target: string): Promise<boolean> {
   try {
     await assertSubvolume(target);
@@ -108,47 +119,50 @@ export async function present(target: string): Promise<boolean> {
 }
 
 /**
- * A provisional volume is nobody's data: another one will take its place. A hidden file beside it
- * names its subvolume's id, so a mark that a crash left means nothing for its successor.
+ * The prefix of the marker file of a provisional volume, which has no data worth saving and will be
+ * replaced. The marker contains the subvolume's UUID, so a marker left by a crash does not apply to
+ * the volume's successor.
  */
-const MARK = '.provisional@';
+const MARKER_PREFIX = '.provisional@';
 
-const markOf = (volumesDir: string, volume: string) => path.join(volumesDir, `${MARK}${volume}`);
+const markerPath = (volumesDir: string, volume: string) => path.join(volumesDir, `${MARKER_PREFIX}${volume}`);
 
-/** Marks what lies at `subvolume`, and is about to become the volume. */
+/** Marks the subvolume at the path `subvolume`, which is about to become the volume. */
 export async function markProvisional(volumesDir: string, volume: string, subvolume: string): Promise<void> {
   const { uuid } = await showSubvolume(subvolume);
-  await writeIfChanged(markOf(volumesDir, volume), uuid, { sync: true });
+  await writeIfChanged(markerPath(volumesDir, volume), uuid, { sync: true });
 }
 
 export async function provisionalIn(volumesDir: string): Promise<string[]> {
-  const names = await marked(volumesDir);
+  const names = await listMarked(volumesDir);
   const found = await Promise.all(names.map((volume) => isProvisional(volumesDir, volume)));
   return names.filter((_, index) => found[index]).sort();
 }
 
-/** Takes away the marks that a crash has left of what is no longer there. */
+/** Removes the markers that a crash left for subvolumes that no longer exist. */
 export async function dropStaleMarks(volumesDir: string): Promise<void> {
   const valid = await provisionalIn(volumesDir);
-  for (const volume of await marked(volumesDir))
+  for (const volume of await listMarked(volumesDir))
     if (!valid.includes(volume)) await unmark(volumesDir, volume);
 }
 
-const marked = async (volumesDir: string) =>
-  (await readdir(volumesDir)).filter((name) => name.startsWith(MARK)).map((name) => name.slice(MARK.length));
+const listMarked = async (volumesDir: string) =>
+  (await readdir(volumesDir))
+    .filter((name) => name.startsWith(MARKER_PREFIX))
+    .map((name) => name.slice(MARKER_PREFIX.length));
 
 export async function isProvisional(volumesDir: string, volume: string): Promise<boolean> {
-  const mark = await readIfThere(markOf(volumesDir, volume));
+  const mark = await readIfThere(markerPath(volumesDir, volume));
   if (mark === undefined) return false;
   try {
     return (await showSubvolume(path.join(volumesDir, volume))).uuid === mark;
   } catch (thrown) {
-    // It is gone, or just being replaced.
+    // The volume was removed, or is being replaced right now.
     if (thrown instanceof CoveyError && ['not-found', 'conflict'].includes(thrown.code)) return false;
     throw thrown;
   }
 }
 
 export async function unmark(volumesDir: string, volume: string): Promise<void> {
-  await rm(markOf(volumesDir, volume), { force: true });
+  await rm(markerPath(volumesDir, volume), { force: true });
 }

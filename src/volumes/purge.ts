@@ -10,74 +10,84 @@ import type { Snapshot, Store } from './store.ts';
 import type { VolumeGuard } from './transfer/guard.ts';
 import type { Pins } from './transfer/pins.ts';
 
-interface PurgeOrder {
+interface PurgeRequest {
   volume: string;
-  /** Of the retention pattern, in milliseconds, ascending; none: everything stays. */
+  /**
+   * The ages of the retention pattern, in milliseconds, ascending. If empty, nothing is removed.
+   */
   ages: readonly number[];
-  /** The node that the volume goes to or comes from; null where it is not replicated. */
+  /** The node that the volume is replicated to or from, or null if it is not replicated. */
   partner: string | null;
-  /** Snapshots that a rollback may need, of any volume; null where that cannot be told. */
+  /** The snapshots of any volume that a rollback may need, or null if they are unknown. */
   releases: readonly string[] | null;
 }
 
 interface PurgePlan {
-  /** How many snapshots of the volume there are, of all kinds. */
+  /** The number of snapshots of the volume, of all kinds. */
   snapshots: number;
-  /** Those that go, oldest first. */
+  /** The snapshots to remove, oldest first. */
   remove: string[];
-  /** Why nothing goes whatever the pattern says; null otherwise. */
+  /** The reason why nothing is removed regardless of the pattern, or null. */
   held: string | null;
 }
 
-/** What a purge did; which snapshots went is told by `removed`. */
-interface Purged {
-  /** False if a transfer of the volume ran or began, or the clock is in doubt: it goes on later. */
+/** The outcome of a purge. The removed snapshots are reported through the `removed` callback. */
+interface PurgeResult {
+  /**
+   * False if the purge must be retried: a transfer was running or started, or the clock is suspect.
+   */
   done: boolean;
   held: PurgePlan['held'];
 }
 
 export interface Purger {
-  /** What would go now; nothing does. */
-  plan(order: PurgeOrder): Promise<PurgePlan>;
-  /** Removes what `plan` says, telling each at once. Errors: `failed` by BTRFS, `cancelled`. */
+  /** Returns the snapshots that a purge would remove now, without removing any. */
+  plan(request: PurgeRequest): Promise<PurgePlan>;
+  /**
+   * Removes the snapshots that `plan` selects, and calls `removed` after each one. Errors: `failed`
+   * from BTRFS, `cancelled`.
+   */
   purge(
-    order: PurgeOrder,
+    request: PurgeRequest,
     options: { signal: AbortSignal; removed: (name: string) => void },
-  ): Promise<Purged>;
-  /** Removes parts of first copies that are two weeks old and not in use. Otherwise as `purge`. */
+  ): Promise<PurgeResult>;
+  /**
+   * Removes the unused parts of initial copies that are two weeks old. Otherwise the same as
+   * `purge`.
+   */
   sweepParts(options: { signal: AbortSignal; removed: (name: string) => void }): Promise<void>;
 }
 
-/** In milliseconds from the copy's begin: it may take days, and the other node may be away. */
-const PART_STAYS = 14 * 24 * 3_600_000;
+/** Counted from the start of the copy, which may take days or wait for a node that is down. */
+const PART_MAX_AGE_MS = 14 * 24 * 3_600_000;
 
 export function createPurger(deps: {
   store: Pick<Store, 'snapshots' | 'removeSnapshot'>;
   pins: Pick<Pins, 'isPinned' | 'common'>;
   replicas: Pick<Replicas, 'snapshots'>;
   guard: Pick<VolumeGuard, 'purge'>;
-  /** Why the clock is not to be gone by for that volume; null: nothing contradicts it. */
+  /** Returns why the clock cannot be trusted for this volume, or null if nothing contradicts it. */
   doubt: (volume: string, snapshots: readonly Snapshot[]) => string | null;
 }): Purger {
   const { store, pins, replicas, guard, doubt } = deps;
 
-  async function look({
+  async function computePlan({
     volume,
     ages,
     partner,
     releases,
-  }: PurgeOrder): Promise<PurgePlan & { isDoubted?: boolean }> {
+  }: PurgeRequest): Promise<PurgePlan & { isDoubted?: boolean }> {
     const all = await store.snapshots(volume);
-    const held = (why: string) => ({ snapshots: all.length, remove: [], held: why });
-    const wrong = doubt(volume, all);
-    if (wrong !== null) return { ...held(wrong), isDoubted: true };
+    const held = (reason: string) => ({ snapshots: all.length, remove: [], held: reason });
+    const clockProblem = doubt(volume, all);
+    if (clockProblem !== null) return { ...held(clockProblem), isDoubted: true };
     const common = partner === null ? [] : pins.common(volume, partner);
-    // Before the first replication, or without pins.json, any may be the only one in common.
+    // Before the first replication, or without pins.json, any snapshot may be the only common one.
     if (partner !== null && !all.some(({ name }) => common.includes(name)))
       return held(`this node and ${partner} have no known snapshot in common yet`);
     if (releases === null) return held('the releases that the app can roll back to are unknown');
-    const named = new Set([...replicas.snapshots(volume), ...releases]);
-    const isProtected = (name: string) => named.has(name) || pins.isPinned(name);
+    const referenced = new Set([...replicas.snapshots(volume), ...releases]);
+    const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
     return {
       snapshots: all.length,
       remove: surplus(all, { ages, now: Date.now(), isProtected }),
@@ -86,16 +96,16 @@ export function createPurger(deps: {
   }
 
   return {
-    plan: async (order) => {
-      const { snapshots, remove, held } = await look(order);
+    plan: async (request) => {
+      const { snapshots, remove, held } = await computePlan(request);
       return { snapshots, remove, held };
     },
-    purge: async (order, { signal, removed }) => {
-      const outcome = await guard.purge(order.volume, async (giveWay): Promise<Purged> => {
-        const { remove, held, isDoubted = false } = await look(order);
+    purge: async (request, { signal, removed }) => {
+      const outcome = await guard.purge(request.volume, async (yieldSignal): Promise<PurgeResult> => {
+        const { remove, held, isDoubted = false } = await computePlan(request);
         for (const name of remove) {
           signal.throwIfAborted();
-          if (giveWay.aborted) return { done: false, held };
+          if (yieldSignal.aborted) return { done: false, held };
           if (await store.removeSnapshot(name, { signal })) removed(name);
         }
         return { done: !isDoubted, held };
@@ -104,12 +114,14 @@ export function createPurger(deps: {
     },
     sweepParts: async ({ signal, removed }) => {
       const all = await store.snapshots(undefined, { parts: true });
-      const old = all.filter(({ kind, at }) => kind === 'part' && (at ?? 0) / 1000 < Date.now() - PART_STAYS);
+      const old = all.filter(
+        ({ kind, at }) => kind === 'part' && (at ?? 0) / 1000 < Date.now() - PART_MAX_AGE_MS,
+      );
       for (const { name, volume } of old) {
         await guard.purge(volume, async () => {
           signal.throwIfAborted();
-          const its = all.filter((each) => each.volume === volume);
-          if (doubt(volume, its) !== null) return;
+          const volumeSnapshots = all.filter((each) => each.volume === volume);
+          if (doubt(volume, volumeSnapshots) !== null) return;
           if (!pins.isPinned(name) && (await store.removeSnapshot(name, { signal }))) removed(name);
         });
       }
@@ -118,9 +130,9 @@ export function createPurger(deps: {
 }
 
 /**
- * When each volume is purged next, in unix milliseconds. On disk, so that a restart neither starts
- * all purges nor puts them off. Memory has it at once; an error (`failed`) says that the disk has
- * not.
+ * The time of each volume's next purge, in unix milliseconds. The times are stored on disk, so that
+ * a restart neither triggers nor postpones purges. A change takes effect in memory at once, even if
+ * writing it to disk fails with `failed`.
  */
 export interface PurgeTimes {
   of(volume: string): number | undefined;
@@ -128,46 +140,50 @@ export interface PurgeTimes {
   retain(volumes: ReadonlySet<string>): Promise<void>;
 }
 
-/** Volume -> time. */
-const stored = z.record(z.string(), z.number());
+/** Maps each volume to the time of its next purge. */
+const purgeTimesSchema = z.record(z.string(), z.number());
 
-export async function openPurgeTimes(folder: string, logger: Pick<Logger, 'error'>): Promise<PurgeTimes> {
-  const file = await openStateFile(path.join(folder, 'purges.json'), {
-    schema: stored,
+export async function openPurgeTimes(stateDir: string, logger: Pick<Logger, 'error'>): Promise<PurgeTimes> {
+  const file = await openStateFile(path.join(stateDir, 'purges.json'), {
+    schema: purgeTimesSchema,
     empty: {},
     loss: mayBeLost(
       logger,
       'every volume will be purged within the next hour, according to its retention pattern',
     ),
   });
-  const known = () => new Map(Object.entries(file.value()));
+  const times = () => new Map(Object.entries(file.value()));
   return {
-    of: (volume) => known().get(volume),
+    of: (volume) => times().get(volume),
     set: (volume, at) => file.set({ ...file.value(), [volume]: at }),
-    retain: (volumes) => file.set(Object.fromEntries([...known()].filter(([volume]) => volumes.has(volume)))),
+    retain: (volumes) => file.set(Object.fromEntries([...times()].filter(([volume]) => volumes.has(volume)))),
   };
 }
 
-/** What the clocks of the other nodes say of this one's. */
+/** The result of comparing this node's clock with the clocks of the other nodes. */
 export interface ClockStanding {
-  /** How it is wrong; null: they do not contradict it. */
+  /** Describes how the clock is wrong, or is null if the other nodes do not contradict it. */
   wrong: string | null;
-  /** How many of them have told the time. */
+  /** The number of other nodes that have reported their time. */
   witnesses: number;
-  /** There are others that live, and tell the time: peers of an older version do not. */
+  /** Whether there are other live nodes that report their time. Peers of older versions do not. */
   hasOthers: boolean;
 }
 
-/** Buttervolume wrote dates in the node's local time, which may be that much ahead of UTC. */
-const LOCAL_TIME = 14 * 3_600_000;
-
-/** How long a node alone may have been off, in milliseconds; beyond that its clock may be wrong. */
-const OFF = 7 * 24 * 3_600_000;
+/** Buttervolume wrote dates in the node's local time, which can be this far ahead of UTC. */
+const MAX_UTC_OFFSET_MS = 14 * 3_600_000;
 
 /**
- * Why this node's clock can't tell the ages of snapshots; null: nothing contradicts it.
- * @param dueAt when the volume was to be purged, once a day: a node alone compares with that
- * @param now unix ms, as `dueAt`
+ * How long a single node may plausibly have been down. After a longer gap, its clock is suspect.
+ */
+const MAX_DOWNTIME_MS = 7 * 24 * 3_600_000;
+
+/**
+ * Returns why this node's clock cannot be trusted to determine the ages of snapshots, or null if
+ * nothing contradicts it.
+ * @param dueAt when the volume's daily purge was due, in unix milliseconds. A node without other
+ * nodes compares its clock with this time.
+ * @param now in unix milliseconds
  */
 export function clockDoubt({
   standing: { wrong, witnesses, hasOthers },
@@ -183,10 +199,10 @@ export function clockDoubt({
   if (wrong !== null) return wrong;
   const newest = newestOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
   const ahead = (newest?.at ?? 0) / 1000 - now;
-  if (newest && ahead > LOCAL_TIME)
+  if (newest && ahead > MAX_UTC_OFFSET_MS)
     return `snapshot ${newest.name} is dated ${formatDuration(ahead)} in the future, so the clock is or was wrong`;
   if (witnesses > 0) return null;
   if (hasOthers) return 'no other node has reported its time yet';
-  if (now - dueAt <= OFF) return null;
+  if (now - dueAt <= MAX_DOWNTIME_MS) return null;
   return `the purge appears to be ${formatDuration(now - dueAt)} overdue, and there is no other node to check the clock against`;
 }

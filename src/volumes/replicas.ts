@@ -3,73 +3,83 @@ import { z } from 'zod';
 import type { Logger } from '../lib/logger.ts';
 import { mayBeLost, openStateFile } from '../lib/state-file.ts';
 
-/** This node's replication of a volume to another node. Times are unix milliseconds. */
-const replication = z.object({
-  /** When the other node was last known to have the volume's state; 0: never. */
+/** The state of a volume's replication from this node to another. Times are unix milliseconds. */
+const replicationSchema = z.object({
+  /** When the two copies were last known to be in sync, or 0 if they never were. */
   equalAt: z.number(),
-  /** The snapshot that both had then. */
+  /** The snapshot that both nodes had at that time. */
   snapshot: z.string().nullable(),
-  /** Why the last try failed, and when; null after one that went well. */
+  /** When and why the last attempt failed, or null if it succeeded. */
   failure: z.object({ at: z.number(), error: z.string() }).nullable(),
-  /** A snapshot that has not arrived yet. The next try sends it again, and makes no new one. */
+  /**
+   * A snapshot that has not arrived yet. The next attempt resends it instead of creating a new one.
+   */
   pending: z.object({ snapshot: z.string(), at: z.number() }).nullable(),
 });
 
-export type Replication = z.output<typeof replication>;
+export type Replication = z.output<typeof replicationSchema>;
 
-/** On disk, so that a restart keeps their rhythm. Errors: `failed`; memory has them then. */
+/**
+ * The state of this node's replications. It is stored on disk, so that a restart does not change
+ * their schedule. Errors: `failed` if the write fails. The change then still applies in memory.
+ */
 export interface Replicas {
   of(volume: string, peer: string): Replication;
-  /** The snapshots of a volume that any of it names: what both had, and what is on its way. */
+  /**
+   * Returns the volume's snapshots that any replication refers to: common ones and pending ones.
+   */
   snapshots(volume: string): string[];
-  /** `peer` has the state that the volume had at that time. */
+  /** Records that `peer` has the state that the volume had at the time `at`. */
   equal(volume: string, peer: string, state: { at: number; snapshot: string }): Promise<void>;
   begun(volume: string, peer: string, pending: { snapshot: string; at: number }): Promise<void>;
-  /** The time of the state that both had can't be right. */
+  /**
+   * Resets the time of the last sync, because it cannot be correct. The common snapshot is
+   * retained.
+   */
   doubt(volume: string, peer: string): Promise<void>;
   failed(volume: string, peer: string, failure: { at: number; error: string }): Promise<void>;
   peers(): string[];
-  /** Forgets all that was replicated to a node, which has left. */
+  /** Forgets all replications to a node that has left the cluster. */
   forget(peer: string): Promise<void>;
   retain(volumes: ReadonlySet<string>): Promise<void>;
 }
 
-/** Volume -> peer -> what is known. */
-const stored = z.record(z.string(), z.record(z.string(), replication));
+/** Volume -> peer -> replication state. */
+const fileSchema = z.record(z.string(), z.record(z.string(), replicationSchema));
 
-const NOTHING: Replication = { equalAt: 0, snapshot: null, failure: null, pending: null };
+const INITIAL_STATE: Replication = { equalAt: 0, snapshot: null, failure: null, pending: null };
 
-/** Reads `replication.json` in the peer's folder of state. Calls `onChange` after each change. */
+/** Reads `replication.json` in the peer's state directory. Calls `onChange` after each change. */
 export async function openReplicas(
-  folder: string,
+  stateDir: string,
   logger: Pick<Logger, 'error'>,
   onChange: () => void = () => undefined,
 ): Promise<Replicas> {
-  const file = await openStateFile(path.join(folder, 'replication.json'), {
-    schema: stored,
+  const file = await openStateFile(path.join(stateDir, 'replication.json'), {
+    schema: fileSchema,
     empty: {},
     loss: mayBeLost(logger, 'every volume will be replicated again, incrementally'),
   });
-  const known = file.value;
-  const of = (volume: string, peer: string) => known()[volume]?.[peer] ?? NOTHING;
+  const current = file.value;
+  const of = (volume: string, peer: string) => current()[volume]?.[peer] ?? INITIAL_STATE;
 
-  function keep(replications: z.output<typeof stored>): Promise<void> {
+  function save(replications: z.output<typeof fileSchema>): Promise<void> {
     const writing = file.set(replications);
     onChange();
     return writing;
   }
 
   function set(volume: string, peer: string, change: Partial<Replication>): Promise<void> {
-    return keep({
-      ...known(),
-      [volume]: { ...known()[volume], [peer]: { ...of(volume, peer), ...change } },
+    return save({
+      ...current(),
+      [volume]: { ...current()[volume], [peer]: { ...of(volume, peer), ...change } },
     });
   }
 
   return {
     of,
     snapshots: (volume) =>
-      Object.values(known()[volume] ?? {}).flatMap(({ snapshot, pending }) =>
+      Object.values(current()[volume] ?? {}).flatMap(({ snapshot, pending }) =>
         [snapshot, pending?.snapshot].filter((name) => name != null),
       ),
     equal: (volume, peer, { at, snapshot }) =>
@@ -77,17 +87,17 @@ export async function openReplicas(
     doubt: (volume, peer) => set(volume, peer, { equalAt: 0 }),
     begun: (volume, peer, pending) => set(volume, peer, { pending }),
     failed: (volume, peer, failure) => set(volume, peer, { failure }),
-    peers: () => [...new Set(Object.values(known()).flatMap((peers) => Object.keys(peers)))],
+    peers: () => [...new Set(Object.values(current()).flatMap((peers) => Object.keys(peers)))],
     forget: (peer) =>
-      keep(
+      save(
         Object.fromEntries(
-          Object.entries(known()).map(([volume, { [peer]: _, ...others }]) => [volume, others]),
+          Object.entries(current()).map(([volume, { [peer]: _, ...others }]) => [volume, others]),
         ),
       ),
     retain: async (volumes) => {
-      const all = Object.entries(known());
-      const kept = all.filter(([volume]) => volumes.has(volume));
-      if (kept.length < all.length) await keep(Object.fromEntries(kept));
+      const all = Object.entries(current());
+      const retained = all.filter(([volume]) => volumes.has(volume));
+      if (retained.length < all.length) await save(Object.fromEntries(retained));
     },
   };
 }

@@ -1,32 +1,33 @@
 import { bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
 
 export type Candidate = SnapshotName & {
-  /** A writable one was cut off half-way. */
+  /** A writable snapshot is the remainder of an interrupted transfer. */
   subvolume: { readonly: boolean };
 };
 
 /**
- * The snapshots of one volume that its retention pattern has no place for, oldest first. Of the
- * ages `a:b:c:d` all that is younger than a stays, then the oldest in each period of length a up to
- * the age b, in each of length b up to c, in each of length c up to d, and nothing older than d.
- * Periods are counted from the epoch, in UTC.
+ * Returns the snapshots of one volume that its retention pattern does not cover, oldest first. The
+ * pattern `a:b:c:d` retains every snapshot younger than a, then the oldest one in each period of
+ * length a up to age b, of length b up to age c, and of length c up to age d. It retains nothing
+ * older than d. Periods are counted from the epoch, in UTC.
  *
- * Never chosen are: the newest plain snapshot, from which the volume would be restored; what is
- * protected; what has no readable date, was put aside (somebody has to look at it) or is half
- * received. Buttervolume's sent markers are judged among those of the same host, so none takes the
- * place of a plain one, and the newest for each host stays: Buttervolume keeps it as the parent of
- * the next increment, and it may be the only state that both have.
+ * These snapshots never expire: the newest plain one, from which the volume would be restored;
+ * protected, undated and partially received ones; and safety snapshots, which a user has to
+ * inspect. Buttervolume's sent markers are evaluated separately for each host, so a marker never
+ * displaces a plain snapshot. The newest marker of each host is retained: Buttervolume uses it as
+ * the parent of the next increment, and it may be the only state that both nodes have.
  *
- * - The same again chooses nothing, and what is chosen once is chosen at any later time too.
- * - A period that spans a limit counts once: who was not the oldest in the finer period can't be in
- *   the coarser. So of a period that the last age cuts through nothing stays once its oldest goes.
- * - What was dated by its order takes no place either, and stays up to the last age: `nextStamp`
- *   names so what follows a snapshot of a clock that was ahead, and all of that would seem to be of
- *   one moment.
- * - What stays anyhow takes no place: it may go one day, and then something has to be left of its
- *   period.
- * @param ages in milliseconds, ascending; none: everything stays
- * @param now unix milliseconds; what is dated later stays
+ * - A second run selects nothing, and a snapshot that has expired stays expired at any later time.
+ * - A period that spans an age limit is counted once: a snapshot that is not the oldest in the
+ *   finer period cannot be the oldest in the coarser one. A period that spans the last age is
+ *   therefore empty once its oldest snapshot expires.
+ * - A snapshot with a synthetic date does not fill a period, and is retained up to the last age.
+ *   `nextStamp` assigns such dates after a snapshot from a clock that was ahead, and all those
+ *   snapshots would appear to be from the same moment.
+ * - A snapshot that is retained anyway does not fill a period either. It may be deleted later, and
+ *   another snapshot of its period must then remain.
+ * @param ages in milliseconds, ascending. If empty, nothing expires.
+ * @param now in unix milliseconds. Snapshots with a later date are retained.
  */
 export function surplus(
   snapshots: readonly Candidate[],
@@ -36,14 +37,14 @@ export function surplus(
     isProtected,
   }: { ages: readonly number[]; now: number; isProtected: (name: string) => boolean },
 ): string[] {
-  const lines = Map.groupBy(snapshots.filter(isJudged).toSorted(bySnapshotDate), ({ kind, mark }) =>
+  const groups = Map.groupBy(snapshots.filter(canExpire).toSorted(bySnapshotDate), ({ kind, mark }) =>
     kind === 'plain' ? kind : `${kind}@${mark}`,
   );
-  return [...lines.values()]
-    .flatMap((line) => {
-      const free = line.slice(0, -1).filter(({ name }) => !isProtected(name));
-      const kept = new Set(keptOf(free, ages, now, datedByOrder(line)));
-      return free.filter((each) => !kept.has(each));
+  return [...groups.values()]
+    .flatMap((series) => {
+      const unprotected = series.slice(0, -1).filter(({ name }) => !isProtected(name));
+      const retained = new Set(selectRetained(unprotected, ages, now, withSyntheticDates(series)));
+      return unprotected.filter((each) => !retained.has(each));
     })
     .sort(bySnapshotDate)
     .map(({ name }) => name);
@@ -53,40 +54,49 @@ interface Dated extends Candidate {
   at: number;
 }
 
-function isJudged(snapshot: Candidate): snapshot is Dated {
+function canExpire(snapshot: Candidate): snapshot is Dated {
   const { kind, at, subvolume } = snapshot;
   return (kind === 'plain' || kind === 'sent') && at !== null && subvolume.readonly;
 }
 
-/** Snapshots within a millisecond of each other have no clock's time. @param line oldest first */
-function datedByOrder(line: readonly Dated[]): ReadonlySet<Dated> {
-  const isNext = (one: Dated | undefined, other: Dated | undefined) =>
+/**
+ * Returns the snapshots that are within a millisecond of a neighbor. Their dates reflect only their
+ * order, not a clock.
+ * @param series oldest first
+ */
+function withSyntheticDates(series: readonly Dated[]): ReadonlySet<Dated> {
+  const isAdjacent = (one: Dated | undefined, other: Dated | undefined) =>
     one !== undefined && other !== undefined && other.at - one.at < 1_000;
   return new Set(
-    line.filter((each, index) => isNext(line[index - 1], each) || isNext(each, line[index + 1])),
+    series.filter(
+      (each, index) => isAdjacent(series[index - 1], each) || isAdjacent(each, series[index + 1]),
+    ),
   );
 }
 
-/** One age after the other takes from what the finer ones have left. @param line oldest first */
-function keptOf(
-  line: readonly Dated[],
+/**
+ * Returns the snapshots to retain. Each age thins out the ones that the shorter ages have left.
+ * @param series oldest first
+ */
+function selectRetained(
+  series: readonly Dated[],
   ages: readonly number[],
   now: number,
-  undated: ReadonlySet<Dated>,
+  synthetic: ReadonlySet<Dated>,
 ): readonly Dated[] {
   const longest = ages.at(-1);
-  if (longest === undefined) return line;
+  if (longest === undefined) return series;
   const age = ({ at }: Dated) => now - at / 1000;
-  let left = line;
+  let remaining = series;
   for (const period of ages.slice(0, -1)) {
     const seen = new Set<number>();
-    left = left.filter((each) => {
-      if (undated.has(each)) return true;
-      const number = Math.floor(each.at / 1000 / period);
-      const isOldest = !seen.has(number);
-      seen.add(number);
+    remaining = remaining.filter((each) => {
+      if (synthetic.has(each)) return true;
+      const periodIndex = Math.floor(each.at / 1000 / period);
+      const isOldest = !seen.has(periodIndex);
+      seen.add(periodIndex);
       return isOldest || age(each) < period;
     });
   }
-  return left.filter((each) => age(each) <= longest);
+  return remaining.filter((each) => age(each) <= longest);
 }

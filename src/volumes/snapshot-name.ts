@@ -1,49 +1,54 @@
 import { CoveyError } from '../lib/errors.ts';
 
 /**
- * A name in the folder of snapshots: `<volume>@<date>`, or `<volume>@<date>@<mark>`.
+ * A parsed name in the snapshots directory: `<volume>@<date>` or `<volume>@<date>@<mark>`.
  *
- * Buttervolume marks what it has sent with the host it went to, and whoever looks for the newest
- * snapshot passes over a name with a third part. We use the same place for snapshots that are put
- * aside (the state before a restore, the diverged data of an old master): their mark starts with
- * `+`, which no host name does.
+ * Buttervolume marks a snapshot that it has sent with the destination host (a "sent marker"). A
+ * name with a third part is never treated as the newest snapshot. covey uses the third part for
+ * safety snapshots (kind `aside`), such as the state before a restore or the diverged data of an
+ * old master. Their mark starts with `+`, which a host name never does.
  */
 export interface SnapshotName {
   name: string;
   volume: string;
-  /** Microseconds since the epoch, the date read as UTC; null if it cannot be read. */
+  /** The date, interpreted as UTC, in microseconds since the epoch. Null if it cannot be parsed. */
   at: number | null;
   kind: 'plain' | 'sent' | 'aside' | 'part' | 'undated';
-  /** The host of a sent marker, the label (without `+`) of one put aside or of a part. */
+  /** The host of a sent marker, or the label (without `+`) of a safety snapshot or a part. */
   mark: string | null;
 }
 
 const DATE = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)\.(\d{1,6})$/;
 
-/** The label of what a node held of an app when another had taken over from its replica. */
+/** Labels the data that an old master still had after another node took over from its replica. */
 export const DIVERGED = 'diverged';
 
 export const BEFORE_RESTORE = 'before-restore';
 
 export const BEFORE_MIGRATE = 'before-migrate';
 
-/** What a volume held when Docker removed it, or another node's data took its place. */
+/** Labels the data that a volume had when Docker removed it or another node's data replaced it. */
 export const REMOVED = 'removed';
 
-/** What a volume held in a backup that was brought back. */
+/** Labels the data that was downloaded from a backup. */
 export const FROM_BACKUP = 'from-backup';
 
-/** The label of what a volume had got by the time when that was undone which it had begun with. */
+/** Labels the data that was written to a volume before an undo reverted or removed the volume. */
 export const UNDONE = 'undone';
 
-/** Whether it was put aside though nobody asked for that, and may be missed: by the label. */
+/** Whether the label marks an unrequested safety snapshot whose data a user may miss. */
 export const isOnlyCopy = ({ kind, mark }: Pick<SnapshotName, 'kind' | 'mark'>): boolean =>
   kind === 'aside' && (mark === REMOVED || mark === UNDONE);
 
-/** Begins the label of a part of a first copy (see transfer/parts.ts), which nobody restores. */
+/**
+ * Starts the label of a part of an initial copy (see transfer/parts.ts). Parts are never restored.
+ */
 export const PART = 'part-';
 
-/** Reads any name; null for what is no snapshot's (no `@` or volume, hidden, control character). */
+/**
+ * Parses any name. Returns null if it is not a snapshot name: it has no `@` or no volume, is
+ * hidden, or contains a control character.
+ */
 export function parseSnapshotName(name: string): SnapshotName | null {
   if (hasControlCharacter(name)) return null;
   const [volume = '', date, ...rest] = name.split('@');
@@ -59,12 +64,14 @@ export function parseSnapshotName(name: string): SnapshotName | null {
   return { name, volume, at, kind: third === null ? 'plain' : 'sent', mark: third };
 }
 
-/** The name of a snapshot taken at `at` (microseconds since the epoch), written in UTC. */
+/**
+ * Returns the name of a snapshot created at `at` (microseconds since the epoch), with a UTC date.
+ */
 export function formatSnapshotName(volume: string, at: number, label?: string): string {
   return `${volume}@${formatStamp(at)}${label === undefined ? '' : `@+${label}`}`;
 }
 
-/** The plain snapshot with the latest date; null if there is none. */
+/** Returns the plain snapshot with the latest date, or null if there is none. */
 export function newestOf<T extends SnapshotName>(names: Iterable<T>): T | null {
   let newest: T | null = null;
   for (const name of names) {
@@ -76,23 +83,30 @@ export function newestOf<T extends SnapshotName>(names: Iterable<T>): T | null {
 const mayBeLast = ({ kind, mark }: SnapshotName) =>
   kind === 'plain' || (kind === 'aside' && mark === REMOVED);
 
-/** What a removed volume held last: its newest plain snapshot, or the one made at its removal. */
+/**
+ * Returns the last state of a removed volume: its newest snapshot that is plain or labeled
+ * `removed`.
+ */
 export function lastOf<T extends SnapshotName>(names: readonly T[]): T | null {
   return names.filter(mayBeLast).toSorted(bySnapshotDate).at(-1) ?? null;
 }
 
-/** Snapshots that the next one has to be later than by name, whatever the clock says. */
+/**
+ * Returns the snapshots after which a new one with this label must sort, regardless of the clock.
+ */
 export function precedingOf<T extends SnapshotName>(names: readonly T[], label: string | undefined): T[] {
   const isPlainOrRemoved = label === undefined || label === REMOVED;
   return names.filter((name) => (isPlainOrRemoved ? mayBeLast(name) : name.mark === label));
 }
 
-/** Oldest first; what has no readable date comes before all else. */
+/** Sorts snapshots oldest first. Undated snapshots come before all others. */
 export function bySnapshotDate(a: SnapshotName, b: SnapshotName): number {
   return (a.at ?? -1) - (b.at ?? -1) || (a.name < b.name ? -1 : a.name > b.name ? 1 : 0);
 }
 
-/** Microseconds since the epoch of `YYYY-MM-DDTHH:MM:SS.ffffff`, or null if that is no date. */
+/**
+ * Converts `YYYY-MM-DDTHH:MM:SS.ffffff` to microseconds since the epoch. Returns null if invalid.
+ */
 export function parseStamp(stamp: string): number | null {
   const match = DATE.exec(stamp);
   if (!match) return null;
@@ -104,14 +118,14 @@ export function parseStamp(stamp: string): number | null {
   return ms * 1000 + Number(fraction.padEnd(6, '0'));
 }
 
-/** The inverse of `parseStamp`, for whole microseconds in the years 0 to 9999. */
+/** The inverse of `parseSnapshotStamp`, for whole microseconds in the years 0 to 9999. */
 export function formatStamp(at: number): string {
   const ms = Math.floor(at / 1000);
   const micros = at - ms * 1000;
   return `${new Date(ms).toISOString().slice(0, -1)}${String(micros).padStart(3, '0')}`;
 }
 
-/** Accepts names for a volume's folder and its snapshots. Errors: `invalid`, with the rule. */
+/** Checks that a name is usable for a volume's directory and snapshots. Errors: `invalid`. */
 export function assertVolumeName(name: string): void {
   const problem =
     name === ''
@@ -131,7 +145,7 @@ export function assertVolumeName(name: string): void {
     throw new CoveyError('invalid', `The volume name ${JSON.stringify(name)} is invalid: ${problem}.`);
 }
 
-/** A label of a snapshot put aside. Errors: `invalid`. */
+/** Checks the label of a safety snapshot. Errors: `invalid`. */
 export function assertLabel(label: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,39}$/.test(label)) return;
   throw new CoveyError('invalid', `The snapshot label ${JSON.stringify(label)} is invalid.`, {
@@ -139,7 +153,9 @@ export function assertLabel(label: string): void {
   });
 }
 
-/** Accepts a snapshot's name from outside, if it stays inside the folder. Errors: `invalid`. */
+/**
+ * Parses an untrusted snapshot name, and checks that it stays in the directory. Errors: `invalid`.
+ */
 export function assertSnapshotName(name: string): SnapshotName {
   const parsed = parseSnapshotName(name);
   if (!parsed)

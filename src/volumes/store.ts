@@ -42,75 +42,88 @@ import { endCopyOnWrite } from './transfer/copy-on-write.ts';
 import { copyFolder, copyWhole, innerSubvolumes, keepWhole } from './whole.ts';
 
 /**
- * The volumes and snapshots of a node, in Buttervolume's layout. Calls on one volume run in turn.
- * Errors: `invalid` for a volume's name, `conflict` for a plain folder in its place, which stays.
+ * The volumes and snapshots of a node, in Buttervolume's layout. Calls for the same volume run one
+ * at a time. Errors: `invalid` for a bad volume name, `conflict` if a plain directory has the
+ * volume's path. That directory is left unchanged.
  */
 export interface Store {
   readonly root: string;
   volumePath(volume: string): string;
-  /** Where the snapshot lies or would lie. Errors: `invalid`. */
+  /** Returns the path of a snapshot, whether or not it exists. Errors: `invalid`. */
   snapshotPath(snapshot: string): string;
-  /** Makes an empty volume; one that is there stays as it is. True if it was made. */
+  /** Creates an empty volume, unless the volume exists. Returns whether it was created. */
   create(volume: string, options?: BtrfsOptions & { copyOnWrite?: boolean }): Promise<boolean>;
-  /** Deletes the live volume, if there is one; its snapshots stay. True if it was there. */
+  /** Deletes the live volume, but not its snapshots. Returns whether the volume existed. */
   remove(volume: string, options?: BtrfsOptions): Promise<boolean>;
   exists(volume: string): Promise<boolean>;
-  /** The names of all live volumes, sorted; those that are provisional too. */
+  /** Returns the sorted names of all live volumes, including provisional ones. */
   list(): Promise<string[]>;
-  /** Sorted names of the live volumes that are nobody's data: another one will replace them. */
+  /** Returns the sorted names of the live volumes that are placeholders and will be replaced. */
   provisional(): Promise<string[]>;
-  /** What could not be removed from beside a volume, which nothing can replace until then. */
+  /** Returns the leftovers that could not be deleted. Each blocks the replacement of its volume. */
   troubles(): Promise<Trouble[]>;
-  /** The live volumes with subvolumes inside of them, and the paths of these in the volume. */
+  /** Maps each live volume that has nested subvolumes to their paths in the volume. */
   subvolumes(): Promise<Map<string, string[]>>;
   /**
-   * Keeps the present state, read-only, and gives its name; inner subvolumes become folders. A
-   * plain snapshot is the newest by name too; one with a label is put aside. Errors: `not-found`.
+   * Creates a read-only snapshot and returns its name. Nested subvolumes become directories. A
+   * plain snapshot gets a name that sorts last. With `label`, it is a safety snapshot. Errors:
+   * `not-found`.
    */
   snapshot(volume: string, options?: BtrfsOptions & { label?: string }): Promise<string>;
   /**
-   * Puts a copy of a folder from elsewhere aside, as a snapshot of that volume, and gives its name;
-   * null where it is empty. Errors: `refused` where it would take more than half of the room.
+   * Saves a copy of a directory outside the store as a safety snapshot of `volume`. Returns its
+   * name, or null if the directory is empty. Errors: `refused` if the copy would use more than half
+   * of the free space.
    */
   keepFolder(
     volume: string,
-    folder: string,
+    directory: string,
     options: BtrfsOptions & { label: string; copyOnWrite?: boolean },
   ): Promise<string | null>;
-  /** Has the kernel write out what it holds of all volumes: the next snapshot waits less. */
+  /**
+   * Makes the kernel write out the cached data of all volumes, which shortens the next snapshot.
+   */
   flush(options?: BtrfsOptions): Promise<void>;
-  /** The snapshots of one volume or all, oldest first. Only senders ask for `parts`. */
+  /** Returns the snapshots of one or all volumes, oldest first. `parts` is meant for transfers. */
   snapshots(volume?: string, options?: { parts: boolean }): Promise<Snapshot[]>;
-  /** The latest plain snapshot that is whole and has a readable date. */
+  /** Returns the latest plain snapshot that is complete and has a valid date. */
   newest(volume: string): Promise<Snapshot | null>;
-  /** Deletes one snapshot, if it is there. True if it was. */
+  /** Deletes a snapshot. Returns whether it existed. */
   removeSnapshot(snapshot: string, options?: BtrfsOptions): Promise<boolean>;
   /**
-   * Puts `snapshot` (null: the newest) in the place of the volume, or of the volume `to`, which
-   * nothing may have mounted. First it puts the old state aside, as `kept`, unless it is
-   * provisional or `keep` is false. `provisional`: the new one is nobody's data. Errors:
-   * `not-found` without such a snapshot.
+   * Replaces the volume, or the volume `to`, with `snapshot`, or with the newest snapshot if that
+   * is null. The target must not be mounted. Its old state is first saved as the safety snapshot
+   * `kept`, unless it is provisional or `keep` is false. `provisional` marks the new volume as a
+   * placeholder. Errors: `not-found` if the snapshot does not exist.
    */
   restore(
     volume: string,
     snapshot: string | null,
     options?: BtrfsOptions & { to?: string; keep?: boolean; provisional?: boolean },
   ): Promise<{ from: string; kept: string | null }>;
-  /** Makes a state the newest by a copy, unless it is. Gives that name. Errors: `not-found`. */
+  /**
+   * Copies a snapshot so that its state is the newest, unless it already is. Returns the name of
+   * the newest snapshot. Errors: `not-found`.
+   */
   promote(snapshot: string, options?: BtrfsOptions): Promise<string>;
-  /** A writable copy of a live volume. Errors: `not-found`, `conflict` if `to` is there. */
+  /** Creates a writable copy of a live volume. Errors: `not-found`, `conflict` if `to` exists. */
   clone(volume: string, to: string, options?: BtrfsOptions): Promise<void>;
 }
 
 export type Snapshot = SnapshotName & { subvolume: Subvolume };
 
-/** Opens the store for one process, and mends what a crash left. Errors: `refused` off BTRFS. */
+/**
+ * Opens the store, which only one process may use, and repairs what a crash left behind. Errors:
+ * `refused` if `root` is not on BTRFS.
+ */
 export async function openStore(root: string): Promise<Store> {
   await assertBtrfs(root);
   const volumesDir = path.join(root, 'volumes');
   const snapshotsDir = path.join(root, 'snapshots');
-  for (const folder of [volumesDir, snapshotsDir]) await mkdir(folder, { recursive: true });
-  const places = await openPlaces(volumesDir, (volume, left) => keepAs(volume, left, BEFORE_RESTORE));
+  for (const directory of [volumesDir, snapshotsDir]) await mkdir(directory, { recursive: true });
+  const replacer = await openPlaces(volumesDir, (volume, leftover) =>
+    snapshotPathAs(volume, leftover, BEFORE_RESTORE),
+  );
   await dropStaleMarks(volumesDir);
   const locked = keyedLock();
 
@@ -120,18 +133,27 @@ export async function openStore(root: string): Promise<Store> {
   };
   const snapshotPath = (snapshot: string) => path.join(snapshotsDir, assertSnapshotName(snapshot).name);
 
-  async function keep(volume: string, label: string | undefined, signal?: AbortSignal): Promise<string> {
+  async function snapshotVolume(
+    volume: string,
+    label: string | undefined,
+    signal?: AbortSignal,
+  ): Promise<string> {
     const source = volumePath(volume);
     if (!(await present(source)))
       throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
         hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore`.',
       });
-    return keepAs(volume, source, label, signal);
+    return snapshotPathAs(volume, source, label, signal);
   }
 
-  async function keepAs(volume: string, source: string, label: string | undefined, signal?: AbortSignal) {
-    const before = precedingOf(await snapshots(volume), label);
-    const name = formatSnapshotName(volume, nextStamp(before), label);
+  async function snapshotPathAs(
+    volume: string,
+    source: string,
+    label: string | undefined,
+    signal?: AbortSignal,
+  ) {
+    const preceding = precedingOf(await snapshots(volume), label);
+    const name = formatSnapshotName(volume, nextStamp(preceding), label);
     await keepWhole(source, path.join(snapshotsDir, name), stagingOf(volumesDir, volume), { signal });
     return name;
   }
@@ -147,11 +169,11 @@ export async function openStore(root: string): Promise<Store> {
     return found.sort(bySnapshotDate);
   }
 
-  // Buttervolume received straight into this folder: a writable one was cut off half-way.
+  // Buttervolume received directly into this directory, so a writable snapshot is incomplete.
   const newest = async (volume: string) =>
     newestOf((await snapshots(volume)).filter(({ subvolume }) => subvolume.readonly));
 
-  async function pick(volume: string, snapshot: string | null): Promise<string> {
+  async function resolveSnapshot(volume: string, snapshot: string | null): Promise<string> {
     const name = snapshot ?? (await newest(volume))?.name;
     if (name === undefined) throw new CoveyError('not-found', `Volume ${volume} has no snapshot to restore.`);
     const source = snapshotPath(name);
@@ -169,16 +191,17 @@ export async function openStore(root: string): Promise<Store> {
     snapshots,
     exists: async (volume) => isSubvolume(volumePath(volume)),
     newest,
-    troubles: places.troubles,
+    troubles: replacer.troubles,
     subvolumes: () => innerSubvolumes(volumesDir),
 
     async create(volume, { copyOnWrite = true, signal } = {}) {
       const target = volumePath(volume);
-      // Docker asks at each start of an app, and does not wait for a long snapshot.
+      // Docker calls this whenever an app starts, and must not wait for the lock during a long
+      // snapshot.
       if (await present(target)) return false;
       return locked(volume, async () => {
         if (await present(target)) return false;
-        await places.appear(volume, async (staging) => {
+        await replacer.appear(volume, async (staging) => {
           if (await present(target))
             throw new CoveyError(
               'conflict',
@@ -204,7 +227,7 @@ export async function openStore(root: string): Promise<Store> {
 
     provisional: () => provisionalIn(volumesDir),
 
-    // By the file system alone: the node's loop asks at each change of a record.
+    // This runs no `btrfs` command, because the node's loop calls it whenever a record changes.
     async list() {
       const names = (await readdir(volumesDir)).filter((name) => !/^\.|@/.test(name)).sort();
       const areVolumes = await Promise.all(names.map((name) => isSubvolume(path.join(volumesDir, name))));
@@ -214,19 +237,19 @@ export async function openStore(root: string): Promise<Store> {
     async snapshot(volume, { label, signal } = {}) {
       assertVolumeName(volume);
       if (label !== undefined) assertLabel(label);
-      return locked(volume, () => keep(volume, label, signal));
+      return locked(volume, () => snapshotVolume(volume, label, signal));
     },
 
-    async keepFolder(volume, folder, { label, copyOnWrite, signal }) {
+    async keepFolder(volume, directory, { label, copyOnWrite, signal }) {
       assertVolumeName(volume);
-      if ((await readdir(folder)).length === 0) return null;
+      if ((await readdir(directory)).length === 0) return null;
       const staging = stagingOf(volumesDir, volume);
       return locked(volume, async () => {
         try {
-          await copyFolder(folder, staging, { signal, copyOnWrite });
-          return await keepAs(volume, staging, label, signal);
+          await copyFolder(directory, staging, { signal, copyOnWrite });
+          return await snapshotPathAs(volume, staging, label, signal);
         } finally {
-          // Not under the caller's signal: an abort is just when it has to go.
+          // This ignores the caller's signal, because the copy must also be removed after an abort.
           if (await isSubvolume(staging)) await deleteSubvolume(staging);
         }
       });
@@ -243,30 +266,35 @@ export async function openStore(root: string): Promise<Store> {
       });
     },
 
-    async restore(volume, snapshot, { to = volume, keep: keeps = true, provisional = false, signal } = {}) {
+    async restore(
+      volume,
+      snapshot,
+      { to = volume, keep: savesOldState = true, provisional = false, signal } = {},
+    ) {
       assertVolumeName(volume);
       const target = volumePath(to);
       return locked(to, async () => {
-        const from = await pick(volume, snapshot);
-        const isData = keeps && (await present(target)) && !(await isProvisional(volumesDir, to));
-        const kept = isData ? await keep(to, BEFORE_RESTORE, signal) : null;
-        await places.appear(to, async (staging) => {
+        const from = await resolveSnapshot(volume, snapshot);
+        const needsSafetySnapshot =
+          savesOldState && (await present(target)) && !(await isProvisional(volumesDir, to));
+        const safetySnapshot = needsSafetySnapshot ? await snapshotVolume(to, BEFORE_RESTORE, signal) : null;
+        await replacer.appear(to, async (staging) => {
           await snapshotSubvolume(snapshotPath(from), staging, { readonly: false, signal });
           if (provisional) await markProvisional(volumesDir, to, staging);
         });
         if (!provisional) await unmark(volumesDir, to);
-        return { from, kept };
+        return { from, kept: safetySnapshot };
       });
     },
 
     async promote(snapshot, { signal } = {}) {
       const { volume } = assertSnapshotName(snapshot);
       return locked(volume, async () => {
-        const source = snapshotPath(await pick(volume, snapshot));
+        const source = snapshotPath(await resolveSnapshot(volume, snapshot));
         const { uuid } = await showSubvolume(source, { signal });
         const latest = await newest(volume);
         if (latest && [latest.subvolume.uuid, latest.subvolume.parentUuid].includes(uuid)) return latest.name;
-        return keepAs(volume, source, undefined, signal);
+        return snapshotPathAs(volume, source, undefined, signal);
       });
     },
 
@@ -275,24 +303,28 @@ export async function openStore(root: string): Promise<Store> {
       const target = volumePath(to);
       await locked(to, async () => {
         if (await present(target)) throw new CoveyError('conflict', `Volume ${to} already exists.`);
-        await places.appear(to, (staging) => copyWhole(source, staging, { signal }));
+        await replacer.appear(to, (staging) => copyWhole(source, staging, { signal }));
       });
     },
   };
 }
 
 /**
- * Microseconds for a snapshot's name, later than all of `others`, so that the newest by name is the
- * newest. Old names are in local time, and clocks get set back.
+ * Returns the timestamp for a new snapshot's name, in microseconds. It is later than all of
+ * `others`, so that the newest snapshot sorts last although old names use local time and clocks can
+ * be set back.
  */
 export function nextStamp(others: Pick<SnapshotName, 'at'>[]): number {
-  // The fraction keeps a name from coming back that was deleted here but not on a replica.
+  // The fraction avoids reusing a name that was deleted on this node but not on the replica.
   const fraction = Number((process.hrtime.bigint() / 1000n) % 1000n);
   const latest = others.reduce((max, { at }) => Math.max(max, at ?? 0), 0);
   return Math.max(Date.now() * 1000, latest + 1) + fraction;
 }
 
-/** Tells when a volume or snapshot comes or goes. Errors: `onError`, which ends it. */
+/**
+ * Calls `onChange` when a volume or a snapshot is created or removed. An error stops the watch and
+ * is passed to `onError`.
+ */
 export function watchStore(
   root: string,
   { onChange, onError }: { onChange: () => void; onError: (error: Error) => void },
@@ -306,8 +338,8 @@ export function watchStore(
     onError(error);
   };
   try {
-    for (const folder of ['volumes', 'snapshots'])
-      watchers.push(watch(path.join(root, folder), onChange).on('error', fail));
+    for (const directory of ['volumes', 'snapshots'])
+      watchers.push(watch(path.join(root, directory), onChange).on('error', fail));
   } catch (thrown) {
     fail(thrown as Error);
   }

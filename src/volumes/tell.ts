@@ -1,4 +1,6 @@
-/** A leftover beside a volume that could not be removed. Until then nothing can replace it. */
+/**
+ * A leftover of a volume that could not be deleted. The volume cannot be replaced while it exists.
+ */
 export interface Trouble {
   volume: string;
   path: string;

@@ -13,9 +13,9 @@ import { startSend } from './transfer/child.ts';
 import { readChangedAt, unknownHead } from './transfer/stream-head.ts';
 
 /**
- * Whether the live volume is as it was when `snapshot` was made of it. "Yes" is certain. "No" is
- * not: reading may change a time of access, another snapshot may move the generation, and of a
- * restored volume nothing is known. Errors: `not-found`.
+ * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
+ * false is not: a read may change an access time, another snapshot may advance the generation, and
+ * a restored volume is always treated as changed. Errors: `not-found`.
  */
 export async function isUnchangedSince(
   store: Pick<Store, 'root' | 'volumePath' | 'snapshotPath'>,
@@ -25,16 +25,23 @@ export async function isUnchangedSince(
 ): Promise<boolean> {
   const live = () => showSubvolume(store.volumePath(volume), options);
   const before = await live();
-  const kept = await showIfThere(store.snapshotPath(snapshot), options);
-  if (kept === null || !isStateOf(kept, before) || !(await isUntouched(kept, options))) return false;
-  // What is in the page cache only has no generation yet.
+  const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
+  if (
+    snapshotInfo === null ||
+    !isStateOf(snapshotInfo, before) ||
+    !(await isUntouched(snapshotInfo, options))
+  )
+    return false;
+  // A write that is only in the page cache has not advanced the generation yet.
   await syncFilesystem(store.root, options);
-  if (!isStateOf(kept, await live())) return false;
-  // They have generations of their own.
+  if (!isStateOf(snapshotInfo, await live())) return false;
+  // Nested subvolumes have their own generations, so their changes are not detected.
   return !(await holdsSubvolumes(store.volumePath(volume), options));
 }
 
-/** Snapshots a volume, or gives null if its newest snapshot has that state. Errors: `not-found`. */
+/**
+ * Snapshots a volume, or returns null if its newest snapshot has that state. Errors: `not-found`.
+ */
 export async function snapshotIfChanged(
   store: Parameters<typeof isUnchangedSince>[0] & Pick<Store, 'newest' | 'snapshot'>,
   volume: string,
@@ -45,25 +52,25 @@ export async function snapshotIfChanged(
   return store.snapshot(volume, options);
 }
 
-/** Volumes that covey removes, having kept what they hold. */
-const leaving = new Set<string>();
+/** The volumes that covey is removing after it has saved their data. */
+const savedVolumes = new Set<string>();
 
 /**
- * Has Docker remove a volume whose state is kept, so that the driver does not keep it again. It
- * can't tell that itself where there are inner subvolumes.
+ * Runs `remove`, which makes Docker remove a volume whose state is already saved, and keeps the
+ * driver from saving it again. The driver cannot detect this if the volume has nested subvolumes.
  */
 export async function removeKept(volume: string, remove: () => Promise<void>): Promise<void> {
-  leaving.add(volume);
+  savedVolumes.add(volume);
   try {
     await remove();
   } finally {
-    leaving.delete(volume);
+    savedVolumes.delete(volume);
   }
 }
 
 /**
- * Puts the state of a volume aside, under the label, before it goes. Null: nothing is lost, since a
- * snapshot has it, or it is empty, provisional or not there.
+ * Saves a volume as a safety snapshot before it is removed. Returns null if nothing would be lost:
+ * a snapshot has its state, or the volume is empty, provisional or missing.
  */
 export async function keepOnlyCopy(
   store: Pick<Store, 'root' | 'exists' | 'provisional' | 'volumePath' | 'snapshots' | 'snapshot'>,
@@ -71,21 +78,25 @@ export async function keepOnlyCopy(
   label: string,
   options: BtrfsOptions = {},
 ): Promise<string | null> {
-  if (leaving.has(volume)) return null;
+  if (savedVolumes.has(volume)) return null;
   if (!(await store.exists(volume)) || (await store.provisional()).includes(volume)) return null;
-  // The names in a folder make its size on BTRFS. Reading them would change the volume.
+  // On BTRFS, an empty directory has size 0. Listing the directory would change its access time.
   if ((await stat(store.volumePath(volume))).size === 0) return null;
   await syncFilesystem(store.root, options);
   const live = await showSubvolume(store.volumePath(volume), options);
   const all = (await store.snapshots()).filter(({ subvolume }) => subvolume.readonly);
   const last = label === REMOVED ? lastOf(all.filter((one) => one.volume === volume)) : null;
-  // Whoever wants it back gets what it held last, and an older snapshot may be purged.
+  // For a removed volume, only the last snapshot qualifies: a restore uses it, and older ones may
+  // be purged.
   for (const { subvolume } of last ? [last] : all)
     if (await hasStateOf(subvolume, live, options)) return null;
   return store.snapshot(volume, { ...options, label });
 }
 
-/** Whether a volume still has a snapshot's state, which one has of the other. "Yes" is certain. */
+/**
+ * Whether a volume still has the state of a snapshot that was created from it, or from which it was
+ * restored. True is certain.
+ */
 export async function isStillAt(
   store: Pick<Store, 'root' | 'exists' | 'volumePath' | 'snapshotPath'>,
   volume: string,
@@ -93,24 +104,26 @@ export async function isStillAt(
   options: BtrfsOptions = {},
 ): Promise<boolean> {
   if (!(await store.exists(volume))) return false;
-  const kept = await showIfThere(store.snapshotPath(snapshot), options);
-  if (kept === null) return false;
+  const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
+  if (snapshotInfo === null) return false;
   await syncFilesystem(store.root, options);
-  return hasStateOf(kept, await showSubvolume(store.volumePath(volume), options), options);
+  return hasStateOf(snapshotInfo, await showSubvolume(store.volumePath(volume), options), options);
 }
 
-/** Ids of the snapshots that live volumes were restored from. Removed volumes are skipped. */
+/**
+ * Returns the UUIDs of the snapshots that the volumes were restored from. Skips missing volumes.
+ */
 export async function originsOf(
   store: Pick<Store, 'volumePath'>,
   volumes: readonly string[],
 ): Promise<Set<string>> {
-  const found = await Promise.all(volumes.map((volume) => showIfThere(store.volumePath(volume), {})));
+  const found = await Promise.all(volumes.map((volume) => showIfExists(store.volumePath(volume), {})));
   return new Set(found.flatMap((live) => live?.parentUuid ?? []));
 }
 
 /**
- * Whether `snapshot` was made of the volume as it lies there now, and not before a restore, which
- * gave up that state. Errors: `not-found` if there is no such volume.
+ * Whether `snapshot` was created from the current subvolume, and not from one that a restore has
+ * since replaced. Errors: `not-found` if the volume does not exist.
  */
 export async function isMadeOf(
   store: Pick<Store, 'volumePath' | 'snapshotPath'>,
@@ -119,33 +132,42 @@ export async function isMadeOf(
   options: BtrfsOptions = {},
 ): Promise<boolean> {
   const live = await showSubvolume(store.volumePath(volume), options);
-  const kept = await showIfThere(store.snapshotPath(snapshot), options);
-  // The parent's UUID may be a copy's (see whole.ts). But each snapshot ends a transaction, so
-  // earlier ones have lower numbers; an empty volume may share that of its first snapshot.
-  return kept !== null && kept.createdAtGeneration >= live.createdAtGeneration;
+  const snapshotInfo = await showIfExists(store.snapshotPath(snapshot), options);
+  // The parent UUID may be that of a copy (see copy.ts), so this compares generations. Each
+  // snapshot commits a transaction, so earlier snapshots have lower numbers. An empty volume may
+  // have the same number as its first snapshot.
+  return snapshotInfo !== null && snapshotInfo.createdAtGeneration >= live.createdAtGeneration;
 }
 
 /**
- * BTRFS commits a transaction with each snapshot, whose "gen at creation" is its number
- * (test/integration/volumes/unchanged.test.ts). The next change that reaches the disk makes the
- * volume's generation higher than that. Some kernels count a snapshot as a change of what it is
- * made of; others, such as 7.3, leave that at the generation of its last write.
+ * BTRFS commits a transaction with each snapshot, and its number is the snapshot's "gen at
+ * creation" (test/integration/volumes/unchanged.test.ts). The next change that reaches the disk
+ * raises the volume's generation above that number. Some kernels count a snapshot as a change of
+ * its source. Others, such as 7.3, leave the source at the generation of its last write.
  */
-function isStateOf(kept: Subvolume, live: Subvolume): boolean {
-  return kept.readonly && kept.parentUuid === live.uuid && kept.createdAtGeneration >= live.generation;
+function isStateOf(snapshotInfo: Subvolume, live: Subvolume): boolean {
+  return (
+    snapshotInfo.readonly &&
+    snapshotInfo.parentUuid === live.uuid &&
+    snapshotInfo.createdAtGeneration >= live.generation
+  );
 }
 
 /**
- * Also of a volume restored from the snapshot. Checks apart that nobody thawed and changed the
- * snapshot, and that the volume has no inner subvolumes, which older versions did not copy.
+ * Like `isStateOf`, but also true for an unchanged volume that was restored from the snapshot. It
+ * also checks that the snapshot was not made writable and modified, and that the volume has no
+ * nested subvolumes, which older versions did not copy.
  */
-async function hasStateOf(kept: Subvolume, live: Subvolume, options: BtrfsOptions): Promise<boolean> {
-  const isOrigin = kept.readonly && kept.uuid === live.parentUuid;
-  const isAlike = isStateOf(kept, live) || (isOrigin && live.generation === live.createdAtGeneration);
-  return isAlike && (await isUntouched(kept, options)) && !(await holdsSubvolumes(live.path, options));
+async function hasStateOf(snapshotInfo: Subvolume, live: Subvolume, options: BtrfsOptions): Promise<boolean> {
+  const isOrigin = snapshotInfo.readonly && snapshotInfo.uuid === live.parentUuid;
+  const hasSameState =
+    isStateOf(snapshotInfo, live) || (isOrigin && live.generation === live.createdAtGeneration);
+  return (
+    hasSameState && (await isUntouched(snapshotInfo, options)) && !(await holdsSubvolumes(live.path, options))
+  );
 }
 
-async function showIfThere(target: string, options: BtrfsOptions): Promise<Subvolume | null> {
+async function showIfExists(target: string, options: BtrfsOptions): Promise<Subvolume | null> {
   try {
     return await showSubvolume(target, options);
   } catch (thrown) {
@@ -155,23 +177,26 @@ async function showIfThere(target: string, options: BtrfsOptions): Promise<Subvo
 }
 
 /**
- * Whether a read-only snapshot was never thawed and changed, which does not change its UUID. It
- * does remove the received UUID, so that proves it. Errors: those of `btrfs send`.
+ * Whether a read-only snapshot was never made writable and modified. A modification does not change
+ * its UUID, but removes its received UUID, so a snapshot that has one is unmodified. Errors: those
+ * of `btrfs send`.
  */
 export async function isUntouched(snapshot: Subvolume, { signal }: BtrfsOptions = {}): Promise<boolean> {
   const { uuid, receivedUuid, generation, createdAtGeneration, path } = snapshot;
-  // The generation may also move when a snapshot is made of it, as a restore does.
+  // The generation can also advance when a snapshot is created from this one, as in a restore.
   if (receivedUuid !== null || generation === createdAtGeneration) return true;
   const key = `${uuid} ${generation}`;
-  const isSo = known.get(key) ?? (await changedAt(path, signal)) <= createdAtGeneration;
-  known.set(key, isSo);
-  return isSo;
+  const isUnmodified = unmodifiedCache.get(key) ?? (await changedAt(path, signal)) <= createdAtGeneration;
+  unmodifiedCache.set(key, isUnmodified);
+  return isUnmodified;
 }
 
-/** By UUID and generation: what is true of these stays true. */
-const known = new Map<string, boolean>();
+/** The results of `isSnapshotUnmodified` by UUID and generation, for which they never change. */
+const unmodifiedCache = new Map<string, boolean>();
 
-/** The transaction that last changed a snapshot, which only the head of a stream tells. */
+/**
+ * Returns the transaction that last changed a snapshot. Only the head of a send stream contains it.
+ */
 async function changedAt(snapshot: string, signal: AbortSignal | undefined): Promise<number> {
   const stop = new AbortController();
   const child = startSend(snapshot, null, 1, AbortSignal.any([stop.signal, ...(signal ? [signal] : [])]));
@@ -186,6 +211,6 @@ async function changedAt(snapshot: string, signal: AbortSignal | undefined): Pro
     throw unknownHead();
   } finally {
     stop.abort();
-    await child.done.catch(() => undefined); // thrown above, or it only says that it was stopped
+    await child.done.catch(() => undefined); // already thrown above, or caused by the abort
   }
 }

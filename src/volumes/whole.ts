@@ -16,24 +16,25 @@ import {
 } from './btrfs.ts';
 import { endCopyOnWrite } from './transfer/copy-on-write.ts';
 
-/** Of the empty folder that a snapshot has where another subvolume lies inside. */
-const HOLLOW_INODE = 2;
+/** The inode number of the empty directory that stands in for a nested subvolume in a snapshot. */
+const PLACEHOLDER_INODE = 2;
 
-/** A volume whose subvolumes are moved during each of so many tries is not copied. */
-const MOST_TRIES = 5;
+/** A copy fails if nested subvolumes are moved during each of this many attempts. */
+const MAX_ATTEMPTS = 5;
 
 /**
- * Makes a writable snapshot of `source` with its inner subvolumes as folders, which share their
- * data; that looks at each of their files. After an error something may be left at `copy`. Errors:
- * as `snapshotSubvolume`; `conflict` where subvolumes move all the time.
+ * Creates a writable snapshot of `source` in which nested subvolumes are directories. The copies
+ * share their data with the originals, but every nested file has to be visited. An error may leave
+ * something at `copy`.
+ * Errors: those of `snapshotSubvolume`, and `conflict` if the nested subvolumes keep moving.
  */
 export async function copyWhole(source: string, copy: string, options: BtrfsOptions = {}): Promise<void> {
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     await snapshotSubvolume(source, copy, { ...options, readonly: false });
     if (!(await holdsSubvolumes(source, options))) return;
     const live = Buffer.from(await realpath(source));
-    if (await fillHollows({ live, snapshot: copy, filled: Buffer.from(copy), copy }, options)) return;
-    if (tries === MOST_TRIES) {
+    if (await fillPlaceholders({ live, snapshot: copy, filled: Buffer.from(copy), copy }, options)) return;
+    if (attempt === MAX_ATTEMPTS) {
       throw new CoveyError(
         'conflict',
         `Cannot copy ${source}: its nested subvolumes keep moving during the copy.`,
@@ -46,7 +47,10 @@ export async function copyWhole(source: string, copy: string, options: BtrfsOpti
   }
 }
 
-/** As `copyWhole`, but read-only and atomic. A copy is made at `staging` if it needs one. */
+/**
+ * Like `copyWithNested`, but read-only and atomic. An intermediate copy, if needed, is at
+ * `staging`.
+ */
 export async function keepWhole(
   source: string,
   target: string,
@@ -58,134 +62,150 @@ export async function keepWhole(
   if (await isSubvolume(staging)) await deleteSubvolume(staging, options);
   try {
     await copyWhole(source, staging, options);
-    // That also puts all of its data on the disk.
+    // Creating the snapshot also writes all of the copy's data to disk.
     await snapshotSubvolume(staging, target, { ...options, readonly: true });
   } finally {
-    // Not under the caller's signal: an abort is just when it has to go.
+    // This ignores the caller's signal, because the copy must also be removed after an abort.
     if (await isSubvolume(staging)) await deleteSubvolume(staging);
   }
 }
 
 /**
- * Checks that `copyFolder` can copy all of a directory to the filesystem of `target`. Errors:
- * `refused` if the copy would need more than half of the free space, or would be incomplete.
+ * Checks that `copyDirectoryToSubvolume` can copy all of a directory to the file system of
+ * `target`. Errors: `refused` if the copy would need more than half of the free space, or would be
+ * incomplete.
  */
 export async function assertCopyable(
-  folder: string,
+  directory: string,
   target: string,
   { signal }: BtrfsOptions,
 ): Promise<void> {
-  await access(folder);
+  await access(directory);
   // Both programs exit with 1 if a running app deletes a file. Unreadable files fail the copy.
-  const long = { signal, timeoutMs: 0, accept: [0, 1] };
+  const runOptions = { signal, timeoutMs: 0, accept: [0, 1] };
   const bytes = Number.parseInt(
-    (await run('du', ['--summarize', '--block-size=1', folder], long)).stdout,
+    (await run('du', ['--summarize', '--block-size=1', directory], runOptions)).stdout,
     10,
   );
   const { bavail, bsize } = await statfs(target);
   if (2 * bytes > bavail * bsize)
     throw new CoveyError(
       'refused',
-      `A copy of ${folder} would use more than half of the free space in the volume store.`,
+      `A copy of ${directory} would use more than half of the free space in the volume store.`,
       { hint: 'Free up space in the volume store, or enlarge it. See docs/guides/disk-space.md.' },
     );
   const devices = new Set<string>();
   const onLine = (line: string) => {
     if (/^\d+$/.test(line)) devices.add(line);
   };
-  await run('find', [folder, '-xdev', '-type', 'd', '-printf', '%D\\n'], { ...long, onLine });
+  await run('find', [directory, '-xdev', '-type', 'd', '-printf', '%D\\n'], { ...runOptions, onLine });
   if (devices.size > 1)
     throw new CoveyError(
       'refused',
-      `${folder} contains a mount or a subvolume, which a copy would leave out.`,
+      `${directory} contains a mount or a subvolume, which a copy would leave out.`,
     );
 }
 
 /**
- * Makes a subvolume of what a folder of any filesystem holds. After an error something may be left
- * at `copy`. Errors: as `assertCopyable`.
+ * Copies a directory from any file system into a new subvolume. An error may leave something at
+ * `copy`. Errors: those of `assertCopyable`.
  */
 export async function copyFolder(
-  folder: string,
+  directory: string,
   copy: string,
   { signal, copyOnWrite = true }: BtrfsOptions & { copyOnWrite?: boolean | undefined },
 ): Promise<void> {
-  await assertCopyable(folder, path.dirname(copy), { signal });
+  await assertCopyable(directory, path.dirname(copy), { signal });
   await createSubvolume(copy, { signal });
   if (!copyOnWrite) await endCopyOnWrite(copy, signal);
-  const all = ['--archive', '--reflink=auto', '--one-file-system', `${folder}/.`, copy];
-  await run('cp', all, { signal, timeoutMs: 0 });
+  const args = ['--archive', '--reflink=auto', '--one-file-system', `${directory}/.`, copy];
+  await run('cp', args, { signal, timeoutMs: 0 });
 }
 
-/** Volumes with subvolumes inside of them: name -> their paths inside. */
-export async function innerSubvolumes(folder: string): Promise<Map<string, string[]>> {
+/** Maps the name of each volume that has nested subvolumes to their paths in the volume. */
+export async function innerSubvolumes(directory: string): Promise<Map<string, string[]>> {
   const list = async (...args: string[]) => (await run('btrfs', ['subvolume', 'list', ...args])).stdout;
-  const holders = new Set(
-    [...(await list(folder)).matchAll(/^ID \d+ gen \d+ top level (\d+) /gm)].map(([, id]) => Number(id)),
+  const parentIds = new Set(
+    [...(await list(directory)).matchAll(/^ID \d+ gen \d+ top level (\d+) /gm)].map(([, id]) => Number(id)),
   );
   const found = new Map<string, string[]>();
-  for (const { id, path: holder } of await subvolumesIn(folder)) {
-    if (!holders.has(id)) continue;
-    // Names may look like such lines, so it is asked itself.
-    const names = (await list('-o', holder)).split(/(?:^|\n)ID \d+ gen \d+ top level \d+ path /).slice(1);
-    const inside = `/${path.basename(folder)}/${path.basename(holder)}/`;
-    const inner = names.map((name) => `/${name}`.split(inside).slice(1).join(inside));
-    if (inner.length > 0) found.set(path.basename(holder), inner);
+  for (const { id, path: volumePath } of await subvolumesIn(directory)) {
+    if (!parentIds.has(id)) continue;
+    // A subvolume's name could imitate a line of the full list, so the volume is queried directly.
+    const names = (await list('-o', volumePath)).split(/(?:^|\n)ID \d+ gen \d+ top level \d+ path /).slice(1);
+    const inside = `/${path.basename(directory)}/${path.basename(volumePath)}/`;
+    const nested = names.map((name) => `/${name}`.split(inside).slice(1).join(inside));
+    if (nested.length > 0) found.set(path.basename(volumePath), nested);
   }
   return found;
 }
 
-interface Filling {
-  /** Its real path. Names may be any bytes, so it is a buffer, and commands get open folders. */
+interface FillPaths {
+  /**
+   * The real path of the source. It is a buffer because names may contain any bytes. For the same
+   * reason, commands receive open directories instead of paths.
+   */
   live: Buffer;
-  /** A snapshot of that, whose hollows say what is missing. */
+  /** A snapshot of the source. Its placeholder directories show which subvolumes are missing. */
   snapshot: string;
   filled: Buffer;
   copy: string;
 }
 
-/** False: a subvolume was moved or removed since the snapshot. */
-async function fillHollows(filling: Filling, options: BtrfsOptions): Promise<boolean> {
-  const { live, snapshot, filled, copy } = filling;
-  const hollows = ['-xdev', '-mindepth', '1', '-type', 'd', '-inum', `${HOLLOW_INODE}`, '-printf', '%P\\0'];
+/** Copies the nested subvolumes. Returns false if one was moved or removed since the snapshot. */
+async function fillPlaceholders(paths: FillPaths, options: BtrfsOptions): Promise<boolean> {
+  const { live, snapshot, filled, copy } = paths;
+  const findArgs = [
+    '-xdev',
+    '-mindepth',
+    '1',
+    '-type',
+    'd',
+    '-inum',
+    `${PLACEHOLDER_INODE}`,
+    '-printf',
+    '%P\\0',
+  ];
   const { signal } = options;
-  const found = await run('find', [snapshot, ...hollows], { signal, timeoutMs: 0, encoding: 'latin1' });
+  const found = await run('find', [snapshot, ...findArgs], { signal, timeoutMs: 0, encoding: 'latin1' });
   for (const name of found.stdout.split('\0').slice(0, -1)) {
-    const inside = (folder: Buffer) => Buffer.concat([folder, Buffer.from(`/${name}`, 'latin1')]);
-    if (!(await fill({ live: inside(live), filled: inside(filled), copy }, options))) return false;
+    const inside = (directory: Buffer) => Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')]);
+    if (!(await fillPlaceholder({ live: inside(live), filled: inside(filled), copy }, options))) return false;
   }
   return true;
 }
 
-async function fill(
-  { live, filled, copy }: Omit<Filling, 'snapshot'>,
+async function fillPlaceholder(
+  { live, filled, copy }: Omit<FillPaths, 'snapshot'>,
   { signal }: BtrfsOptions,
 ): Promise<boolean> {
-  await using from = await openFolder(live);
-  // Whoever writes to the volume may have put a link in the way.
+  await using from = await openDirectory(live);
+  // A container that writes to the volume may have inserted a symbolic link into the path.
   if (!from || !(await readlink(linkTo(from), 'buffer')).equals(live)) return false;
   await rmdir(filled);
   await mkdir(filled);
-  // It came with a snapshot that was not whole, and is empty there too.
-  if ((await from.stat()).ino === HOLLOW_INODE) return true;
-  await using to = await open(filled, FOLDER);
+  // The source itself has an empty placeholder here, because it came from an incomplete snapshot.
+  if ((await from.stat()).ino === PLACEHOLDER_INODE) return true;
+  await using to = await open(filled, DIRECTORY_FLAGS);
   const snapshot = path.join(copy, `.covey-${randomUUID()}`);
   await snapshotSubvolume(`${linkTo(from)}/`, snapshot, { readonly: true, signal });
-  const all = ['--archive', '--reflink=auto', `${snapshot}/.`, `${linkTo(to)}/`];
-  await run('cp', all, { signal, timeoutMs: 0 });
-  const isFilled = await fillHollows({ live, snapshot, filled, copy }, { signal });
+  const args = ['--archive', '--reflink=auto', `${snapshot}/.`, `${linkTo(to)}/`];
+  await run('cp', args, { signal, timeoutMs: 0 });
+  const isFilled = await fillPlaceholders({ live, snapshot, filled, copy }, { signal });
   await deleteSubvolume(snapshot, { signal });
   return isFilled;
 }
 
-const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
+const DIRECTORY_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
-/** A link to an open folder; with a slash behind it a path that commands take for the folder. */
+/**
+ * Returns a link to an open directory. With a trailing slash, commands treat it as the directory.
+ */
 const linkTo = ({ fd }: FileHandle) => `/proc/${process.pid}/fd/${fd}`;
 
-async function openFolder(folder: Buffer): Promise<FileHandle | undefined> {
+async function openDirectory(directory: Buffer): Promise<FileHandle | undefined> {
   try {
-    return await open(folder, FOLDER);
+    return await open(directory, DIRECTORY_FLAGS);
   } catch (thrown) {
     if (['ENOENT', 'ENOTDIR', 'ELOOP'].some((code) => hasCode(thrown, code))) return undefined;
     throw thrown;

@@ -5,19 +5,19 @@ import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import type { StreamVersion } from './stream-version.ts';
 
-/** A command of btrfs that runs. */
+/** A running btrfs command. */
 export interface Child<S> {
   stream: S;
   /**
-   * Settles when the process has ended. Errors: `failed` with what it said, `refused` where the
-   * disk is full, `unavailable` without btrfs-progs, and the signal's reason.
+   * Settles when the process has exited. Errors: `failed` with its output, `refused` if the disk is
+   * full, `unavailable` if btrfs-progs is missing, and the signal's reason.
    */
   done: Promise<void>;
 }
 
 /**
- * Sends a read-only snapshot, as what changed since `parent` if there is one. It ends when `signal`
- * aborts.
+ * Starts `btrfs send` for a read-only snapshot, as an increment if `parent` is set. The process is
+ * stopped when `signal` aborts.
  */
 export function startSend(
   snapshot: string,
@@ -29,8 +29,8 @@ export function startSend(
 }
 
 /**
- * As `startSend`, but straight into another program: `into` is the input of that, and closed here.
- * Settles as `done` of a `Child`.
+ * Like `startBtrfsSend`, but writes directly to `into`, the stdin of another program, and closes
+ * this process's end of it. Settles like `BtrfsProcess.done`.
  */
 export async function sendInto(
   into: Writable,
@@ -46,7 +46,7 @@ export async function sendInto(
     stdout: into,
   });
   into.destroy();
-  check(await child, 'btrfs send', signal);
+  checkExit(await child, 'btrfs send', signal);
 }
 
 function sendArguments(snapshot: string, parent: string | null, version: StreamVersion): string[] {
@@ -56,8 +56,8 @@ function sendArguments(snapshot: string, parent: string | null, version: StreamV
 }
 
 /**
- * Lists the extents of a snapshot that are of `generation` or newer, a line each. It ends when
- * `signal` aborts.
+ * Lists the extents of a snapshot that have `generation` or a newer one, one per line. The process
+ * is stopped when `signal` aborts.
  */
 export function startFindNew(snapshot: string, generation: number, signal: AbortSignal): Child<Readable> {
   return startReading(['subvolume', 'find-new', snapshot, `${generation}`], 'btrfs find-new', signal);
@@ -70,33 +70,33 @@ function startReading(args: string[], label: string, signal: AbortSignal): Child
     stdin: 'ignore',
     buffer: { stdout: false, stderr: true },
   });
-  return { stream: child.stdout, done: child.then((result) => check(result, label, signal)) };
+  return { stream: child.stdout, done: child.then((result) => checkExit(result, label, signal)) };
 }
 
 /**
- * Receives into `folder`. The end of its input makes it take what it has for whole, so it is ended
- * by the `signal` before the input is closed, unless all has come.
+ * Starts `btrfs receive` in `directory`. The command treats the end of its input as a complete
+ * stream. If the stream is incomplete, abort `signal` before the input is closed.
  */
-export function startReceive(folder: string, signal: AbortSignal): Child<Writable> {
-  const child = execa('btrfs', ['receive', '-q', folder], {
+export function startReceive(directory: string, signal: AbortSignal): Child<Writable> {
+  const child = execa('btrfs', ['receive', '-q', directory], {
     ...streamSettings,
     cancelSignal: signal,
     stdin: 'pipe',
     stdout: 'ignore',
     buffer: { stderr: true },
   });
-  return { stream: child.stdin, done: child.then((result) => check(result, 'btrfs receive', signal)) };
+  return { stream: child.stdin, done: child.then((result) => checkExit(result, 'btrfs receive', signal)) };
 }
 
-function check(
+function checkExit(
   result: Pick<Result, 'exitCode' | 'code' | 'signal' | 'stderr' | 'isCanceled'>,
   label: string,
   signal: AbortSignal,
 ): void {
-  const said = lastLines(`${result.stderr ?? ''}`);
-  const isFull = /no space left on device|disk quota exceeded/i.test(said);
+  const output = lastLines(`${result.stderr ?? ''}`);
+  const isFull = /no space left on device|disk quota exceeded/i.test(output);
   if (isFull && result.exitCode !== 0 && !result.isCanceled) {
-    throw new CoveyError('refused', withOutput(`The volume store is full, so \`${label}\` failed.`, said), {
+    throw new CoveyError('refused', withOutput(`The volume store is full, so \`${label}\` failed.`, output), {
       hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/disk-space.md.',
     });
   }

@@ -7,25 +7,25 @@ import { run } from '../../lib/command.ts';
 import { firstCommandEnd } from './stream-head.ts';
 
 /**
- * Whether what is written in the root folder of a subvolume is copied on write: all is, unless
- * `chattr +C` said otherwise.
+ * Whether the root directory of a subvolume uses copy-on-write, which only `chattr +C` disables.
  */
 export async function isCopiedOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<boolean> {
   const { stdout } = await run('lsattr', ['-d', subvolume], { signal });
   return !stdout.slice(0, stdout.indexOf(' ')).includes('C');
 }
 
-/** Only an empty folder passes it on to all its files. */
+/** Disables copy-on-write. This affects all files only if the subvolume is still empty. */
 export async function endCopyOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<void> {
   await run('chattr', ['+C', subvolume], { signal });
 }
 
 /**
- * `btrfs send` does not tell that a volume is not copied on write, and a file has to be so from the
- * start. So this holds the stream of a full copy back behind its first command, which makes the
- * subvolume in the empty `folder`, until that is set.
+ * Wraps the input of `btrfs receive` to disable copy-on-write for a full copy. A send stream does
+ * not carry that attribute, and it must be set before a file is written. The wrapper therefore
+ * pauses after the first command, which creates the subvolume in the empty `directory`, until the
+ * attribute is set.
  */
-export function withoutCopyOnWrite(folder: string, receive: Writable, signal: AbortSignal): Writable {
+export function withoutCopyOnWrite(directory: string, receive: Writable, signal: AbortSignal): Writable {
   let head: Buffer | null = Buffer.alloc(0);
   const holding = new Transform({
     transform(chunk: Buffer, _encoding, done) {
@@ -35,16 +35,16 @@ export function withoutCopyOnWrite(folder: string, receive: Writable, signal: Ab
       if (end === undefined) return done();
       const [first, rest] = [head.subarray(0, end), head.subarray(end)];
       head = null;
-      const watcher = watch(folder);
-      const made = once(watcher, 'change', { signal });
+      const watcher = watch(directory);
+      const created = once(watcher, 'change', { signal });
       this.push(first);
-      made
-        .then(() => readdir(folder))
-        .then(([name = '']) => endCopyOnWrite(path.join(folder, name), signal))
+      created
+        .then(() => readdir(directory))
+        .then(([name = '']) => endCopyOnWrite(path.join(directory, name), signal))
         .finally(() => watcher.close())
         .then(() => done(null, rest), done);
     },
   });
-  pipeline(holding, receive, () => undefined); // how `btrfs receive` ends says it
+  pipeline(holding, receive, () => undefined); // the exit of `btrfs receive` reports any error
   return holding;
 }

@@ -11,50 +11,57 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Pace } from './pace.ts';
 import { createJudge } from './packing.ts';
 
-// The data of a volume goes from `btrfs send` to `btrfs receive` by a connection of its own, which
-// a program at each end (crossing.pl) reads, encrypts and writes. Here is how the peer runs it.
+// The data channel is a separate connection that carries a volume's data from `btrfs send` to
+// `btrfs receive`. The program crossing.pl reads, encrypts and writes the data at each end. This
+// module starts and controls that program.
 
-/** Texts in PEM: the cluster's authority, and the certificate of this node with its key. */
+/** The cluster's CA certificate, and this node's certificate and private key, in PEM format. */
 export interface Keys {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** Announces a connection to the port of this peer, for who knows the ticket. */
+/**
+ * Issues a ticket for a data channel to this peer's port. `socket` is the connection that presents
+ * it.
+ */
 export type Invite = (signal: AbortSignal) => { ticket: string; socket: Promise<Socket> };
 
-interface Options {
-  /** Name of the node at the other end; its certificate has to say it. */
+interface ChannelOptions {
+  /** The name of the node at the other end. Its certificate must contain this name. */
   other: string;
   keys: Keys;
-  /** Longest silence, in milliseconds. */
+  /** The idle timeout, in milliseconds. */
   idle: number;
   signal: AbortSignal;
 }
 
 const PROGRAM = fileURLToPath(new URL('./crossing.pl', import.meta.url));
 
-/** How crossing.pl ends where others may know better what went wrong, and after a silence. */
-const CUT = 4;
-const SILENT = 5;
+/**
+ * Exit statuses of crossing.pl: an interruption, whose cause is usually elsewhere, and a timeout.
+ */
+const EXIT_INTERRUPTED = 4;
+const EXIT_TIMEOUT = 5;
 
 /**
- * Opens the connection that the other node has announced by `ticket`, and sends by it what is
- * written to `input`. That is for btrfs alone: whoever has started it destroys this end of it.
- * `done` is the length of the stream, once the other node has taken all. Errors: `unavailable` if
- * the connection broke off, `timeout` if it was silent, `failed` with what the program said, and
- * the signal's reason.
+ * Opens the data channel for which the other node has issued `ticket`, and sends everything that is
+ * written to `input`. Only btrfs may write to `input`: after starting btrfs, the caller destroys
+ * this process's end of it. `done` resolves to the length of the stream once the other node has
+ * received all of it.
+ * Errors: `unavailable` if the connection was lost, `timeout` if it was idle, `failed` with the
+ * program's output, and the signal's reason.
  */
 export function startSending({
   pace,
-  packs,
+  packs: canCompress,
   onBytes,
   host,
   port,
   ticket,
   ...options
-}: Options & {
+}: ChannelOptions & {
   host: string;
   port: number;
   ticket: string;
@@ -62,39 +69,44 @@ export function startSending({
   packs: boolean;
   onBytes: (bytes: number) => void;
 }): { input: Writable; done: Promise<number> } {
-  const next = createRoute(packs);
+  const next = createRoute(canCompress);
   let counted = 0;
-  let began = performance.now();
-  const pay = (crossed: number) => pace(crossed, options.signal, performance.now() - began);
+  let startedAt = performance.now();
+  const throttle = (wireBytes: number) => pace(wireBytes, options.signal, performance.now() - startedAt);
   const { child, done } = start(options, { host, port, ticket }, ['pipe', 'ignore'], async (line) => {
-    const [sent = 0, crossed = 0] = line.split(' ').map(Number);
+    const [sent = 0, wireBytes = 0] = line.split(' ').map(Number);
     counted += sent;
     onBytes(sent);
-    await pay(crossed);
-    // The first call waits for what others have sent, this one until the part itself is paid for.
+    await throttle(wireBytes);
+    // The first call waits for the bytes of other transfers. This one waits out the chunk just
+    // sent.
     await pace(0, options.signal);
-    began = performance.now();
-    return next(sent, crossed, began);
+    startedAt = performance.now();
+    return next(sent, wireBytes, startedAt);
   });
-  const all = done.then(async ([total, crossed]) => {
+  const finished = done.then(async ([total, wireBytes]) => {
     onBytes(total - counted);
-    await pay(crossed);
+    await throttle(wireBytes);
     return total;
   });
-  all.catch(() => undefined); // thrown to who awaits it
-  return { input: child.stdin as Writable, done: all };
+  finished.catch(() => undefined); // the caller gets the error when it awaits `done`
+  return { input: child.stdin as Writable, done: finished };
 }
 
 /**
- * Writes what comes by `socket`, which the other node has opened, to the input of `btrfs receive`,
- * and leaves that open. Gives the length of the stream. Errors: as of `startSending`.
+ * Writes the data from `socket`, which the other node has opened, to the stdin of `btrfs receive`,
+ * and leaves stdin open. Returns the length of the stream. Errors: those of `startSending`.
  */
-export async function receiveCrossing(socket: Socket, into: Writable, options: Options): Promise<number> {
+export async function receiveCrossing(
+  socket: Socket,
+  into: Writable,
+  options: ChannelOptions,
+): Promise<number> {
   let done: ReturnType<typeof start>['done'];
   try {
     ({ done } = start(options, {}, ['ignore', into, socket], async () => ''));
   } finally {
-    // The program has it, if there is one.
+    // If the program started, it has its own copy of the socket.
     socket.destroy();
   }
   const [total] = await done;
@@ -102,16 +114,18 @@ export async function receiveCrossing(socket: Socket, into: Writable, options: O
 }
 
 function start(
-  { other, keys: { ca, cert, key }, idle, signal }: Options,
+  { other, keys: { ca, cert, key }, idle, signal }: ChannelOptions,
   job: object,
   [stdin, stdout, socket]: [stdin: 'pipe' | 'ignore', stdout: 'ignore' | Writable, socket?: Socket],
-  answer: (line: string) => Promise<string>,
+  respond: (line: string) => Promise<string>,
 ) {
   const child = spawn('perl', [PROGRAM], {
     env: baseEnvironment,
     stdio: [stdin, stdout, 'pipe', 'pipe', ...(socket ? [socket] : [])],
   });
-  child.on('error', () => undefined); // told here, or by how it ends; unheard it would end the peer
+  // Errors are reported below or through `done`. Without a listener, this event would crash the
+  // peer.
+  child.on('error', () => undefined);
   if (child.stdio === undefined) {
     throw new CoveyError(
       'unavailable',
@@ -123,68 +137,77 @@ function start(
   }
   const control = child.stdio[3] as Duplex;
   const lines = createInterface({ input: control });
-  /** Length of the stream, and what crossed of its last part. */
-  let ending: [total: number, crossed: number] | undefined;
-  const end = () => void child.kill('SIGKILL');
+  /** The length of the stream, and the number of bytes on the wire for its last chunk. */
+  let totals: [total: number, wireBytes: number] | undefined;
+  const kill = () => void child.kill('SIGKILL');
 
-  async function run(): Promise<[total: number, crossed: number]> {
-    const said = text(child.stderr as Duplex);
-    const ended = once(child, 'close');
-    // How it ended says why nobody reads this.
+  async function run(): Promise<[total: number, wireBytes: number]> {
+    const stderr = text(child.stderr as Duplex);
+    const closed = once(child, 'close');
+    // If the program no longer reads its pipes, its exit status explains why.
     control.on('error', () => undefined);
     lines.on('error', () => undefined); // as above
     child.stdin?.on('error', () => undefined); // as above
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
+    signal.addEventListener('abort', kill, { once: true });
+    if (signal.aborted) kill();
     control.write(`${JSON.stringify({ ...job, other, ca, cert, key, idle: idle / 1000 })}\n`);
     lines.on('line', (line) => {
-      const [, total, crossed] = /^end (\d+)(?: (\d+))?$/.exec(line) ?? [];
-      if (total !== undefined) ending = [Number(total), Number(crossed ?? 0)];
+      const [, total, wireBytes] = /^end (\d+)(?: (\d+))?$/.exec(line) ?? [];
+      if (total !== undefined) totals = [Number(total), Number(wireBytes ?? 0)];
       else
-        answer(line).then(
+        respond(line).then(
           (reply) => control.write(`${reply}\n`),
-          () => end(), // only the signal ends the wait for its turn, and that is told below
+          () => kill(), // only an abort makes this wait fail, and that is reported below
         );
     });
     try {
-      const [status] = (await ended) as [number | null];
+      const [status] = (await closed) as [number | null];
       if (signal.aborted) throw abortError(signal, `The transfer with ${other}`);
-      if (status === 0 && ending) return ending;
-      throw failure(status, lastLines(await said), other);
+      if (status === 0 && totals) return totals;
+      throw failure(status, lastLines(await stderr), other);
     } catch (thrown) {
-      throw (thrown as NodeJS.ErrnoException).code === 'ENOENT' ? withoutPerl() : thrown;
+      throw (thrown as NodeJS.ErrnoException).code === 'ENOENT' ? perlMissingError() : thrown;
     } finally {
-      signal.removeEventListener('abort', end);
+      signal.removeEventListener('abort', kill);
       lines.close();
     }
   }
 
   const done = run();
-  done.catch(() => undefined); // thrown to who awaits it
+  done.catch(() => undefined); // the caller gets the error when it awaits `done`
   return { child, done };
 }
 
-/** Why crossing.pl ended, by its exit status and what it said. Exported for its test. */
-export function failure(status: number | null, said: string, other: string): CoveyError {
-  if (status === CUT)
-    return new CoveyError('unavailable', joinSentences([`The data channel of the transfer failed: ${said}`]));
-  if (status === SILENT) {
-    return new CoveyError('timeout', joinSentences([`The data channel of the transfer timed out: ${said}`]), {
-      hint: 'Check that both nodes are up and can reach each other, then try again.',
-    });
+/** Converts the exit status and the stderr of crossing.pl to an error. Exported for its test. */
+export function failure(status: number | null, stderr: string, other: string): CoveyError {
+  if (status === EXIT_INTERRUPTED)
+    return new CoveyError(
+      'unavailable',
+      joinSentences([`The data channel of the transfer failed: ${stderr}`]),
+    );
+  if (status === EXIT_TIMEOUT) {
+    return new CoveyError(
+      'timeout',
+      joinSentences([`The data channel of the transfer timed out: ${stderr}`]),
+      {
+        hint: 'Check that both nodes are up and can reach each other, then try again.',
+      },
+    );
   }
-  if (said.includes("Can't locate Net/SSLeay")) return withoutPerl();
-  const why =
-    said ||
+  if (stderr.includes("Can't locate Net/SSLeay")) return perlMissingError();
+  const reason =
+    stderr ||
     (status === null ? 'crossing.pl was killed by a signal' : `crossing.pl exited with status ${status}`);
   return new CoveyError(
     'failed',
-    joinSentences([`Cannot transfer the data between this node and ${other}: ${why}`]),
+    joinSentences([`Cannot transfer the data between this node and ${other}: ${reason}`]),
   );
 }
 
-/** Not `unavailable`, which both ends keep to themselves for a while: the other may know better. */
-function withoutPerl(): CoveyError {
+/**
+ * The code is not `unavailable`, because both ends delay such an error to wait for a better one.
+ */
+function perlMissingError(): CoveyError {
   return new CoveyError('refused', 'Perl with Net::SSLeay is not installed on this node.', {
     hint: "Install it (the Debian package is libnet-ssleay-perl), or use the peer's Docker image, which includes it.",
   });
@@ -192,53 +215,53 @@ function withoutPerl(): CoveyError {
 
 const MIB = 1024 * 1024;
 
-/** Bytes of the first part that goes in a way, before it is asked again. */
-const FIRST = MIB;
-/** The same where it is packed: each part takes two processes at either end. */
-const FIRST_PACKED = 8 * MIB;
-const LEAST = MIB / 8;
-const MOST = 64 * MIB;
-/** How long a part should take, in milliseconds. */
-const SPAN = 125;
-const SPAN_PACKED = 500;
+/** The size of the first uncompressed chunk, at the start and after a change of mode. */
+const FIRST_PLAIN_CHUNK_BYTES = MIB;
+/** Compressed chunks are larger, because each one starts two processes at each end. */
+const FIRST_COMPRESSED_CHUNK_BYTES = 8 * MIB;
+const MIN_CHUNK_BYTES = MIB / 8;
+const MAX_CHUNK_BYTES = 64 * MIB;
+/** How long an uncompressed chunk and a compressed chunk should take. */
+const PLAIN_CHUNK_MS = 125;
+const COMPRESSED_CHUNK_MS = 500;
 
 /**
- * On a line that takes more than so many bytes a millisecond, what packs quickly goes faster than
- * what packs well.
+ * On a network that is faster than this, fast compression saves more time than strong compression.
  */
-const QUICK_FROM = 60_000;
+const FAST_NETWORK_BYTES_PER_MS = 60_000;
 
 /**
- * Says how the next part of a stream is to go, `plain`, `packed` or (packed) `quick`, and how many
- * bytes that is. It hears of the last part how long it was, how much of it crossed, and when that
- * was done.
+ * Returns a function that chooses the mode and the size in bytes of the next chunk, as a command
+ * for crossing.pl. The mode is `plain`, `packed` (compressed) or `quick` (compressed at a faster
+ * level). The arguments describe the previous chunk: its length, its length on the wire, and when
+ * it finished.
  */
-export function createRoute(packs: boolean): (sent: number, crossed: number, at: number) => string {
-  const judge = createJudge();
-  let isPacked = false;
-  let size = FIRST;
-  /** When the present way began, and what has gone by it. */
-  let began: number | undefined;
+export function createRoute(canCompress: boolean): (sent: number, wireBytes: number, at: number) => string {
+  const tuner = createJudge();
+  let isCompressed = false;
+  let size = FIRST_PLAIN_CHUNK_BYTES;
+  /** When the current mode started, and how many bytes have been sent in it. */
+  let startedAt: number | undefined;
   let bytes = 0;
-  /** Bytes a millisecond that crossed the last time that nothing was packed. */
-  let plain = 0;
-  return (sent, crossed, at) => {
-    if (began !== undefined) {
-      if (isPacked) judge.packed(sent, crossed);
-      judge.crossed(sent, at);
+  /** The most recent rate without compression, in bytes per millisecond. */
+  let plainRate = 0;
+  return (sent, wireBytes, at) => {
+    if (startedAt !== undefined) {
+      if (isCompressed) tuner.packed(sent, wireBytes);
+      tuner.crossed(sent, at);
       bytes += sent;
-      const rate = bytes / Math.max(1, at - began);
-      if (!isPacked) plain = rate;
-      const due = Math.floor(rate * (isPacked ? SPAN_PACKED : SPAN));
-      size = Math.max(LEAST, Math.min(due, 2 * size, MOST));
+      const rate = bytes / Math.max(1, at - startedAt);
+      if (!isCompressed) plainRate = rate;
+      const targetSize = Math.floor(rate * (isCompressed ? COMPRESSED_CHUNK_MS : PLAIN_CHUNK_MS));
+      size = Math.max(MIN_CHUNK_BYTES, Math.min(targetSize, 2 * size, MAX_CHUNK_BYTES));
     }
-    const packsNext = packs && judge.isWorth();
-    if (began === undefined || packsNext !== isPacked) {
-      [began, bytes] = [at, 0];
-      size = packsNext ? FIRST_PACKED : FIRST;
+    const compressesNext = canCompress && tuner.isWorth();
+    if (startedAt === undefined || compressesNext !== isCompressed) {
+      [startedAt, bytes] = [at, 0];
+      size = compressesNext ? FIRST_COMPRESSED_CHUNK_BYTES : FIRST_PLAIN_CHUNK_BYTES;
     }
-    isPacked = packsNext;
-    const packed = plain > QUICK_FROM ? 'quick' : 'packed';
-    return `${isPacked ? packed : 'plain'} ${size}`;
+    isCompressed = compressesNext;
+    const compressedMode = plainRate > FAST_NETWORK_BYTES_PER_MS ? 'quick' : 'packed';
+    return `${isCompressed ? compressedMode : 'plain'} ${size}`;
   };
 }

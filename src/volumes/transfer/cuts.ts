@@ -1,17 +1,18 @@
 import type { Extent } from './estimate.ts';
 
 /**
- * Up to where a part of a volume goes: all files up to this inode number, and of that one so many
- * MiB, or all of it. `btrfs send` goes by inode numbers too, and BTRFS gives new files higher ones,
- * so a newer state goes on from there.
+ * The end of a part of a volume. The part contains all files with a lower inode number, and the
+ * first `mib` MiB of the file `inode`, or all of it if `mib` is null. `btrfs send` also works in
+ * inode order, and BTRFS gives new files higher numbers, so a newer snapshot can continue from the
+ * same point.
  */
 export interface Cut {
   inode: number;
   mib: number | null;
 }
 
-/** Where a volume could be cut, and how many bytes are sent up to there. */
-interface Mark {
+/** A possible cut point, with the number of bytes that are sent up to it. */
+interface CandidateCut {
   bytes: number;
   cut: Cut;
 }
@@ -19,46 +20,48 @@ interface Mark {
 export interface CutFinder {
   add(extent: Extent): void;
   /**
-   * After the last extent: how many bytes are to be sent, and where to cut them; nowhere if there
-   * are too few.
+   * Call this after the last extent. Returns the number of bytes to send and the cut points. There
+   * are none if the total is too small.
    */
   end(): { total: number; cuts: Cut[] };
 }
 
 const MIB = 1024 * 1024;
 
-/** The greatest part is this share of the whole, so that a break late in the copy costs no more. */
-const MOST_SHARE = 1 / 8;
+/** The largest part is this share of the total, which limits the cost of a late interruption. */
+const MAX_PART_SHARE = 1 / 8;
 
 /**
- * How much of a file may be room that is kept free. In a file that grows from part to part `btrfs
- * send` says that as zeros, so a file with more of it is not cut.
+ * A file is not split if its preallocated space exceeds this share of its data. In a file that
+ * grows from part to part, `btrfs send` transmits preallocated space as zeros.
  */
-const MOST_KEPT = 1 / 16;
+const MAX_PREALLOCATED_SHARE = 1 / 16;
 
 /**
- * Finds out where to cut a volume that is to be sent.
- * @param least bytes of the smallest part
- * @param since what the other node has already: the volume up to that cut, as it was at that
- * generation
+ * Determines where to split a volume that is about to be sent.
+ * @param minPartBytes the size of the smallest part
+ * @param since the data that the other node already has: the volume up to that cut point, as it was
+ * at that generation
  */
-export function cutFinder(least: number, since: { cut: Cut; generation: number } | null): CutFinder {
-  const marks: Mark[] = [];
+export function cutFinder(minPartBytes: number, since: { cut: Cut; generation: number } | null): CutFinder {
+  const candidates: CandidateCut[] = [];
   let total = 0;
-  /** The file that is looked at. */
+  /** The current file, followed by the possible cut points in it and its byte counts. */
   let inode = 0;
-  let inside: Mark[] = [];
+  let inside: CandidateCut[] = [];
   let data = 0;
-  let kept = 0;
+  let preallocated = 0;
 
-  const isFar = () => total - ((inside.at(-1) ?? marks.at(-1))?.bytes ?? 0) >= least;
+  const isFarEnough = () => total - ((inside.at(-1) ?? candidates.at(-1))?.bytes ?? 0) >= minPartBytes;
 
   function endFile(): void {
-    if (kept <= data * MOST_KEPT) marks.push(...inside.filter(({ bytes }) => bytes < total));
+    if (preallocated <= data * MAX_PREALLOCATED_SHARE)
+      candidates.push(...inside.filter(({ bytes }) => bytes < total));
     inside = [];
-    if (isFar() && !isThere(since?.cut, inode, 0)) marks.push({ bytes: total, cut: { inode, mib: null } });
+    if (isFarEnough() && !partContains(since?.cut, inode, 0))
+      candidates.push({ bytes: total, cut: { inode, mib: null } });
     data = 0;
-    kept = 0;
+    preallocated = 0;
   }
 
   return {
@@ -66,46 +69,47 @@ export function cutFinder(least: number, since: { cut: Cut; generation: number }
       if (extent.inode !== inode) endFile();
       inode = extent.inode;
       const { offset, length, kind, generation } = extent;
-      if (kind === 'kept') kept += length;
+      if (kind === 'kept') preallocated += length;
       if (kind !== 'data') return;
       data += length;
-      const isOld = isThere(since?.cut, inode, offset + length);
-      if (isOld && generation <= (since?.generation ?? 0)) return;
+      const isAlreadySent = partContains(since?.cut, inode, offset + length);
+      if (isAlreadySent && generation <= (since?.generation ?? 0)) return;
       total += length;
-      if (!isOld && isFar())
+      if (!isAlreadySent && isFarEnough())
         inside.push({ bytes: total, cut: { inode, mib: Math.ceil((offset + length) / MIB) } });
     },
     end: () => {
       endFile();
-      return { total, cuts: chosen(marks, total, least) };
+      return { total, cuts: chooseCuts(candidates, total, minPartBytes) };
     },
   };
 }
 
 /**
- * Whether a part that ends with `cut` holds the file up to `end`; 0: whether it holds the whole
- * file.
+ * Whether a part that ends at `cut` contains the file up to offset `end`, or all of it if `end` is
+ * 0.
  */
-function isThere(cut: Cut | undefined, inode: number, end: number): boolean {
+function partContains(cut: Cut | undefined, inode: number, end: number): boolean {
   if (cut === undefined || inode > cut.inode) return false;
   return inode < cut.inode || cut.mib === null || (end > 0 && end <= cut.mib * MIB);
 }
 
 /**
- * Each part is twice as big as the one before, up to the greatest. So whatever breaks off, about
- * half of what it sent stays, and there are few of them: each costs a look at all files.
+ * Makes each part twice as large as the previous one, up to the maximum. An interrupted transfer
+ * then preserves about half of what it sent, and there are few parts. Each part costs a scan of all
+ * files.
  */
-function chosen(marks: readonly Mark[], total: number, least: number): Cut[] {
-  const greatest = Math.max(least, total * MOST_SHARE);
+function chooseCuts(candidates: readonly CandidateCut[], total: number, minPartBytes: number): Cut[] {
+  const maxPartBytes = Math.max(minPartBytes, total * MAX_PART_SHARE);
   const cuts: Cut[] = [];
   let done = 0;
-  let size = least;
-  for (const { bytes, cut } of marks) {
-    if (total - bytes < least) break;
+  let size = minPartBytes;
+  for (const { bytes, cut } of candidates) {
+    if (total - bytes < minPartBytes) break;
     if (bytes - done < size) continue;
     cuts.push(cut);
     done = bytes;
-    size = Math.min(2 * size, greatest);
+    size = Math.min(2 * size, maxPartBytes);
   }
   return cuts;
 }

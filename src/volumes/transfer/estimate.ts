@@ -4,23 +4,25 @@ import { startFindNew } from './child.ts';
 import { candidates, identityOf, MAX_CANDIDATES, untouched } from './parents.ts';
 
 /**
- * About how many bytes `btrfs send` will say of `snapshot`: the length of all extents, or of those
- * that are newer than the snapshot `parent`. It reads metadata only.
+ * Estimates the length of the `btrfs send` stream for `snapshot`, in bytes. It adds up all extents,
+ * or those that are newer than the snapshot `parent`, and reads only metadata.
  *
- * Measured against the stream: a database 0.5 % too little (93 MB; an increment of 129 MB 0.6 %),
- * one big file 0.1 %, 15,000 files of a program 1 % too much (636 MB; an increment that also copies
- * and removes 2.5 %). Not known here are the names and attributes of files, so that of 20,000 files
- * of 100 bytes each only a quarter is expected, and what files have in common, which is not sent
- * twice. A parent that was received without covey counts as older than its content is, so that too
- * much is expected. Errors: those of the command, and the signal's reason.
+ * Measured against the real stream, the estimate was 0.5 % too low for a database (93 MB; 0.6 % for
+ * an increment of 129 MB), 0.1 % for one large file, and 1 % too high for 15,000 files of a program
+ * (636 MB; 2.5 % for an increment that also copies and removes files). It ignores the names and
+ * attributes of files, so it is only a quarter of the stream for 20,000 files of 100 bytes each. It
+ * also ignores that shared extents are sent only once. A parent that was received without covey
+ * appears older than its content, which makes the estimate too high.
+ *
+ * Errors: those of btrfs, and the signal's reason.
  */
 export async function estimateStream(
   snapshot: string,
   parent: { createdAtGeneration: number } | null,
   signal: AbortSignal,
 ): Promise<number> {
-  // The command gives what is of that generation too. That of the parent's creation is the last
-  // that the parent has, while its present one may grow when it is itself made a snapshot of.
+  // `find-new` includes the given generation. The parent contains nothing newer than its creation,
+  // whereas its current generation may advance when a snapshot is created from it.
   const since = parent === null ? 0 : parent.createdAtGeneration + 1;
   let total = 0;
   await listExtents(snapshot, since, signal, ({ length, kind }) => {
@@ -29,68 +31,70 @@ export async function estimateStream(
   return total;
 }
 
-/** Longest time that `estimateLacking` may take, in milliseconds: people wait for a plan. */
-const PATIENCE = 10_000;
+/** The time limit of `estimateMissingBytes`. It is short because a user is waiting for the plan. */
+const ESTIMATE_TIMEOUT_MS = 10_000;
 
-/** What identifies the states of volumes that are here, for `estimateLacking` on another node. */
+/**
+ * Returns the identities of the volumes' snapshots here, for `estimateMissingBytes` on another
+ * node.
+ */
 export async function statesOf(
   store: Pick<Store, 'snapshots'>,
   volumes: readonly string[],
 ): Promise<Record<string, string[]>> {
-  const found: Record<string, string[]> = {};
+  const identities: Record<string, string[]> = {};
   for (const volume of volumes) {
     const all = (await store.snapshots(volume)).filter(({ subvolume }) => subvolume.readonly);
-    found[volume] = all.slice(-MAX_CANDIDATES).map(identityOf);
+    identities[volume] = all.slice(-MAX_CANDIDATES).map(identityOf);
   }
-  return found;
+  return identities;
 }
 
 /**
- * About how many bytes a node would be sent that has these states of live volumes here. Undefined
- * where that takes long to find out. Errors: those of btrfs, and the signal's reason.
+ * Estimates how many bytes this node would send to bring its live volumes to a node that has the
+ * snapshot identities in `states`. Returns undefined if the estimate takes too long. Errors: those
+ * of btrfs, and the signal's reason.
  */
 export async function estimateLacking(
   store: Pick<Store, 'exists' | 'snapshots' | 'volumePath'>,
   states: Readonly<Record<string, readonly string[]>>,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const late = AbortSignal.timeout(PATIENCE);
-  const bounded = AbortSignal.any([signal, late]);
+  const timeout = AbortSignal.timeout(ESTIMATE_TIMEOUT_MS);
+  const combined = AbortSignal.any([signal, timeout]);
   let total = 0;
   try {
-    for (const [volume, there] of Object.entries(states)) {
+    for (const [volume, remoteIdentities] of Object.entries(states)) {
       if (!(await store.exists(volume))) continue;
       const all = await store.snapshots(volume);
-      const common = candidates(await untouched(all, bounded)).find(({ identity }) =>
-        there.includes(identity),
+      const common = candidates(await untouched(all, combined)).find(({ identity }) =>
+        remoteIdentities.includes(identity),
       );
       const since = all.find(({ name }) => name === common?.name)?.subvolume ?? null;
-      total += await estimateStream(store.volumePath(volume), since, bounded);
+      total += await estimateStream(store.volumePath(volume), since, combined);
     }
     return total;
   } catch (thrown) {
-    if (late.aborted && !signal.aborted) return undefined;
+    if (timeout.aborted && !signal.aborted) return undefined;
     throw asCoveyError(thrown);
   }
 }
 
-/**
- * A piece of a file. All of one file come together, in their order, and the files by their inode
- * number.
- */
+/** A range of a file. Extents are listed by inode number, and by offset within a file. */
 export interface Extent {
   inode: number;
-  /** Where it lies in the file, in bytes. */
+  /** The position in the file, in bytes. */
   offset: number;
   length: number;
-  /** When it was written. */
+  /** The generation in which it was written. */
   generation: number;
-  /** `kept`: room that is kept free, which is not sent, nor are holes. */
+  /** `kept` is preallocated space. Neither preallocated space nor holes are sent. */
   kind: 'data' | 'kept' | 'hole';
 }
 
 /**
- * Tells the extents of a snapshot that are of `generation` or newer. Errors: as `estimateStream`.
+ * Calls `onExtent` for each extent of a snapshot that has `generation` or a newer one. Errors:
+ * those of `estimateSendBytes`.
  */
 export async function listExtents(
   snapshot: string,
@@ -107,8 +111,8 @@ const EXTENT =
   /^inode (\d+) file offset (\d+) len (\d+) disk start (\d+) offset \d+ gen (\d+) flags (\S+) /gm;
 
 /**
- * Reads what `btrfs subvolume find-new` says, in whatever pieces it comes; only an unfinished line
- * is kept.
+ * Parses the output of `btrfs subvolume find-new` in chunks of any size. It buffers only an
+ * unfinished line.
  */
 export function extentReader(onExtent: (extent: Extent) => void): (text: string) => void {
   let rest = '';

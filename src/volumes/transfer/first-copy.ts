@@ -5,9 +5,9 @@ import { clearParts, LEAST_PART, madeBefore, makeParts, namedParts } from './par
 import { type SendOptions, type Sent, sendVolume } from './send.ts';
 
 /**
- * Sends a snapshot as `sendVolume` does, a big first copy in parts: one that broke off goes on
- * about where it was, also with a newer snapshot of the volume. Where that can't be, the snapshot
- * goes in one piece. Errors: as `sendVolume`.
+ * Like `sendVolume`, but splits a large initial copy into parts. An interrupted copy then resumes
+ * near the point where it stopped, even with a newer snapshot of the volume. If the snapshot cannot
+ * be split, it is sent in one piece. Errors: those of `sendVolume`.
  */
 export async function sendResumably({
   leastPart = LEAST_PART,
@@ -15,27 +15,24 @@ export async function sendResumably({
 }: Omit<SendOptions, 'inParts'> & { leastPart?: number | undefined }): Promise<Sent> {
   const { store, pins, snapshot, signal, log } = options;
   const { volume } = assertSnapshotName(snapshot);
-  const all = () => store.snapshots(volume, { parts: true });
+  const listSnapshots = () => store.snapshots(volume, { parts: true });
 
-  /**
-   * Sends what comes before the snapshot itself. Tells of each part before it goes, and when it has
-   * landed.
-   */
+  /** Sends the parts that precede the complete snapshot. Calls `on` before and after each part. */
   async function sendParts(
     cuts: Cut[],
     parent: string | null,
     on: (event: 'begun' | 'landed') => void,
   ): Promise<void> {
     using _parent = pins.hold(parent === null ? [] : [parent]);
-    const before = await all();
-    const whole = before.find(({ name }) => name === snapshot);
-    const made = whole ? madeBefore(whole, cuts, before) : null;
-    const parts = made ?? namedParts(volume, cuts, before);
+    const existing = await listSnapshots();
+    const source = existing.find(({ name }) => name === snapshot);
+    const reusable = source ? madeBefore(source, cuts, existing) : null;
+    const parts = reusable ?? namedParts(volume, cuts, existing);
     using _parts = pins.hold(parts.map(({ name }) => name));
-    // Those that a former try made beyond the parent are made anew, in smaller steps.
-    await clearParts(options, before);
+    // Parts that an earlier attempt created beyond the parent are recreated, in smaller steps.
+    await clearParts(options, existing);
     try {
-      if (!made) await makeParts(store, snapshot, parts, signal);
+      if (!reusable) await makeParts(store, snapshot, parts, signal);
     } catch (thrown) {
       if (signal?.aborted) throw thrown;
       log.warn(
@@ -58,15 +55,15 @@ export async function sendResumably({
       return { ...(await sendVolume(options)), parent };
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      const isOfParts = parent !== null || events.has('begun');
-      // A lost connection, a full disk or a refusal is no fault of the parts. And one that got
-      // further leaves the rest to the next try.
-      if (error.code !== 'failed' || !isOfParts || events.has('landed')) throw error;
+      const involvesParts = parent !== null || events.has('begun');
+      // The parts do not cause a lost connection, a full disk or a rejection, so starting over
+      // would not help. An attempt that made progress leaves the rest to the next attempt.
+      if (error.code !== 'failed' || !involvesParts || events.has('landed')) throw error;
       log.warn(
         { err: error, snapshot },
         `Sending snapshot ${snapshot} from the start because the transfer could not be resumed`,
       );
-      await clearParts(options, await all());
+      await clearParts(options, await listSnapshots());
       return sendVolume(options);
     }
   }

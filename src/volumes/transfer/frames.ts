@@ -1,30 +1,30 @@
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
- * What travels between two peers during a transfer: frames of a type (1 byte), a length (4 bytes,
- * big-endian) and that many bytes. Data frames are a stream, such as that of `btrfs send`; packed
- * ones hold a part of it compressed, for who has said that it unpacks. A message is JSON; a ping is
- * empty and says that its sender is alive. That a stream is whole is told by a message, never by
- * the end of the connection.
+ * The frame types of a transfer between two peers. A frame consists of a type (1 byte), a length (4
+ * bytes, big-endian) and that many bytes. Data frames carry a stream, such as that of `btrfs send`.
+ * `packed` frames carry a compressed chunk of it, and are sent only if the receiver has announced
+ * `unpacks`. A message is JSON. A ping is empty and shows that its sender is alive. The end of a
+ * stream is always signaled by a message, never by closing the connection.
  */
 export const frameType = { message: 1, data: 2, ping: 3, packed: 4 } as const;
 
-/** Gets what a parser finds. */
+/** The callbacks of a frame parser. */
 export interface FrameHandlers {
   onMessage(json: unknown): void;
-  /** A part of the stream; where frames begin and end does not matter. */
+  /** Receives a chunk of the stream. Chunk boundaries need not match frame boundaries. */
   onData(chunk: Buffer): void;
-  /** A part of the stream as `pack` made it, whole. */
+  /** Receives one complete compressed chunk, as `compressChunk` produced it. */
   onPacked(content: Buffer): void;
 }
 
-/** Far above what a message needs: the longest lists the snapshots of one volume. */
+/** Far more than a message needs. The longest message lists the snapshots of one volume. */
 export const MAX_MESSAGE_BYTES = 1024 * 1024;
-/** Also of what was packed, before. */
+/** Also limits the decompressed size of a compressed chunk. */
 export const MAX_DATA_BYTES = 16 * 1024 * 1024;
 const HEADER_BYTES = 5;
 
-/** The first bytes of a frame of `length` more bytes. */
+/** Returns the header of a frame whose payload has `length` bytes. */
 export function frameHeader(type: number, length: number): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES);
   header.writeUInt8(type, 0);
@@ -32,7 +32,9 @@ export function frameHeader(type: number, length: number): Buffer {
   return header;
 }
 
-/** A message as a whole frame. Errors: `invalid` if it is too long to be read. */
+/**
+ * Encodes a message as a complete frame. Errors: `invalid` if a receiver would reject its length.
+ */
 export function messageFrame(message: object): Buffer {
   const body = Buffer.from(JSON.stringify(message));
   if (body.length > MAX_MESSAGE_BYTES) {
@@ -44,53 +46,56 @@ export function messageFrame(message: object): Buffer {
   return Buffer.concat([frameHeader(frameType.message, body.length), body]);
 }
 
-/** A ping as a whole frame. */
 export function pingFrame(): Buffer {
   return frameHeader(frameType.ping, 0);
 }
 
 /**
- * Takes bytes as they come and calls back for what they hold, without copying data.
- * Errors: `invalid` for bytes that are not frames; the parser is of no use after that.
+ * Returns a function that parses incoming bytes and calls the handlers, without copying stream
+ * data. Errors: `invalid` for bytes that are not frames. The parser is unusable after an error.
  */
-export function frameParser({ onMessage, onData, onPacked }: FrameHandlers): (bytes: Buffer) => void {
-  /** The beginning of a header or of a message, while the rest is on its way. */
-  let begun: Buffer = Buffer.alloc(0);
+export function frameParser({
+  onMessage,
+  onData,
+  onPacked: onCompressed,
+}: FrameHandlers): (bytes: Buffer) => void {
+  /** The start of a header or a payload whose remainder has not arrived yet. */
+  let partial: Buffer = Buffer.alloc(0);
   let type: number | undefined;
   let missing = 0;
 
-  /** Adds to what has begun until it has `size` bytes; undefined while it has fewer. */
+  /** Appends to `partial` until it has `size` bytes. Returns undefined while it has fewer. */
   function complete(bytes: Buffer, size: number): { whole: Buffer; rest: Buffer } | undefined {
-    const taken = bytes.subarray(0, size - begun.length);
-    begun = begun.length === 0 ? taken : Buffer.concat([begun, taken]);
-    if (begun.length < size) return undefined;
-    const whole = begun;
-    begun = Buffer.alloc(0);
-    return { whole, rest: bytes.subarray(taken.length) };
+    const consumed = bytes.subarray(0, size - partial.length);
+    partial = partial.length === 0 ? consumed : Buffer.concat([partial, consumed]);
+    if (partial.length < size) return undefined;
+    const completed = partial;
+    partial = Buffer.alloc(0);
+    return { whole: completed, rest: bytes.subarray(consumed.length) };
   }
 
   return (bytes) => {
-    let left = bytes;
+    let remaining = bytes;
     for (;;) {
       if (type === undefined) {
-        const header = complete(left, HEADER_BYTES);
+        const header = complete(remaining, HEADER_BYTES);
         if (!header) return;
         type = header.whole.readUInt8(0);
         missing = header.whole.readUInt32BE(1);
-        left = header.rest;
+        remaining = header.rest;
         checkHeader(type, missing);
       }
       if (type === frameType.data) {
-        const chunk = left.subarray(0, missing);
+        const chunk = remaining.subarray(0, missing);
         missing -= chunk.length;
-        left = left.subarray(chunk.length);
+        remaining = remaining.subarray(chunk.length);
         if (chunk.length > 0) onData(chunk);
         if (missing > 0) return;
       } else if (type !== frameType.ping) {
-        const body = complete(left, missing);
+        const body = complete(remaining, missing);
         if (!body) return;
-        left = body.rest;
-        if (type === frameType.packed) onPacked(body.whole);
+        remaining = body.rest;
+        if (type === frameType.packed) onCompressed(body.whole);
         else onMessage(parseJson(body.whole));
       }
       type = undefined;
@@ -105,8 +110,8 @@ function checkHeader(type: number, length: number): void {
     [frameType.packed]: MAX_DATA_BYTES,
     [frameType.ping]: 0,
   };
-  const most = limit[type];
-  if (most !== undefined && length <= most) return;
+  const maxLength = limit[type];
+  if (maxLength !== undefined && length <= maxLength) return;
   throw new CoveyError(
     'invalid',
     `Received an invalid transfer frame of type ${type} with ${length} bytes.`,

@@ -1,16 +1,16 @@
 /**
- * Keeps purges and transfers of one volume apart: a transfer that has looked which snapshots there
- * are must find them again when it begins to send or to receive.
+ * Keeps a purge and a transfer of the same volume from overlapping. The snapshots that a transfer
+ * has listed must still exist when it starts to send or receive.
  */
 export interface VolumeGuard {
   /**
-   * Runs a transfer. A purge of the volume gives way and is waited for; other transfers go on
-   * beside it.
+   * Runs a transfer. It first asks a running purge of the volume to stop, and waits for that.
+   * Transfers may run concurrently.
    */
   transfer<T>(volume: string, work: () => Promise<T>): Promise<T>;
   /**
-   * Runs a purge; its signal aborts when a transfer waits for it. Null at once if a transfer or
-   * another purge runs.
+   * Runs a purge, whose signal aborts when a transfer is waiting. Returns null at once if a
+   * transfer or another purge of the volume is running.
    */
   purge<T>(volume: string, work: (giveWay: AbortSignal) => Promise<T>): Promise<T | null>;
 }
@@ -28,9 +28,9 @@ export function volumeGuard(): VolumeGuard {
         await purge?.ended;
         return await work();
       } finally {
-        const left = (transfers.get(volume) ?? 1) - 1;
-        if (left === 0) transfers.delete(volume);
-        else transfers.set(volume, left);
+        const remaining = (transfers.get(volume) ?? 1) - 1;
+        if (remaining === 0) transfers.delete(volume);
+        else transfers.set(volume, remaining);
       }
     },
 

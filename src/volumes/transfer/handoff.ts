@@ -6,18 +6,21 @@ import type { SendOptions, Sent } from './send.ts';
 export interface HandOffOptions extends Omit<SendOptions, 'store' | 'snapshot' | 'meter' | 'inParts'> {
   store: SendOptions['store'] & Pick<Store, 'snapshot'>;
   volume: string;
-  /** One that was made before, for a round that is repeated. Default: the state of now. */
+  /**
+   * An existing snapshot to send, if a round is repeated. By default, a new snapshot is created.
+   */
   snapshot?: string | undefined;
   onProgress?: ((progress: TransferProgress) => void) | undefined;
-  /** Bytes of the smallest part of a first copy; changed by tests. */
+  /** The size of the smallest part of an initial copy, in bytes. Tests override it. */
   leastPart?: number | undefined;
 }
 
 /**
- * One round of handing a volume to another node: keeps a snapshot of it and sends that. The first
- * round is a full copy unless the nodes have a state in common; each later one costs what changed
- * since. A snapshot stays here even when it could not be sent, as the other node may have it all
- * the same. Errors: `not-found` if there is no such volume, and those of `sendVolume`.
+ * Runs one round of handing a volume to another node: creates a snapshot and sends it. The first
+ * round is a full copy unless the nodes have a common snapshot. Later rounds send only the changes.
+ * The snapshot is retained even if sending fails, because the other node may have received it
+ * anyway.
+ * Errors: `not-found` if the volume does not exist, and those of `sendVolume`.
  */
 export async function handOff({
   volume,

@@ -11,140 +11,141 @@ import { unpack } from './packing.ts';
 
 type MessageOf<K extends Message['kind']> = Extract<Message, { kind: K }>;
 
-/** A conversation between two peers over one stream, which it owns. */
+/** A transfer session between two peers over one stream. The link owns the stream. */
 export interface Link {
   /**
-   * Aborts, with a CoveyError, when it is over before its time: the other side said an error, the
-   * connection was lost or silent for too long, or the caller gave up.
+   * Aborts with a CoveyError if the session fails: the other side sent an error, the connection was
+   * lost or timed out, or the caller aborted.
    */
   readonly signal: AbortSignal;
   readonly times: LinkTimes;
   send(message: Exclude<Message, { kind: 'error' }>): void;
   /**
-   * The next message, which has to be of this kind. Data that comes before it goes into `into`, as
-   * fast as that takes it; `onData` hears how many bytes. Errors: the signal's reason.
+   * Returns the next message, which must be of this kind. Data that arrives before it is written to
+   * `into`, with backpressure. Errors: the signal's reason.
    */
   receive<K extends Message['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>>;
   /**
-   * Sends all of `source` as data, as fast as the other side and the pace allow; packed where that
-   * is faster, if the other side has said that it unpacks (`packs`). Errors: the signal's reason,
-   * the source's.
+   * Sends all of `source` as data, as fast as the other side and the rate limit allow. If the other
+   * side can decompress (`canCompress`), the data is compressed whenever that is faster. Errors:
+   * the signal's reason, and those of the source.
    */
-  sendAll(source: Readable, onBytes: (bytes: number) => void, packs?: boolean): Promise<void>;
-  /** Bytes of data that came, unpacked. */
+  sendAll(source: Readable, onBytes: (bytes: number) => void, canCompress?: boolean): Promise<void>;
+  /** Returns the number of data bytes received, after decompression. */
   received(): number;
-  /** Ends it after the last message. Never fails. */
+  /** Closes the link after the last message. Never rejects. */
   close(): Promise<void>;
   /**
-   * Throws why something failed. If `error` is only that it broke off (`unavailable`), the other
-   * side, or one of `others` by rejecting, gets `patience` milliseconds to say it better.
+   * Throws the most specific cause of a failure. If `error` is only a lost connection
+   * (`unavailable`), it waits up to `timeoutMs` for an error from the other side, or for one of
+   * `others` to reject.
    */
-  explain(error: unknown, patience: number, ...others: Promise<unknown>[]): Promise<never>;
+  explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never>;
   /**
-   * Ends it with an error, which the other side is told unless it was the one to say so. Never
-   * fails.
+   * Closes the link and sends the error to the other side, unless that side has already sent one.
+   * Never rejects.
    */
   fail(error: CoveyError): Promise<void>;
 }
 
-/** Time limits, in milliseconds. */
+/** The timeouts of a link, in milliseconds. */
 export interface LinkTimes {
   /**
-   * Longest silence of the other side. Six pings fit in, so silence is never just work that takes
-   * its time.
+   * How long the other side may send nothing. A peer pings six times in this period, so slow work
+   * never causes a timeout.
    */
   idle: number;
-  /** For the other side to take in the last words. */
+  /** How long to wait for the other side to read the last message. */
   linger: number;
 }
 
 const defaultTimes: LinkTimes = { idle: 30_000, linger: 3_000 };
 
 /**
- * Bytes that may wait for the disk, to bridge a pause of it. For the socket it is the little that
- * Node lets wait: what waits there is copied into one piece before it is encrypted (measured: 126
- * MiB of memory with 1 MiB, 73 without).
+ * How many bytes may be buffered for the disk, to bridge a stall. The socket uses Node's small
+ * default instead, because its buffer is copied into one piece before it is encrypted. With a 1 MiB
+ * socket buffer, the measured memory use was 126 MiB instead of 73 MiB.
  */
-const WINDOW = 1024 * 1024;
+const SINK_BUFFER_BYTES = 1024 * 1024;
 
-/** Speaks over `socket` with the node `other`. */
+/** Creates a link to the node `other` over `socket`. */
 export function createLink(
   socket: Duplex,
   options: {
     other: string;
     signal?: AbortSignal | undefined;
     times?: Partial<LinkTimes> | undefined;
-    /** Default: as fast as can be. */
+    /** Limits the send rate. By default, there is no limit. */
     pace?: Pace | undefined;
   },
 ): Link {
   const { other, pace = createPace(0) } = options;
   const times = { ...defaultTimes, ...options.times };
-  const breaking = new AbortController();
-  const { signal } = breaking;
+  const controller = new AbortController();
+  const { signal } = controller;
   const inbox = createWatched<readonly Message[]>([]);
   let sink: Writable | undefined;
   let bytesReceived = 0;
-  let heard = Date.now();
-  let over = false;
-  let told = false;
+  let lastReceivedAt = Date.now();
+  let isClosed = false;
+  let hasRemoteError = false;
 
-  function breakOff(error: CoveyError): void {
-    if (!signal.aborted && !over) breaking.abort(error);
+  function abort(error: CoveyError): void {
+    if (!signal.aborted && !isClosed) controller.abort(error);
   }
 
   const parse = frameParser({
     onMessage: (json) => {
       const message = readMessage(json);
       if (message.kind === 'error') {
-        told = true;
-        breakOff(readError(message, other));
+        hasRemoteError = true;
+        abort(readError(message, other));
       } else {
         inbox.set([...inbox.get(), message]);
       }
     },
-    onData: take,
-    onPacked: (content) => take(unpack(content)),
+    onData: writeToSink,
+    onPacked: (content) => writeToSink(unpack(content)),
   });
 
-  function take(chunk: Buffer): void {
+  function writeToSink(chunk: Buffer): void {
     if (!sink) throw new CoveyError('invalid', `${other} sent data that was not requested.`);
     bytesReceived += chunk.length;
-    // Whose end it is, its owner knows and says better.
+    // The owner of the sink reports why it was destroyed, with a better error.
     if (sink.destroyed) return;
-    if (!sink.write(chunk) && sink.writableLength > WINDOW) socket.pause();
+    if (!sink.write(chunk) && sink.writableLength > SINK_BUFFER_BYTES) socket.pause();
   }
 
   socket.on('data', (bytes: Buffer) => {
-    heard = Date.now();
-    // After a failure what is still on its way is read and dropped, so that our last words are not
-    // lost in a reset.
-    if (signal.aborted || over) return;
+    lastReceivedAt = Date.now();
+    // After a failure, incoming bytes are still read and dropped. Unread bytes would cause a reset,
+    // which could discard our last message.
+    if (signal.aborted || isClosed) return;
     try {
       parse(bytes);
     } catch (thrown) {
-      breakOff(asCoveyError(thrown));
+      abort(asCoveyError(thrown));
     }
   });
-  const lost = (why: string, cause?: unknown) =>
-    breakOff(new CoveyError('unavailable', `The connection to ${other} ${why}.`, { cause }));
+  const lost = (reason: string, cause?: unknown) =>
+    abort(new CoveyError('unavailable', `The connection to ${other} ${reason}.`, { cause }));
   socket.on('error', (error) => lost(`failed: ${error.message}`, error));
   socket.on('end', () => lost('was closed during a transfer'));
   socket.on('close', () => lost('was lost during a transfer'));
 
   const onCallerAbort = () => {
-    if (options.signal) breakOff(abortError(options.signal, `The transfer with ${other}`));
+    if (options.signal) abort(abortError(options.signal, `The transfer with ${other}`));
   };
   options.signal?.addEventListener('abort', onCallerAbort, { once: true });
 
-  const pulse = setInterval(() => {
-    if (socket.isPaused()) heard = Date.now();
-    const silence = Date.now() - heard;
-    if (silence > times.idle) {
-      breakOff(
+  const heartbeat = setInterval(() => {
+    if (socket.isPaused()) lastReceivedAt = Date.now();
+    const idleMs = Date.now() - lastReceivedAt;
+    if (idleMs > times.idle) {
+      abort(
         new CoveyError(
           'timeout',
-          `The transfer timed out: ${other} sent nothing for ${(silence / 1000).toFixed(1)} s.`,
+          `The transfer timed out: ${other} sent nothing for ${(idleMs / 1000).toFixed(1)} s.`,
           {
             hint: 'Check that both nodes are up and can reach each other, then try again.',
           },
@@ -155,31 +156,32 @@ export function createLink(
     }
   }, times.idle / 6);
 
-  async function finish(lastWords: Buffer | undefined): Promise<void> {
-    over = true;
-    clearInterval(pulse);
+  async function finish(lastFrame: Buffer | undefined): Promise<void> {
+    isClosed = true;
+    clearInterval(heartbeat);
     options.signal?.removeEventListener('abort', onCallerAbort);
     sink = undefined;
     if (!socket.destroyed) {
-      const gone = new Promise((resolve) => socket.once('close', resolve));
-      const patience = new AbortController();
+      const closed = new Promise((resolve) => socket.once('close', resolve));
+      const timer = new AbortController();
       socket.resume();
-      if (lastWords) socket.end(lastWords);
+      if (lastFrame) socket.end(lastFrame);
       else socket.end();
-      const limit = pause(times.linger, undefined, { signal: patience.signal });
-      await Promise.race([gone, limit]);
-      patience.abort();
-      await limit.catch(() => undefined); // the abort is ours
+      const limit = pause(times.linger, undefined, { signal: timer.signal });
+      await Promise.race([closed, limit]);
+      timer.abort();
+      await limit.catch(() => undefined); // it rejects because of the abort above
     }
     socket.destroy();
   }
 
   if (options.signal?.aborted) onCallerAbort();
 
-  async function explain(error: unknown, patience: number, ...others: Promise<unknown>[]): Promise<never> {
+  async function explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never> {
     if (asCoveyError(error).code === 'unavailable') {
-      const silence = pause(patience, undefined, { signal }).catch(() => undefined); // thrown below
-      await Promise.race([silence, ...others]);
+      // the abort's reason is thrown below
+      const delay = pause(timeoutMs, undefined, { signal }).catch(() => undefined);
+      await Promise.race([delay, ...others]);
     }
     throw signal.aborted ? asCoveyError(signal.reason) : error;
   }
@@ -191,7 +193,7 @@ export function createLink(
     received: () => bytesReceived,
 
     send(message) {
-      if (!signal.aborted && !over) socket.write(messageFrame(message));
+      if (!signal.aborted && !isClosed) socket.write(messageFrame(message));
     },
 
     async receive<K extends Message['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>> {
@@ -199,7 +201,7 @@ export function createLink(
       sink = into;
       into?.on('drain', resume).on('close', resume).on('error', resume);
       const message = await inbox.until(([first]) => first, signal).finally(() => into?.off('drain', resume));
-      signal.throwIfAborted(); // it may have come together with an error
+      signal.throwIfAborted(); // an error may have arrived together with the message
       sink = undefined;
       inbox.set(inbox.get().slice(1));
       if (message.kind === kind) return message as MessageOf<K>;
@@ -209,9 +211,10 @@ export function createLink(
       );
     },
 
-    sendAll: (source, onBytes, packs = false) => sendFrames(socket, source, { signal, pace, packs, onBytes }),
+    sendAll: (source, onBytes, canCompress = false) =>
+      sendFrames(socket, source, { signal, pace, packs: canCompress, onBytes }),
 
     close: () => finish(undefined),
-    fail: (error) => finish(told ? undefined : messageFrame(errorMessage(error))),
+    fail: (error) => finish(hasRemoteError ? undefined : messageFrame(errorMessage(error))),
   };
 }

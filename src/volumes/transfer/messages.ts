@@ -3,18 +3,18 @@ import { CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
 
 /**
- * The conversation, S the sender, R the receiver:
- *   S hello   what I have, and from which states I could send an increment
- *   R answer  have it already | send it from this parent, or from none
- *   S (data)  the stream of `btrfs send`, unless R has it; by a connection of its own if both can
- *   S end     all was sent, so many bytes; or: it comes later, in parts (parts.ts)
- *   R verdict landed whole under this name, and BTRFS says that it is that content
- *   S settled my side keeps it as the common parent: older ones may go
- * Either may say `error` at any time; it is then over.
+ * The protocol for volumes. S is the sender and R is the receiver:
+ *   S hello   the snapshot, and the parents from which S could send an increment
+ *   R answer  R already has the snapshot, or requests it from a parent or in full
+ *   S (data)  the `btrfs send` stream, unless R has it; over a data channel if both support one
+ *   S end     the number of bytes sent, or that the data follows later, in parts (parts.ts)
+ *   R verdict the snapshot is complete under this name, and BTRFS confirms its identity
+ *   S settled S has pinned it as the common parent, so older ones may be deleted
+ * Either side may send `error` at any time, which ends the session.
  */
 const uuid = z.string().regex(/^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/);
 const snapshot = z.string().min(1).max(255);
-/** Whether whoever gets data takes it packed too. Without it: no. */
+/** Whether the receiver of the data accepts compressed data. The default is false. */
 const unpacks = z.boolean().optional();
 const codes: Record<ErrorCode, true> = {
   invalid: true,
@@ -33,40 +33,42 @@ const codes: Record<ErrorCode, true> = {
 const hello = z.object({
   kind: z.literal('hello'),
   version: z.literal(1),
-  /** The app that it comes for, and the fencing number of its lock; null: a replica by schedule. */
+  /**
+   * The app, and the fencing number of its lock. The number is null for a scheduled replication.
+   */
   app: z.string().min(1).max(255),
   fence: z.int().nonnegative().nullable(),
-  /** Id of the operation that this transfer belongs to. */
+  /** The ID of the operation that this transfer belongs to. */
   operation: z.string().min(1).max(255),
   volume: z.string().min(1).max(255),
-  /** What is to be there afterwards: its name, and the identity of its content (see parents.ts). */
+  /** The name of the snapshot to transfer, and the identity of its content (see parents.ts). */
   snapshot,
   identity: uuid,
-  /** It stays for one operation only: neither side pins it as what both have in common. */
+  /** The snapshot is needed for only one operation, so neither side pins it as the common one. */
   passing: z.boolean().optional(),
-  /** What an increment may start from, best first. */
+  /** The possible parents of an increment, best first. */
   parents: z.array(z.object({ name: snapshot, identity: uuid })).max(5_000),
-  /** The newest version of the stream that S can send (see stream-version.ts). Without it: 1. */
+  /** The newest stream version that S can send (see stream-version.ts). The default is 1. */
   stream: z.int().positive().optional(),
-  /** Whether files of the volume are copied on write. Without it: yes. */
+  /** Whether the volume's files use copy-on-write. The default is true. */
   copyOnWrite: z.boolean().optional(),
-  /** Whether S can send the data by a connection that R announces (crossing.ts). Without it: no. */
+  /** Whether S can send over a data channel (crossing.ts). The default is false. */
   crosses: z.boolean().optional(),
 });
 
 /**
- * The conversation about images, T who takes them, G who gives:
- *   T images  what I want, by the names that G has
- *   G offer   what they are
- *   T lack    the layers that I lack: an image's place in the offer, and a layer's in the image
- *   G sizes   of each of these, in bytes
- *   T send    them, one after the other, from this place in all of their bytes on
- *   G (data)
- *   G end     all was sent, so many bytes
- *   T settled Docker has it
+ * The protocol for images. R is the receiver and S is the source:
+ *   R images  the requested images, by their names on S
+ *   S offer   their configurations and layers
+ *   R lack    the missing layers, each as the index of an image in the offer and of its layer
+ *   S sizes   the size of each missing layer, in bytes
+ *   R send    requests the concatenated layers, starting at this byte offset
+ *   S (data)
+ *   S end     the number of bytes sent
+ *   R settled Docker has loaded the images
  */
 const digest = z.string().regex(/^sha256:[0-9a-f]{64}$/);
-/** Its digest unpacked, and digest and media type of its archive as G has it. */
+/** A layer's uncompressed digest, and the digest and media type of its archive on S. */
 const layer = z.object({ diffId: digest, digest, type: z.string().max(255) });
 const imageName = z.string().min(1).max(255);
 const images = [
@@ -84,11 +86,11 @@ const images = [
 ] as const;
 
 /**
- * The conversation about a release, T who takes it, G who gives:
- *   T release what I want: an app's folder, by its name
- *   G (data)  what git keeps of it, as a tar archive
- *   G end     all was sent, so many bytes
- *   T settled it is unpacked
+ * The protocol for a release. R is the receiver and S is the source:
+ *   R release the requested release directory of an app, by its name
+ *   S (data)  the directory's git data, as a tar archive
+ *   S end     the number of bytes sent
+ *   R settled the archive is extracted
  */
 const name = z.string().min(1).max(255);
 const release = z.object({
@@ -107,20 +109,20 @@ const message = z.discriminatedUnion('kind', [
     kind: z.literal('answer'),
     have: z.boolean(),
     parent: snapshot.nullable(),
-    /** The version of the stream that R wants, no newer than what S can send. Without it: 1. */
+    /** The stream version that R requests, at most the one that S can send. The default is 1. */
     stream: z.union([z.literal(1), z.literal(2)]).optional(),
     unpacks,
     /**
-     * Whether R takes a first copy in parts, and removes them when all is there. Without it: no.
+     * Whether R accepts an initial copy in parts and deletes them afterwards. The default is false.
      */
     parts: z.boolean().optional(),
-    /** Announces the connection for the data. Without it the data comes by this one. */
+    /** The ticket for the data channel. Without a ticket, the data is sent over this connection. */
     ticket: z
       .string()
       .regex(/^[0-9a-f]{64}$/)
       .optional(),
   }),
-  /** `later` is said only to who takes parts. */
+  /** `later` is sent only to a receiver that accepts parts. */
   z.object({ kind: z.literal('end'), bytes: z.int().nonnegative(), later: z.boolean().optional() }),
   z.object({ kind: z.literal('verdict'), landed: snapshot, identity: uuid }),
   z.object({ kind: z.literal('settled') }),
@@ -136,9 +138,9 @@ export type Message = z.infer<typeof message>;
 export type Hello = z.infer<typeof hello>;
 type ErrorMessage = Extract<Message, { kind: 'error' }>;
 
-const MAX_TEXT = 4_000;
+const MAX_ERROR_CHARS = 4_000;
 
-/** Errors: `invalid` for what is no message of ours. */
+/** Errors: `invalid` if `json` is not a valid transfer message. */
 export function readMessage(json: unknown): Message {
   const result = message.safeParse(json);
   if (result.success) return result.data;
@@ -147,19 +149,18 @@ export function readMessage(json: unknown): Message {
   });
 }
 
-/** An error as it travels, free of secrets. */
+/** Converts an error to a transfer message, with secrets redacted. */
 export function errorMessage({ code, message: text, hint }: CoveyError): ErrorMessage {
-  const shown = (value: string) => redactText(value).slice(0, MAX_TEXT);
+  const sanitize = (value: string) => redactText(value).slice(0, MAX_ERROR_CHARS);
   return {
     kind: 'error',
     code,
-    message: shown(text),
-    ...(hint === undefined ? {} : { hint: shown(hint) }),
+    message: sanitize(text),
+    ...(hint === undefined ? {} : { hint: sanitize(hint) }),
   };
 }
 
-/** The other side's error as ours, saying whose it is. */
+/** Converts the other side's error message to a local error, prefixed with that node's name. */
 export function readError({ code, message: text, hint }: ErrorMessage, other: string): CoveyError {
-  // The error of the peer at the other end of a transfer, in its own words.
   return new CoveyError(code, `${other}: ${text}`, hint === undefined ? {} : { hint });
 }

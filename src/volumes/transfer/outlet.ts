@@ -8,85 +8,89 @@ import { createJudge, PIECE, pack } from './packing.ts';
 export interface OutletOptions {
   signal: AbortSignal;
   pace: Pace;
-  /** Whether the other side unpacks. */
+  /** Whether the other side accepts compressed data. */
   packs: boolean;
-  /** Hears how many bytes of the source went. */
+  /** Called with the number of source bytes in each frame that is sent. */
   onBytes: (bytes: number) => void;
 }
 
-/** Pieces that are packed at once, each in a thread. */
-const AT_ONCE = 2;
+/** The number of chunks that are compressed concurrently, each in its own thread. */
+const CONCURRENT_COMPRESSIONS = 2;
 
 /**
- * Sends all of `source` in frames, as fast as the line and the pace allow, packed where that is
- * faster. Errors: the signal's reason, and those of the source, but for one that ends too early,
- * which its owner explains.
+ * Sends all of `source` in frames, as fast as the network and the rate limit allow. Chunks are
+ * compressed whenever that is faster.
+ * Errors: the signal's reason, and those of the source. A premature close of the source is ignored,
+ * because its owner reports the cause.
  */
 export async function sendFrames(socket: Duplex, source: Readable, options: OutletOptions): Promise<void> {
-  const { signal, pace, packs, onBytes } = options;
-  const judge = createJudge();
-  const packing: { length: number; content: Promise<[type: number, bytes: Buffer]> }[] = [];
-  let held: Buffer[] = [];
+  const { signal, pace, packs: canCompress, onBytes } = options;
+  const tuner = createJudge();
+  const compressing: { length: number; content: Promise<[type: number, bytes: Buffer]> }[] = [];
+  let buffered: Buffer[] = [];
   let size = 0;
 
-  async function put(type: number, content: Buffer, length: number): Promise<void> {
+  async function writeFrame(type: number, content: Buffer, length: number): Promise<void> {
     await pace(content.length, signal);
     signal.throwIfAborted();
-    // Both in one write: a header alone is a packet of its own, which wakes the other side for 27
-    // bytes.
+    // Both go into one write. A separate header would be a 27-byte packet that wakes the other
+    // side.
     socket.cork();
     socket.write(frameHeader(type, content.length));
     socket.write(content);
     socket.uncork();
     onBytes(length);
     if (socket.writableNeedDrain) await once(socket, 'drain', { signal });
-    judge.crossed(length, performance.now());
+    tuner.crossed(length, performance.now());
   }
 
-  async function putPacked(most: number): Promise<void> {
-    while (packing.length > most) {
-      const [piece] = packing.splice(0, 1);
-      const content = await piece?.content;
-      if (piece && content) await put(...content, piece.length);
+  async function flushCompressed(maxPending: number): Promise<void> {
+    while (compressing.length > maxPending) {
+      const [next] = compressing.splice(0, 1);
+      const content = await next?.content;
+      if (next && content) await writeFrame(...content, next.length);
     }
   }
 
-  /** A piece as it is to go: packed, unless that was in vain. */
-  async function tryToPack(piece: Buffer): Promise<[type: number, bytes: Buffer]> {
-    const content = await pack(piece);
-    return judge.packed(piece.length, content.length) ? [frameType.packed, content] : [frameType.data, piece];
+  /**
+   * Returns the frame type and the payload for a chunk: compressed, unless it did not shrink
+   * enough.
+   */
+  async function tryCompress(chunk: Buffer): Promise<[type: number, bytes: Buffer]> {
+    const content = await pack(chunk);
+    return tuner.packed(chunk.length, content.length) ? [frameType.packed, content] : [frameType.data, chunk];
   }
 
-  async function packHeld(): Promise<void> {
-    const content = tryToPack(Buffer.concat(held));
-    content.catch(() => undefined); // thrown to who sends it
-    packing.push({ length: size, content });
-    held = [];
+  async function compressBuffered(): Promise<void> {
+    const content = tryCompress(Buffer.concat(buffered));
+    content.catch(() => undefined); // `flushCompressed` throws the error when it awaits the chunk
+    compressing.push({ length: size, content });
+    buffered = [];
     size = 0;
-    await putPacked(AT_ONCE - 1);
+    await flushCompressed(CONCURRENT_COMPRESSIONS - 1);
   }
 
   async function sendAll(): Promise<void> {
-    /** Of the piece that has begun. */
+    /** The number of bytes that the current chunk still needs. */
     let missing = 0;
-    let isPacked = false;
+    let isCompressed = false;
     for await (const chunk of source as AsyncIterable<Buffer>) {
       if (missing <= 0) {
         missing = PIECE;
-        isPacked = packs && judge.isWorth();
+        isCompressed = canCompress && tuner.isWorth();
       }
       missing -= chunk.length;
-      if (isPacked) {
-        held.push(chunk);
+      if (isCompressed) {
+        buffered.push(chunk);
         size += chunk.length;
-        if (missing <= 0) await packHeld();
+        if (missing <= 0) await compressBuffered();
       } else {
-        await putPacked(0);
-        await put(frameType.data, chunk, chunk.length);
+        await flushCompressed(0);
+        await writeFrame(frameType.data, chunk, chunk.length);
       }
     }
-    if (size > 0) await packHeld();
-    await putPacked(0);
+    if (size > 0) await compressBuffered();
+    await flushCompressed(0);
   }
 
   addAbortSignal(signal, source);

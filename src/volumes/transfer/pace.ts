@@ -1,21 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
 
 /**
- * Waits until so many bytes may go. Rejects when `signal` aborts.
- * @param lasted milliseconds, for bytes that have gone already: how long they took
+ * Waits until the rate limit allows `bytes` to be sent. Rejects when `signal` aborts.
+ * @param elapsedMs for bytes that have already been sent: how long sending them took
  */
-export type Pace = (bytes: number, signal: AbortSignal, lasted?: number) => Promise<void>;
+export type Pace = (bytes: number, signal: AbortSignal, elapsedMs?: number) => Promise<void>;
 
-/**
- * Shorter than this a timer is not exact, in milliseconds; what is owed then is waited for with the
- * next bytes.
- */
-const LEAST = 5;
+/** Timers are inaccurate below this. A shorter wait is carried over to the next call. */
+const MIN_WAIT_MS = 5;
 
-/** So far a late timer, or a source that paused, is made up for, in milliseconds. */
-const MADE_UP = 50;
+/** How much of the time lost to a late timer or a paused source can be caught up. */
+const MAX_CATCH_UP_MS = 50;
 
-/** In milliseconds. */
+/** All times are in milliseconds. */
 interface Clock {
   now(): number;
   pause(time: number, signal: AbortSignal): Promise<void>;
@@ -27,18 +24,19 @@ const clock: Clock = {
 };
 
 /**
- * Lets all that ask it have so many bytes a second together; 0: as many as they like.
- * @param time changed by tests
+ * Creates a rate limit that all its callers share. A rate of 0 means no limit.
+ * @param time overridden by tests
  */
 export function createPace(bytesPerSecond: number, time: Clock = clock): Pace {
-  /** When all that went is paid for. */
-  let paid: number | undefined;
-  return async (bytes, signal, lasted = 0) => {
+  /** The time at which the rate limit has covered all bytes sent so far. */
+  let coveredAt: number | undefined;
+  return async (bytes, signal, elapsedMs = 0) => {
     if (bytesPerSecond === 0) return;
     const now = time.now();
-    paid ??= now - lasted;
-    const wait = paid - now;
-    paid = Math.max(paid, now - Math.max(lasted, MADE_UP)) + (bytes * 1000) / bytesPerSecond;
-    if (wait > LEAST) await time.pause(wait, signal);
+    coveredAt ??= now - elapsedMs;
+    const wait = coveredAt - now;
+    coveredAt =
+      Math.max(coveredAt, now - Math.max(elapsedMs, MAX_CATCH_UP_MS)) + (bytes * 1000) / bytesPerSecond;
+    if (wait > MIN_WAIT_MS) await time.pause(wait, signal);
   };
 }

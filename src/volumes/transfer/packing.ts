@@ -3,110 +3,112 @@ import zlib from 'node:zlib';
 import { CoveyError } from '../../lib/errors.ts';
 import { MAX_DATA_BYTES } from './frames.ts';
 
-/** What is packed at once: little enough to wait for, and much enough to find repetitions in. */
+/** The unit of compression: small enough to wait for, and large enough to contain repetitions. */
 export const PIECE = 256 * 1024;
 
-/** Node has zstd since 22.15. */
+/** Node.js supports zstd since version 22.15. */
 export const canPack = typeof zlib.zstdCompress === 'function';
 
 const compress = canPack ? promisify(zlib.zstdCompress) : undefined;
 const options = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
-/** Packs in another thread. */
-export async function pack(piece: Buffer): Promise<Buffer> {
-  return compress === undefined ? piece : await compress(piece, options);
+/** Compresses a chunk in another thread. */
+export async function pack(chunk: Buffer): Promise<Buffer> {
+  return compress === undefined ? chunk : await compress(chunk, options);
 }
 
-/** Errors: `invalid` for what nobody packed by `pack`. */
-export function unpack(packed: Buffer): Buffer {
+/** Errors: `invalid` if the input was not produced by `compressChunk`. */
+export function unpack(compressed: Buffer): Buffer {
   try {
-    return zlib.zstdDecompressSync(packed, { maxOutputLength: MAX_DATA_BYTES });
+    return zlib.zstdDecompressSync(compressed, { maxOutputLength: MAX_DATA_BYTES });
   } catch (cause) {
     throw new CoveyError('invalid', 'Cannot decompress a part of the transferred data.', { cause });
   }
 }
 
 /**
- * Finds out whether packing saves time, by trying both ways in turn: whatever the limit is, the
- * line, the pace, a disk or processors.
+ * Determines whether compression saves time by trying both modes in turn. This works for any
+ * bottleneck: the network, the rate limit, a disk or the CPU.
  */
 export interface Judge {
-  /** Whether the next piece is to be packed; asked once a piece. */
+  /** Whether to compress the next chunk. Call it once per chunk. */
   isWorth(): boolean;
-  /** How long one was before and after. Whether it is smaller by enough. */
+  /** Records a chunk's size before and after compression. Returns whether it shrank enough. */
   packed(before: number, after: number): boolean;
-  /** So many bytes of the source went, by `at` (milliseconds). */
+  /** Records that this many source bytes were sent by the time `at`, in milliseconds. */
   crossed(bytes: number, at: number): void;
 }
 
-/** What shrinks by less is not worth being unpacked. */
-const LEAST = 0.9;
+/** A chunk that does not shrink below this ratio is not worth decompressing. */
+const MAX_COMPRESSED_RATIO = 0.9;
 
-/** So much faster it has to be: it takes processors that apps may want. */
-const GAIN = 1.1;
+/** Compression must be this much faster, because it uses CPU time that apps may need. */
+const MIN_SPEEDUP = 1.1;
 
-/** How long a way is looked at, in milliseconds and in pieces. */
-const SPAN = 500;
-const PIECES = 4;
+/** The minimum duration of one sample of a mode, and its minimum number of chunks. */
+const MIN_SAMPLE_MS = 500;
+const MIN_SAMPLE_CHUNKS = 4;
 
 /**
- * After so many spans the other way is tried again: at first, and doubled each time up to the most
- * while that is in vain.
+ * The number of samples after which the other mode is tried again. It doubles, up to the maximum,
+ * each time that the other mode is not better.
  */
-const KEPT = 8;
-const MOST_KEPT = 64;
+const MIN_RETRY_SAMPLES = 8;
+const MAX_RETRY_SAMPLES = 64;
 
 export function createJudge(): Judge {
-  /** Bytes of the source a millisecond. */
+  /** The rate of each mode, in source bytes per millisecond. */
   const rates = { packed: 0, plain: 0 };
-  let isPacking = false;
-  /** What was better at the last trial, and for how many spans it is still taken for that. */
-  let packsBest = false;
-  let left = 1;
-  let pause = KEPT;
-  /** When the present span began. */
-  let since: number | undefined;
+  let isCompressing = false;
+  /** The result of the last comparison, and the number of samples until the next one. */
+  let prefersCompression = false;
+  let samplesLeft = 1;
+  let retrySamples = MIN_RETRY_SAMPLES;
+  /** When the current sample started. */
+  let sampleStartedAt: number | undefined;
   let bytes = 0;
-  /** Pieces in a row that did not shrink. */
-  let vain = 0;
+  /** The number of consecutive chunks that did not shrink. */
+  let incompressibleChunks = 0;
 
   function decide(): void {
-    const packs = rates.packed > rates.plain * GAIN;
-    pause = packs === packsBest ? Math.min(2 * pause, MOST_KEPT) : KEPT;
-    left = pause;
-    packsBest = packs;
-    isPacking = packs;
-    since = undefined;
+    const isFaster = rates.packed > rates.plain * MIN_SPEEDUP;
+    retrySamples =
+      isFaster === prefersCompression ? Math.min(2 * retrySamples, MAX_RETRY_SAMPLES) : MIN_RETRY_SAMPLES;
+    samplesLeft = retrySamples;
+    prefersCompression = isFaster;
+    isCompressing = isFaster;
+    sampleStartedAt = undefined;
   }
 
   return {
-    isWorth: () => isPacking,
+    isWorth: () => isCompressing,
 
     packed(before, after) {
-      const isSmaller = after < before * LEAST;
-      vain = isSmaller ? 0 : vain + 1;
-      if (isPacking && vain >= PIECES) {
-        vain = 0;
+      const isSmaller = after < before * MAX_COMPRESSED_RATIO;
+      incompressibleChunks = isSmaller ? 0 : incompressibleChunks + 1;
+      if (isCompressing && incompressibleChunks >= MIN_SAMPLE_CHUNKS) {
+        incompressibleChunks = 0;
         rates.packed = 0;
         decide();
       }
       return isSmaller;
     },
 
-    crossed(more, at) {
-      if (since === undefined) {
-        // It went by the way before, or waited for the first piece of this one.
-        since = at;
+    crossed(sentBytes, at) {
+      if (sampleStartedAt === undefined) {
+        // These bytes were sent in the previous mode, or include the wait for this mode's first
+        // chunk.
+        sampleStartedAt = at;
         bytes = 0;
         return;
       }
-      bytes += more;
-      if (at - since < SPAN || bytes < PIECES * PIECE) return;
-      rates[isPacking ? 'packed' : 'plain'] = bytes / (at - since);
-      if (isPacking !== packsBest) return decide();
-      left -= 1;
-      if (left <= 0) isPacking = !packsBest;
-      since = undefined;
+      bytes += sentBytes;
+      if (at - sampleStartedAt < MIN_SAMPLE_MS || bytes < MIN_SAMPLE_CHUNKS * PIECE) return;
+      rates[isCompressing ? 'packed' : 'plain'] = bytes / (at - sampleStartedAt);
+      if (isCompressing !== prefersCompression) return decide();
+      samplesLeft -= 1;
+      if (samplesLeft <= 0) isCompressing = !prefersCompression;
+      sampleStartedAt = undefined;
     },
   };
 }

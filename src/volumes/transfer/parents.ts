@@ -2,26 +2,28 @@ import { bySnapshotDate } from '../snapshot-name.ts';
 import type { Snapshot } from '../store.ts';
 import { isUntouched } from '../unchanged.ts';
 
-/** A state that two nodes may have in common: what its owner calls it, and its identity. */
+/**
+ * A snapshot that two nodes may have in common: its name on the offering node, and its identity.
+ */
 export interface Candidate {
   name: string;
   identity: string;
 }
 
 /**
- * What names a content on every node: the UUID where it was first made. `btrfs send` writes the
- * received UUID where there is one, so it stays the same from node to node; `btrfs receive` looks
- * for it among received UUIDs and UUIDs.
+ * Returns the UUID that identifies a snapshot's content on every node: its UUID on the node that
+ * created it. `btrfs send` writes the received UUID if there is one, so the identity is preserved
+ * from node to node. `btrfs receive` searches for it among both received UUIDs and UUIDs.
  */
 export function identityOf({ subvolume }: Pick<Snapshot, 'subvolume'>): string {
   return subvolume.receivedUuid ?? subvolume.uuid;
 }
 
 /**
- * From what `snapshot` may be sent as an increment, or without one the volume as it is now. Best
- * first: the newest, since little has changed since then. Sent markers are as good as others. What
- * was put aside comes behind them, as it left the line that led to `snapshot`, and then parts of a
- * first copy, which hold less than any state.
+ * Returns the possible parents for an incremental transfer of `snapshot`, or of the live volume if
+ * `snapshot` is omitted. The best come first: plain snapshots and sent markers, newest first,
+ * because the least has changed since them. Safety snapshots follow, because they diverged from the
+ * history of `snapshot`. Parts of an initial copy come last, because they contain the least data.
  */
 export function candidates(all: Snapshot[], snapshot?: Snapshot): Candidate[] {
   const identity = snapshot && identityOf(snapshot);
@@ -32,8 +34,8 @@ export function candidates(all: Snapshot[], snapshot?: Snapshot): Candidate[] {
 }
 
 /**
- * Those of `all` that hold what their identity says. Parts are made by taking files away, before
- * anybody gets them.
+ * Omits the read-only snapshots that were modified and no longer match their identity. Parts are
+ * exempt, because their files are removed before they are sent.
  */
 export async function untouched(
   all: readonly Snapshot[],
@@ -47,28 +49,30 @@ export async function untouched(
   return found;
 }
 
-/** The snapshot among `mine` with that content, whole and unchanged; of several a plain one. */
-export function withIdentity(mine: Snapshot[], identity: string): Snapshot | undefined {
-  const alike = mine.filter(
+/**
+ * Returns the complete, read-only snapshot in `local` that has this identity. Prefers a plain one.
+ */
+export function withIdentity(local: Snapshot[], identity: string): Snapshot | undefined {
+  const matches = local.filter(
     ({ subvolume }) =>
       subvolume.readonly && (subvolume.receivedUuid === identity || subvolume.uuid === identity),
   );
-  return alike.find(({ kind }) => kind === 'plain') ?? alike[0];
+  return matches.find(({ kind }) => kind === 'plain') ?? matches[0];
 }
 
-/** The best of what the sender offers that is here too. */
+/** Returns the sender's best candidate that also exists on this node, or null. */
 export function commonParent(
-  mine: Snapshot[],
+  local: Snapshot[],
   offered: Candidate[],
 ): { offered: Candidate; mine: Snapshot } | null {
   for (const candidate of offered) {
-    const found = withIdentity(mine, candidate.identity);
+    const found = withIdentity(local, candidate.identity);
     if (found) return { offered: candidate, mine: found };
   }
   return null;
 }
 
-/** Years of snapshots fit; the list has to fit into one message. */
+/** Enough for years of snapshots, and few enough to fit into one message. */
 export const MAX_CANDIDATES = 2_000;
 
 function rank({ kind }: Snapshot): number {

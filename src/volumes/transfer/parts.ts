@@ -8,10 +8,11 @@ import type { Cut } from './cuts.ts';
 import type { Pins } from './pins.ts';
 
 /**
- * `btrfs receive` can't go on with a stream that broke off, but an increment costs only what is
- * new. So a big first copy goes in parts: each is a snapshot of which all files beyond a cut are
- * removed, sent as an increment of the part before. What has landed is a state in common, from
- * which the next try goes on. A part is nobody's data, and goes when the whole has landed.
+ * A part of a large initial copy. `btrfs receive` cannot resume an interrupted stream, but an
+ * increment contains only new data. Each part is therefore a snapshot without the files after a cut
+ * point, sent as an increment of the previous part. A part that has arrived is a common snapshot
+ * from which the next attempt continues. Parts are never restored, and are deleted when the
+ * complete snapshot has arrived.
  */
 export interface Part {
   name: string;
@@ -21,8 +22,8 @@ export interface Part {
 type PartStore = Pick<Store, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
 
 /**
- * The parts that a former try made of `snapshot` with the same cuts; null where they are not all
- * there. A line that breaks again and again makes no work on the disk.
+ * Returns the parts that an earlier attempt created from `snapshot` with the same cut points, or
+ * null if any is missing. Reusing them avoids disk work if the connection fails repeatedly.
  */
 export function madeBefore(
   snapshot: Snapshot,
@@ -42,9 +43,9 @@ export function madeBefore(
   return parts;
 }
 
-/** Names the parts of a volume, so that of all there are the last one is the newest. */
+/** Names new parts so that they sort in order, after all existing parts of the volume. */
 export function namedParts(volume: string, cuts: readonly Cut[], all: readonly Snapshot[]): Part[] {
-  // Never a name again that the other node may have of a former try, with another content.
+  // A name is never reused, because the other node may have it with different content.
   const first = nextStamp(all.filter(({ kind }) => kind === 'part'));
   return cuts.map((cut, index) => ({ name: formatSnapshotName(volume, first + index, labelOf(cut)), cut }));
 }
@@ -53,28 +54,28 @@ function labelOf({ inode, mib }: Cut): string {
   return `${PART}${inode}${mib === null ? '' : `-${mib}`}`;
 }
 
-/** Where a part ends; null for what is none. */
+/** Returns the cut point of a part, or null if the snapshot is not a part. */
 export function cutOf({ kind, mark }: Pick<Snapshot, 'kind' | 'mark'>): Cut | null {
   const [, inode, mib] = (kind === 'part' && /^part-(\d+)(?:-(\d+))?$/.exec(mark ?? '')) || [];
   return inode === undefined ? null : { inode: Number(inode), mib: mib === undefined ? null : Number(mib) };
 }
 
-/** Bytes of the smallest part: what a break costs at most, early in the copy. */
+/** The size of the smallest part, which is the most that an early interruption can lose. */
 export const LEAST_PART = 2 * 1024 ** 3;
 
 /**
- * Whether the filesystem of a snapshot holds so much that it may have to go in parts of `least`
- * bytes, and has room to make them: that takes only metadata, but none of it may be missing to an
- * app that runs.
+ * Whether the snapshot's file system contains enough data that splitting may be needed, and has
+ * enough free space for the parts. Parts need only metadata, but running apps must not run out of
+ * space.
  */
-export async function mayGoInParts(snapshot: string, least: number): Promise<boolean> {
+export async function mayGoInParts(snapshot: string, minPartBytes: number): Promise<boolean> {
   const { blocks, bfree, bavail, bsize } = await statfs(snapshot);
-  return (blocks - bfree) * bsize >= 2 * least && bavail * bsize >= least;
+  return (blocks - bfree) * bsize >= 2 * minPartBytes && bavail * bsize >= minPartBytes;
 }
 
 /**
- * Makes the parts of `snapshot`, which stays as it is itself. Errors: `failed` where a file can't
- * be removed or the disk is full, `cancelled`.
+ * Creates the parts of `snapshot`, which is not modified. Errors: `failed` if a file cannot be
+ * removed or the disk is full, `cancelled`.
  */
 export async function makeParts(
   store: Pick<Store, 'snapshotPath'>,
@@ -83,14 +84,14 @@ export async function makeParts(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let from = store.snapshotPath(snapshot);
-  // From the last to the first: so each file is removed once, and not from all parts before it.
+  // Working from the last part to the first removes each file once, instead of once per part.
   for (const { name, cut } of parts.toReversed()) {
     const part = store.snapshotPath(name);
     await snapshotSubvolume(from, part, { readonly: false, signal });
     await removeBeyond(part, cut, signal);
     await setReadonly(part, true, { signal });
-    // By such an identity the other node would take the part for the whole. BTRFS gives none to
-    // what can be written to.
+    // With a received UUID, the other node would mistake the part for the complete snapshot. BTRFS
+    // is not expected to assign one to a snapshot that was created writable.
     if ((await showSubvolume(part, { signal })).receivedUuid !== null)
       throw new CoveyError(
         'failed',
@@ -102,16 +103,16 @@ export async function makeParts(
 
 async function removeBeyond(part: string, { inode, mib }: Cut, signal: AbortSignal | undefined) {
   const beyond = ['-inum', `+${inode}`, '-delete'];
-  // At most that long: a file that is shorter stays so.
+  // The `<` makes the size a maximum, so a shorter file is not extended.
   const cut = ['truncate', '--no-create', `--size=<${mib}M`, '--', '{}', '+'];
   const last = mib === null ? [] : ['-o', '-inum', `${inode}`, '-exec', ...cut];
-  // As long as it takes: a million files are a minute's work.
+  // There is no timeout, because a million files take about a minute.
   await run('find', [part, '-xdev', '-type', 'f', '(', ...beyond, ...last, ')'], { signal, timeoutMs: 0 });
 }
 
 /**
- * Removes those of `snapshots` that are parts, and in no transfer's use. One that stays is logged,
- * and goes with a purge.
+ * Deletes the parts among `snapshots` that no transfer is using. A failure is logged, and a later
+ * purge deletes that part.
  */
 export async function clearParts(
   deps: {

@@ -5,44 +5,44 @@ import { mayBeLost, openStateFile } from '../../lib/state-file.ts';
 import { assertSnapshotName, bySnapshotDate } from '../snapshot-name.ts';
 
 /**
- * The snapshots that a purge has to leave alone: those that this node and another have in common,
- * which the next increment starts from, and those in use by a transfer right now.
+ * The snapshots that a purge must not delete: those that this node has in common with another node,
+ * which are the parents of the next increments, and those that a running transfer uses.
  *
- * The first are kept in a file of the peer's state, not in the store: it is this node's knowledge
- * about others, and the store's layout is Buttervolume's. Without the file nothing is lost but the
- * saving of an increment.
+ * The common snapshots are recorded in the peer's state directory. They describe other nodes, and
+ * the volume store has to keep Buttervolume's layout. Losing the file costs at most the saving of
+ * an incremental transfer.
  */
 export interface Pins {
   isPinned(snapshot: string): boolean;
-  /** The nodes with which anything is in common. */
+  /** Returns the nodes with which this node has any snapshot in common. */
   peers(): string[];
-  /** What this node has in common with `peer` of a volume, oldest first. */
+  /** Returns the volume's snapshots that this node has in common with `peer`, oldest first. */
   common(volume: string, peer: string): string[];
   /**
-   * `snapshot` is on `peer` too; what was pinned before stays so. Errors: `failed` if it can't be
-   * kept on disk.
+   * Records that `peer` has `snapshot` too. Existing pins remain. Errors: `failed` if the file
+   * cannot be written.
    */
   add(snapshot: string, peer: string): Promise<void>;
   /**
-   * `peer` keeps `snapshot` as well, so older ones of the volume are not needed for it any more.
-   * Errors as in `add`.
+   * Records that `peer` has pinned `snapshot` too, and unpins the volume's older snapshots for that
+   * peer. Errors: those of `add`.
    */
   settle(snapshot: string, peer: string): Promise<void>;
-  /**
-   * Unpins what was common with a peer that left, or of a volume that is not sent to it any more.
-   */
+  /** Removes the pins for a peer that has left, or for a volume that is no longer sent to it. */
   forget(which: { peer: string; volume?: string }): Promise<void>;
-  /** Pins for as long as a transfer needs them; nothing of it is on disk. */
+  /**
+   * Pins snapshots for a transfer until the result is disposed. These pins are not stored on disk.
+   */
   hold(snapshots: string[]): Disposable;
 }
 
 /** Peer -> volume -> snapshots. */
-const stored = z.record(z.string(), z.record(z.string(), z.array(z.string())));
+const fileSchema = z.record(z.string(), z.record(z.string(), z.array(z.string())));
 
-/** Reads `pins.json` of the folder of the peer's state. */
-export async function openPins(folder: string, logger: Pick<Logger, 'error'>): Promise<Pins> {
-  const file = await openStateFile(path.join(folder, 'pins.json'), {
-    schema: stored,
+/** Reads `pins.json` in the peer's state directory. */
+export async function openPins(stateDir: string, logger: Pick<Logger, 'error'>): Promise<Pins> {
+  const file = await openStateFile(path.join(stateDir, 'pins.json'), {
+    schema: fileSchema,
     empty: {},
     loss: mayBeLost(
       logger,
@@ -50,7 +50,7 @@ export async function openPins(folder: string, logger: Pick<Logger, 'error'>): P
     ),
   });
   const pinned = file.value;
-  const held = new Map<string, number>();
+  const holdCounts = new Map<string, number>();
 
   const common = (volume: string, peer: string) => pinned()[peer]?.[volume] ?? [];
 
@@ -63,7 +63,7 @@ export async function openPins(folder: string, logger: Pick<Logger, 'error'>): P
     peers: () => Object.keys(pinned()),
     common,
     isPinned: (snapshot) =>
-      held.has(snapshot) ||
+      holdCounts.has(snapshot) ||
       Object.values(pinned()).some((volumes) =>
         Object.values(volumes).some((snapshots) => snapshots.includes(snapshot)),
       ),
@@ -75,7 +75,7 @@ export async function openPins(folder: string, logger: Pick<Logger, 'error'>): P
 
     async settle(snapshot, peer) {
       const name = assertSnapshotName(snapshot);
-      // One that is newer stays: an old snapshot may be sent again, by name.
+      // A newer pin is retained, because an old snapshot can be sent again by name.
       const newer = common(name.volume, peer).filter(
         (other) => bySnapshotDate(assertSnapshotName(other), name) > 0,
       );
@@ -84,22 +84,22 @@ export async function openPins(folder: string, logger: Pick<Logger, 'error'>): P
 
     async forget({ peer, volume }) {
       const { [peer]: volumes = {}, ...others } = pinned();
-      const left =
+      const remaining =
         volume === undefined
           ? {}
           : Object.fromEntries(Object.entries(volumes).filter(([name]) => name !== volume));
-      await file.set(Object.keys(left).length === 0 ? others : { ...others, [peer]: left });
+      await file.set(Object.keys(remaining).length === 0 ? others : { ...others, [peer]: remaining });
     },
 
     hold(snapshots) {
-      const mine = [...snapshots];
-      for (const name of mine) held.set(name, (held.get(name) ?? 0) + 1);
+      const unreleased = [...snapshots];
+      for (const name of unreleased) holdCounts.set(name, (holdCounts.get(name) ?? 0) + 1);
       return {
         [Symbol.dispose]() {
-          for (const name of mine.splice(0)) {
-            const count = (held.get(name) ?? 1) - 1;
-            if (count === 0) held.delete(name);
-            else held.set(name, count);
+          for (const name of unreleased.splice(0)) {
+            const count = (holdCounts.get(name) ?? 1) - 1;
+            if (count === 0) holdCounts.delete(name);
+            else holdCounts.set(name, count);
           }
         },
       };

@@ -1,21 +1,22 @@
-/** How far a transfer is. */
 export interface TransferProgress {
-  /** Sent so far. */
+  /** The number of bytes sent so far. */
   bytes: number;
-  /** About how many it will be in the end; null as long as that is not known. */
+  /** The estimated total in bytes, or null while it is unknown. */
   total: number | null;
-  /** Bytes a second, of the last moments. */
+  /** The recent rate, in bytes per second. */
   rate: number;
   elapsedMs: number;
 }
 
-const INTERVAL = 250;
-/** Share of the newest interval in the rate: it follows within a second and does not jump. */
-const WEIGHT = 0.4;
+const REPORT_INTERVAL_MS = 250;
+/**
+ * The weight of the latest interval in the rate. It smooths the rate, which adapts within a second.
+ */
+const RATE_WEIGHT = 0.4;
 
 export interface Meter {
   add(bytes: number): void;
-  /** What is now known of the whole. */
+  /** Sets the estimated total, in bytes. */
   expect(total: number): void;
   isKnown(): boolean;
   bytes(): number;
@@ -23,33 +24,35 @@ export interface Meter {
   stop(): void;
 }
 
-/** Counts bytes and reports a few times a second, and once more at the end. */
+/**
+ * Counts bytes and reports the progress several times per second, and once more when it is stopped.
+ */
 export function createMeter(onProgress: (progress: TransferProgress) => void): Meter {
-  const began = performance.now();
+  const startedAt = performance.now();
   let bytes = 0;
   let total: number | null = null;
-  let last = { bytes: 0, at: began };
+  let last = { bytes: 0, at: startedAt };
   let rate: number | undefined;
 
   function report(): void {
     const now = performance.now();
     const current = ((bytes - last.bytes) * 1000) / Math.max(1, now - last.at);
-    rate = rate === undefined ? current : rate + WEIGHT * (current - rate);
+    rate = rate === undefined ? current : rate + RATE_WEIGHT * (current - rate);
     last = { bytes, at: now };
-    onProgress({ bytes, total, rate: Math.round(rate), elapsedMs: Math.round(now - began) });
+    onProgress({ bytes, total, rate: Math.round(rate), elapsedMs: Math.round(now - startedAt) });
   }
 
-  const timer = setInterval(report, INTERVAL);
+  const timer = setInterval(report, REPORT_INTERVAL_MS);
   return {
-    add: (more) => {
-      bytes += more;
+    add: (count) => {
+      bytes += count;
     },
     expect: (expected) => {
       total = expected;
     },
     isKnown: () => total !== null,
     bytes: () => bytes,
-    elapsedMs: () => Math.round(performance.now() - began),
+    elapsedMs: () => Math.round(performance.now() - startedAt),
     stop: () => {
       clearInterval(timer);
       report();

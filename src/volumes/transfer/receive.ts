@@ -23,46 +23,51 @@ export interface ReceiverDeps {
   pins: Pins;
   guard: Pick<VolumeGuard, 'transfer'>;
   /**
-   * Asked before anything is received, and again right before it lands: who lost the app meanwhile
-   * must not land anything. Its error is the sender's answer. Here a stale fencing number is
-   * refused.
+   * Throws to reject a transfer, for example for a stale fencing number. The sender receives the
+   * error. It is called before any data is received, and again just before the snapshot is
+   * published, because the sender may have lost the app in between.
    */
   admit: (request: Mandate & { volume: string; snapshot: string; from: string }) => Promise<void>;
   log: { info(fields: object, message: string): void; warn(fields: object, message: string): void };
   times?: Partial<LinkTimes> | undefined;
-  /** Of this node. Without them, all data comes by the stream of the conversation. */
+  /**
+   * This node's certificates. Without them, the data is received over the link, not a data channel.
+   */
   keys?: Keys | undefined;
 }
 
-/** What came. */
+/** The result of receiving a snapshot. */
 interface Received {
   snapshot: string;
   from: string;
-  /** Length of the stream; 0 if the snapshot was here already. */
+  /** The length of the stream, or 0 if the snapshot already existed. */
   bytes: number;
-  /** Our own name of the snapshot that the increment started from. */
+  /** The local name of the increment's parent snapshot. */
   parent: string | null;
-  /** Nothing came yet: it is so big that it comes in parts, each by itself. */
+  /**
+   * Set if nothing was received yet, because the snapshot follows in parts, as separate transfers.
+   */
   later?: true;
 }
 
 /**
- * Takes one snapshot from a peer: in the end `snapshots/<name>` is there whole and on the disk, or
- * nothing is. The stream is its own. Errors have been told to the sender: `denied` for who is no
- * peer, `conflict` if the name is taken by another content, `refused` if the disk is full, and
- * those of a lost connection.
+ * Receives one snapshot from a peer. Afterwards `snapshots/<name>` is either complete and on disk,
+ * or does not exist. The function owns the socket.
+ * Errors, which are also sent to the sender: `denied` if the caller is not a peer, `conflict` if
+ * the name exists with different content, `refused` if the disk is full, and those of a lost
+ * connection.
  */
 export type ReceiveVolume = (
   socket: Duplex,
   caller: { name: string; role: string },
   signal?: AbortSignal,
-  /** Has the data come by a connection of its own, from who can send it so. */
+  /** Enables a data channel for senders that support one. */
   invite?: Invite,
 ) => Promise<Received>;
 
 /**
- * Removes what a crash left half received, then receives. One per store, and before anything is
- * received.
+ * Removes the transfers that a crash interrupted, and returns the function that receives snapshots.
+ * Call it once per store, before anything is received.
  */
 export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
   const { store, pins, guard, admit, log, times, keys } = deps;
@@ -70,8 +75,8 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     if (error) log.warn({ leftover, err: error }, 'Cannot remove the leftovers of an interrupted transfer');
     else log.info({ leftover }, 'Removed the leftovers of an interrupted transfer');
   }
-  const increments = await findsParents(store);
-  if (!increments) {
+  const supportsIncrements = await findsParents(store);
+  if (!supportsIncrements) {
     log.warn(
       { store: store.root },
       'This node can receive volumes only as full copies, because the volume store is mounted from a plain BTRFS directory. Make the store a subvolume.',
@@ -93,15 +98,20 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
       if (assertSnapshotName(snapshot).volume !== volume) {
         throw new CoveyError('invalid', `Snapshot ${snapshot} does not belong to volume ${volume}.`);
       }
-      const admitted = () => admit({ app, fence, operation, volume, snapshot, from: caller.name });
-      await admitted();
-      // The second of two transfers of one snapshot finds that it is here.
+      const checkAdmission = () => admit({ app, fence, operation, volume, snapshot, from: caller.name });
+      await checkAdmission();
+      // The lock makes the second of two transfers of a snapshot find that the snapshot exists.
       const received = await guard.transfer(volume, () =>
         locked(volume, async () => {
-          // It may have been lost while it waited for its turn.
+          // The connection may have been lost during the wait for the lock.
           link.signal.throwIfAborted();
           const all = await store.snapshots(volume, { parts: true });
-          const outcome = await receive(link, hello, { from: caller.name, admitted, all, invite });
+          const outcome = await receive(link, hello, {
+            from: caller.name,
+            checkAdmission,
+            all,
+            invite,
+          });
           if (!outcome.later && assertSnapshotName(snapshot).kind !== 'part') await clearParts(deps, all);
           return outcome;
         }),
@@ -120,30 +130,43 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     hello: Hello,
     {
       from,
-      admitted,
+      checkAdmission,
       all,
       invite,
-    }: { from: string; admitted: () => Promise<void>; all: Snapshot[]; invite: Invite | undefined },
+    }: { from: string; checkAdmission: () => Promise<void>; all: Snapshot[]; invite: Invite | undefined },
   ): Promise<Received> {
     const { snapshot, identity, passing } = hello;
-    const whole = await untouched(all, link.signal);
-    const have = await appear(all, whole, hello, admitted);
-    const common = have || !increments ? null : await parentFor(hello, whole, link.signal);
+    const unmodified = await untouched(all, link.signal);
+    const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
+    const common = have || !supportsIncrements ? null : await chooseParent(hello, unmodified, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);
     const answer = (ticket?: string) => {
       const stream = hello.stream === undefined || hello.stream < newest ? 1 : newest;
       const parent = common?.offered.name ?? null;
-      link.send({ kind: 'answer', have, parent, stream, unpacks: canPack, parts: increments, ticket });
+      link.send({
+        kind: 'answer',
+        have,
+        parent,
+        stream,
+        unpacks: canPack,
+        parts: supportsIncrements,
+        ticket,
+      });
     };
     const parent = common?.mine.name ?? null;
     let bytes: number | null = 0;
     if (have) answer();
     else {
-      const beside = hello.crosses && keys && invite ? { other: from, keys, invite } : undefined;
-      bytes = await land(link, hello, { answer, admitted, isFull: common === null, beside });
+      const dataChannel = hello.crosses && keys && invite ? { other: from, keys, invite } : undefined;
+      bytes = await receiveAndPublish(link, hello, {
+        answer,
+        checkAdmission,
+        isFull: common === null,
+        beside: dataChannel,
+      });
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
     }
-    // Until the sender has pinned it too, what was common before stays pinned as well.
+    // The previous common snapshot stays pinned too, until the sender has pinned the new one.
     if (!passing) await pins.add(snapshot, from);
     link.send({ kind: 'verdict', landed: snapshot, identity });
     const settled = await link.receive('settled').catch((error: unknown) => {
@@ -156,16 +179,19 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     return { snapshot, from, bytes, parent };
   }
 
-  /** Whether the snapshot is here, also where it has been under another name. */
-  async function appear(
+  /**
+   * Returns whether the snapshot exists. If its content exists under another name, it is copied
+   * first.
+   */
+  async function ensureFromExisting(
     all: Snapshot[],
-    whole: Snapshot[],
+    unmodified: Snapshot[],
     { snapshot, identity }: Hello,
-    admitted: () => Promise<void>,
+    checkAdmission: () => Promise<void>,
   ): Promise<boolean> {
-    const namesake = all.find(({ name }) => name === snapshot);
-    if (namesake) {
-      if (whole.includes(namesake) && withIdentity([namesake], identity)) return true;
+    const sameName = all.find(({ name }) => name === snapshot);
+    if (sameName) {
+      if (unmodified.includes(sameName) && withIdentity([sameName], identity)) return true;
       throw new CoveyError(
         'conflict',
         `Snapshot ${snapshot} already exists on the receiving node with different content.`,
@@ -174,40 +200,45 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
         },
       );
     }
-    // Parts are in `whole` as what increments start from; no state is made of one.
-    const alike = withIdentity(
-      whole.filter(({ kind }) => kind !== 'part'),
+    // `unmodified` includes parts because they can be parents, but a part is never a complete
+    // snapshot.
+    const sameContent = withIdentity(
+      unmodified.filter(({ kind }) => kind !== 'part'),
       identity,
     );
-    if (!alike) return false;
-    await admitted();
-    await snapshotSubvolume(alike.subvolume.path, store.snapshotPath(snapshot), { readonly: true });
+    if (!sameContent) return false;
+    await checkAdmission();
+    await snapshotSubvolume(sameContent.subvolume.path, store.snapshotPath(snapshot), { readonly: true });
     return true;
   }
 
   /**
-   * The stream that comes after `answer`, in a staging folder, of which nothing stays. Gives its
-   * length; null: it comes later.
+   * Receives the stream into a temporary staging directory and publishes the snapshot. Returns the
+   * length of the stream, or null if the data follows later in parts.
    */
-  async function land(
+  async function receiveAndPublish(
     link: Link,
     { snapshot, identity, copyOnWrite = true }: Hello,
     {
       answer,
-      admitted,
+      checkAdmission,
       isFull,
-      beside,
-    }: Pick<Feeding, 'answer' | 'beside'> & {
-      admitted: () => Promise<void>;
+      beside: dataChannel,
+    }: Pick<StreamOptions, 'answer' | 'beside'> & {
+      checkAdmission: () => Promise<void>;
       isFull: boolean;
     },
   ): Promise<number | null> {
     const staging = await openStaging(store);
     try {
-      const setsNoCopy = isFull && !copyOnWrite;
-      const bytes = await feed(link, staging.folder, { answer, setsNoCopy, beside });
+      const disablesCopyOnWrite = isFull && !copyOnWrite;
+      const bytes = await receiveStream(link, staging.folder, {
+        answer,
+        setsNoCopy: disablesCopyOnWrite,
+        beside: dataChannel,
+      });
       if (bytes === null) return null;
-      await admitted();
+      await checkAdmission();
       await staging.land(snapshot, identity);
       return bytes;
     } finally {
@@ -217,66 +248,72 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
 }
 
 /**
- * One that is copied on write gives no volume that is not: that one comes in full once, and then as
- * increments of what came so, be it a part.
+ * Chooses the parent of an increment. A parent with copy-on-write cannot produce a snapshot without
+ * it. Such a volume is therefore received in full once, and later as increments of that snapshot or
+ * part.
  */
-async function parentFor({ parents, copyOnWrite = true }: Hello, whole: Snapshot[], signal: AbortSignal) {
-  if (copyOnWrite) return commonParent(whole, parents);
-  const alike: Snapshot[] = [];
-  for (const one of whole) if (!(await isCopiedOnWrite(one.subvolume.path, signal))) alike.push(one);
-  return commonParent(alike, parents);
+async function chooseParent(
+  { parents, copyOnWrite = true }: Hello,
+  unmodified: Snapshot[],
+  signal: AbortSignal,
+) {
+  if (copyOnWrite) return commonParent(unmodified, parents);
+  const withoutCow: Snapshot[] = [];
+  for (const one of unmodified)
+    if (!(await isCopiedOnWrite(one.subvolume.path, signal))) withoutCow.push(one);
+  return commonParent(withoutCow, parents);
 }
 
-interface Feeding {
-  /** Asks for the stream; by a connection of its own if there is a ticket for one. */
+interface StreamOptions {
+  /** Requests the stream. With a ticket, the sender uses a data channel. */
   answer: (ticket?: string) => void;
   setsNoCopy: boolean;
-  /** What such a connection takes, if both sides can use one. */
+  /** The parameters of a data channel, if both sides support one. */
   beside: { other: string; keys: Keys; invite: Invite } | undefined;
 }
 
 /**
- * Receives the stream that comes after `answer` into `folder`, and gives its length; null if none
- * does. However it ends, the processes have ended by then.
+ * Requests the stream and receives it into `directory`. Returns its length, or null if the data
+ * follows later in parts. All child processes have exited by the time that this settles.
  */
-async function feed(
+async function receiveStream(
   link: Link,
-  folder: string,
-  { answer, setsNoCopy, beside }: Feeding,
+  directory: string,
+  { answer, setsNoCopy: disablesCopyOnWrite, beside: dataChannel }: StreamOptions,
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
-  const child = startReceive(folder, signal);
-  const into = setsNoCopy ? withoutCopyOnWrite(folder, child.stream, signal) : child.stream;
-  const early = child.done.then(() => {
+  const child = startReceive(directory, signal);
+  const into = disablesCopyOnWrite ? withoutCopyOnWrite(directory, child.stream, signal) : child.stream;
+  const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
   });
-  // The beginning of a stream that is held back for a moment has to be seen here.
-  const invitation = setsNoCopy ? undefined : beside?.invite(signal);
-  const crossed = invitation?.socket.then((socket) => {
-    const { other, keys } = beside as NonNullable<typeof beside>;
+  // Disabling copy-on-write pauses the stream, so the stream must pass through this process.
+  const invitation = disablesCopyOnWrite ? undefined : dataChannel?.invite(signal);
+  const channelBytes = invitation?.socket.then((socket) => {
+    const { other, keys } = dataChannel as NonNullable<typeof dataChannel>;
     const { idle, linger } = link.times;
     const options = { other, keys, idle, signal };
     return receiveCrossing(socket, child.stream, options).catch((error) =>
-      link.explain(error, linger, early),
+      link.explain(error, linger, earlyExit),
     );
   });
-  crossed?.catch(() => undefined); // thrown below, if the stream is awaited at all
+  channelBytes?.catch(() => undefined); // thrown below if the stream is awaited
   try {
     const ended = link.receive('end', into);
-    // Not before there is somewhere for the data to go.
+    // The stream is requested only now, when there is a destination for the data.
     answer(invitation?.ticket);
     const { bytes, later } = await Promise.race([
       ended,
-      early,
-      ...(crossed ? [crossed.then(() => ended)] : []),
+      earlyExit,
+      ...(channelBytes ? [channelBytes.then(() => ended)] : []),
     ]);
     if (later) return null;
-    const came = crossed ? await crossed : link.received();
-    if (bytes !== came) {
+    const receivedBytes = channelBytes ? await channelBytes : link.received();
+    if (bytes !== receivedBytes) {
       throw new CoveyError(
         'failed',
-        `Part of the stream was lost: ${bytes} bytes were sent, but ${came} were received.`,
+        `Part of the stream was lost: ${bytes} bytes were sent, but ${receivedBytes} were received.`,
       );
     }
     into.end();
@@ -284,6 +321,6 @@ async function feed(
     return bytes;
   } finally {
     stop.abort();
-    await Promise.allSettled([child.done, crossed]);
+    await Promise.allSettled([child.done, channelBytes]);
   }
 }

@@ -5,47 +5,50 @@ import type { Sent } from './send.ts';
 
 export interface ReplicateOptions extends Omit<HandOffOptions, 'store' | 'snapshot'> {
   store: HandOffOptions['store'] & Pick<Store, 'root' | 'volumePath'>;
-  /** How old what is sent may be, in milliseconds. */
+  /** The maximum age of the state that is sent, in milliseconds. */
   every: number;
-  /** A snapshot that an earlier try made and could not send, and its time. */
+  /** A snapshot that an earlier attempt created but could not send, and its time. */
   pending: { snapshot: string; at: number } | null;
-  /** Told of a new snapshot before it is sent. */
-  onSnapshot: (made: { snapshot: string; at: number }) => Promise<void>;
+  /** Called for a new snapshot before it is sent. */
+  onSnapshot: (created: { snapshot: string; at: number }) => Promise<void>;
 }
 
 /**
- * One round of replication: afterwards the other node has the state that the volume had `at` (unix
- * ms).
+ * Runs one round of replication. Afterwards the other node has the state that the volume had at the
+ * returned time `at`, in unix milliseconds.
  *
- * A volume that has not changed since the newest state in common costs no snapshot and no data:
- * that state is offered again, which the other node answers with "I have it". It is asked all the
- * same, as it may have lost its copy, and a replica that is believed in and not there is worse than
- * none. Tries that fail do not pile up snapshots: one that could not be sent is sent again while it
- * is young enough, or nothing has changed since; but never one of a state that a restore has
- * replaced. Errors: as `handOff`.
+ * If the volume is unchanged since the newest common snapshot, no snapshot is created and no data
+ * is sent. That snapshot is offered again, and the other node confirms that it has it. The offer is
+ * necessary because the other node may have lost its copy, and a replica that is wrongly assumed to
+ * exist is worse than none.
+ *
+ * Failed attempts do not accumulate snapshots. An unsent snapshot is sent again if it is recent
+ * enough or the volume is unchanged, but never if a restore has replaced its state.
+ *
+ * Errors: those of `handOff`.
  */
 export async function replicate(options: ReplicateOptions): Promise<Sent & { at: number }> {
-  const { snapshot, at } = await toSend(options);
+  const { snapshot, at } = await chooseSnapshot(options);
   return { ...(await handOff({ ...options, snapshot })), at };
 }
 
-async function toSend(options: ReplicateOptions): Promise<{ snapshot: string; at: number }> {
+async function chooseSnapshot(options: ReplicateOptions): Promise<{ snapshot: string; at: number }> {
   const { store, pins, volume, to, every, signal, onSnapshot } = options;
   const at = Date.now();
   const isUnchanged = (snapshot: string) => isUnchangedSince(store, volume, snapshot, { signal });
   const common = pins.common(volume, to).at(-1);
   if (common !== undefined && (await isUnchanged(common))) return { snapshot: common, at };
-  const pending = await ifThere(options);
+  const pending = await existingPending(options);
   if (pending && (await isUnchanged(pending.snapshot))) return { ...pending, at };
   if (pending && at - pending.at < every && (await isMadeOf(store, volume, pending.snapshot, { signal })))
     return pending;
-  const made = { snapshot: await store.snapshot(volume, { signal }), at };
-  await onSnapshot(made);
-  return made;
+  const created = { snapshot: await store.snapshot(volume, { signal }), at };
+  await onSnapshot(created);
+  return created;
 }
 
-/** The pending one, unless somebody removed it. */
-async function ifThere({ store, volume, pending }: ReplicateOptions) {
+/** Returns the pending snapshot, or null if there is none or it has been deleted. */
+async function existingPending({ store, volume, pending }: ReplicateOptions) {
   if (pending === null) return null;
   const all = await store.snapshots(volume);
   return all.some(({ name }) => name === pending.snapshot) ? pending : null;

@@ -16,16 +16,16 @@ import type { Pins } from './pins.ts';
 import type { Meter } from './progress.ts';
 import { newestToSend, type StreamVersion } from './stream-version.ts';
 
-/** On whose behalf a transfer is made; the receiver checks it before anything else. */
+/** The authorization for a transfer. The receiver checks it before anything else. */
 export interface Mandate {
-  /** The app that it is done for: the volume's own, or one that gets the volume's data. */
+  /** The app on whose behalf the transfer runs: the volume's app, or one that receives its data. */
   app: string;
   /**
-   * Fencing number of the app's lock; null for a replica by schedule, which the record allows
-   * instead.
+   * The fencing number of the app's lock. Null for a scheduled replication, which the record
+   * allows.
    */
   fence: number | null;
-  /** Id of the operation. */
+  /** The ID of the operation. */
   operation: string;
 }
 
@@ -33,64 +33,73 @@ export interface SendOptions extends Mandate {
   store: Pick<Store, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
   pins: Pins;
   log: { warn(fields: object, message: string): void };
-  /** What to send: the name of a snapshot on this node. */
+  /** The name of the snapshot on this node to send. */
   snapshot: string;
-  /** The other node keeps it for one operation only: nothing is pinned. */
+  /** The other node needs the snapshot for only one operation, so nothing is pinned. */
   passing?: boolean | undefined;
-  /** Name of the node that gets it. */
+  /** The name of the receiving node. */
   to: string;
-  /** Opens a stream to that node; it is the transfer's from then on. */
+  /** Opens a stream to that node. The transfer then owns the stream. */
   open: (to: string, signal: AbortSignal | undefined) => Promise<Duplex>;
   signal?: AbortSignal | undefined;
   times?: Partial<LinkTimes> | undefined;
   pace?: Pace | undefined;
-  /** Of this node. Without them, the data goes by the stream that `open` gives. */
+  /**
+   * This node's certificates. Without them, the data is sent over the stream that `open` returns.
+   */
   keys?: Keys | undefined;
-  /** Counts what goes; of a copy in parts one counts all of them. */
+  /** Counts the bytes sent. All parts of a copy share one meter. */
   meter: Meter;
-  /** Absent: it goes in one piece. */
+  /** If undefined, the snapshot is sent in one piece. */
   inParts?: InParts | undefined;
 }
 
-/** What is done with a big first copy if the other node takes parts. */
+/** How to send a large initial copy if the other node accepts parts. */
 interface InParts {
-  /** Bytes of the smallest part. */
+  /** The size of the smallest part, in bytes. */
   least: number;
   /**
-   * Sends all of the snapshot, cut there. `parent`: what the other node has of it already, a part;
-   * or null.
+   * Sends the complete snapshot, split at `cuts`. `parent` is the last part that the other node
+   * already has, or null.
    */
   send: (cuts: Cut[], parent: string | null) => Promise<Sent>;
 }
 
-/** A transfer that ended well: the snapshot is on the other node, whole and on its disk. */
+/** The result of a successful transfer. The snapshot is complete and on the other node's disk. */
 export interface Sent {
   snapshot: string;
-  /** Length of the stream, or of all parts; 0 if the other node had it already. */
+  /**
+   * The length of the stream, or of all parts. It is 0 if the other node already had the snapshot.
+   */
   bytes: number;
   durationMs: number;
-  /** The snapshot that the increment started from; null for a full copy, or none at all. */
+  /** The parent snapshot of the increment, or null if a full copy or nothing was sent. */
   parent: string | null;
 }
 
 /**
- * Sends a snapshot to another node, as an increment where both have a state in common. The same one
- * again costs nothing. Afterwards it is pinned here as the common state with that node, unless it
- * is `passing`, and parts of a first copy are gone. Errors: `not-found` (no such snapshot here),
- * `conflict` (it is writable, or the name is taken there), `denied` or `refused` by the other node
- * (also when its disk is full), `unavailable` and `timeout` when the connection is lost or silent,
- * `cancelled`, `failed`. The other node has then either all of it or nothing, but for parts.
+ * Sends a snapshot to another node, as an increment if the nodes have a common snapshot. Sending
+ * the same snapshot again transfers no data. Afterwards the snapshot is pinned as the common one
+ * with that node, unless `passing` is set, and the parts of an initial copy are deleted.
+ *
+ * Errors: `not-found` if the snapshot does not exist, `conflict` if it is writable or the other
+ * node has that name with different content, `denied` or `refused` from the other node (also if its
+ * disk is full), `unavailable` or `timeout` if the connection is lost or idle, `cancelled`,
+ * `failed`. After an error, the other node has either the complete snapshot or nothing except
+ * parts.
  */
 export async function sendVolume(options: SendOptions): Promise<Sent> {
   const all = await options.store.snapshots(assertSnapshotName(options.snapshot).volume, { parts: true });
-  const outcome = await converse(options, all);
+  const outcome = await runSession(options, all);
   if ('send' in outcome) return outcome.send();
   if (assertSnapshotName(options.snapshot).kind !== 'part') await clearParts(options, all);
   return outcome;
 }
 
-/** One conversation. It ends with how the snapshot is to go on, if that is in parts. */
-async function converse(
+/**
+ * Runs one session. If the snapshot must be sent in parts, returns the function that sends them.
+ */
+async function runSession(
   options: SendOptions,
   all: Snapshot[],
 ): Promise<Sent | { send: () => Promise<Sent> }> {
@@ -112,7 +121,7 @@ async function converse(
   const offered = candidates(await untouched(all, signal), snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
-  const crosses = options.keys !== undefined && socket instanceof Socket;
+  const supportsDataChannel = options.keys !== undefined && socket instanceof Socket;
   const link = createLink(socket, {
     other: to,
     signal,
@@ -135,10 +144,10 @@ async function converse(
       parents: offered,
       stream: await newestToSend(),
       copyOnWrite: await isCopiedOnWrite(snapshot.subvolume.path, link.signal),
-      crosses,
+      crosses: supportsDataChannel,
     });
     const answer = await link.receive('answer');
-    const { have, parent, stream: version = 1, unpacks = false, ticket } = answer;
+    const { have, parent, stream: version = 1, unpacks: canCompress = false, ticket } = answer;
     if (parent !== null && !offered.some(({ name }) => name === parent)) {
       throw new CoveyError(
         'invalid',
@@ -147,7 +156,7 @@ async function converse(
     }
     if (!have) {
       const since = all.find(({ name }) => name === parent) ?? null;
-      const cuts = inParts && answer.parts ? await cutsOf(options, inParts.least, since, link.signal) : [];
+      const cuts = inParts && answer.parts ? await findCuts(options, inParts.least, since, link.signal) : [];
       if (inParts && answer.parts && (cuts.length > 0 || since?.kind === 'part')) {
         link.send({ kind: 'end', bytes: 0, later: true });
         await link.close();
@@ -156,19 +165,28 @@ async function converse(
       const from = store.snapshotPath(snapshot.name);
       const source = { from, parent: since && store.snapshotPath(since.name), version };
       const stop = new AbortController();
-      // Beside it: nothing fails without what only tells how long it takes, and nothing waits for
-      // it. It ends with the transfer, though not at once where it just waits for the disk: the
-      // command begins with a sync. By generations nothing can be said of what a part lacks.
+      // The estimate only serves the progress display, so it runs in the background and its errors
+      // are ignored. It is aborted with the transfer, but not at once if it is waiting for its
+      // initial sync. Generations cannot show which data a part is missing, so a part as the parent
+      // gets no estimate.
       if (!meter.isKnown() && since?.kind !== 'part') {
-        const ending = AbortSignal.any([link.signal, stop.signal]);
-        void estimateStream(from, since?.subvolume ?? null, ending).then(meter.expect, () => undefined);
+        const estimateSignal = AbortSignal.any([link.signal, stop.signal]);
+        void estimateStream(from, since?.subvolume ?? null, estimateSignal).then(
+          meter.expect,
+          () => undefined,
+        );
       }
       try {
         const { keys, pace = createPace(0) } = options;
         const bytes =
           ticket && keys && socket instanceof Socket
-            ? await cross(link, source, { to, socket, ticket, keys, pace, packs: unpacks }, meter)
-            : await stream(link, source, unpacks, meter);
+            ? await sendOverDataChannel(
+                link,
+                source,
+                { to, socket, ticket, keys, pace, packs: canCompress },
+                meter,
+              )
+            : await sendOverLink(link, source, canCompress, meter);
         link.send({ kind: 'end', bytes });
       } finally {
         stop.abort();
@@ -181,7 +199,8 @@ async function converse(
         `${to} confirmed snapshot ${verdict.landed} (${verdict.identity}) instead of ${snapshot.name}.`,
       );
     }
-    // First here, then there: at every moment one state is pinned on both sides.
+    // The sender moves its pin first and the receiver second, so one snapshot is always pinned on
+    // both.
     if (!passing) await pins.settle(snapshot.name, to);
     link.send({ kind: 'settled' });
     await link.close();
@@ -194,12 +213,12 @@ async function converse(
 }
 
 /**
- * Where to cut a first copy, or what is left of one; nowhere if it is small. Whatever is in the way
- * of knowing it is logged.
+ * Returns the cut points for an initial copy or its remainder, or none if it is small. If they
+ * cannot be determined, it logs the error and returns none.
  */
-async function cutsOf(
+async function findCuts(
   { store, snapshot, meter, log }: SendOptions,
-  least: number,
+  minPartBytes: number,
   since: Snapshot | null,
   signal: AbortSignal,
 ): Promise<Cut[]> {
@@ -207,9 +226,9 @@ async function cutsOf(
   if (since && !cut) return [];
   try {
     const from = store.snapshotPath(snapshot);
-    if (!(await mayGoInParts(from, least))) return [];
+    if (!(await mayGoInParts(from, minPartBytes))) return [];
     const generation = since?.subvolume.createdAtGeneration ?? 0;
-    const finder = cutFinder(least, cut && { cut, generation });
+    const finder = cutFinder(minPartBytes, cut && { cut, generation });
     await listExtents(from, 0, signal, finder.add);
     const { total, cuts } = finder.end();
     meter.expect(total);
@@ -224,21 +243,23 @@ async function cutsOf(
   }
 }
 
-/** What btrfs is to send: the paths of a snapshot and of its parent. */
+/** The input of `btrfs send`: the paths of a snapshot and of its parent, and the stream version. */
 interface Source {
   from: string;
   parent: string | null;
   version: StreamVersion;
 }
 
-/** Sends it by a connection of its own, which no byte leaves for this process. Gives its length. */
-async function cross(
+/**
+ * Sends the stream over a data channel, so that no byte passes through Node.js. Returns its length.
+ */
+async function sendOverDataChannel(
   link: Link,
   { from, parent, version }: Source,
   {
     to,
     socket,
-    ...route
+    ...channelOptions
   }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: Pace; packs: boolean },
   meter: Pick<Meter, 'add'>,
 ): Promise<number> {
@@ -246,26 +267,35 @@ async function cross(
   const signal = AbortSignal.any([link.signal, stop.signal]);
   const { remoteAddress: host = '', remotePort: port = 0 } = socket;
   const { idle } = link.times;
-  const crossing = startSending({ ...route, host, port, other: to, idle, signal, onBytes: meter.add });
-  const sent = sendInto(crossing.input, from, parent, version, signal);
-  sent.catch(() => undefined); // thrown below, unless the other program failed first
+  const channel = startSending({
+    ...channelOptions,
+    host,
+    port,
+    other: to,
+    idle,
+    signal,
+    onBytes: meter.add,
+  });
+  const sent = sendInto(channel.input, from, parent, version, signal);
+  sent.catch(() => undefined); // thrown below, unless crossing.pl failed first
   try {
-    // Where btrfs fails the stream just ends, and where the other program does, btrfs fails too.
-    // The other node says why only when it has cleared away what came.
-    const bytes = await crossing.done.catch((error: unknown) => link.explain(error, idle));
+    // If btrfs fails, the stream simply ends. If crossing.pl fails, btrfs fails too. The other node
+    // reports the cause only after it has deleted the received data, so this waits for the full
+    // timeout.
+    const bytes = await channel.done.catch((error: unknown) => link.explain(error, idle));
     await sent;
     return bytes;
   } finally {
     stop.abort();
-    await Promise.allSettled([sent, crossing.done]);
+    await Promise.allSettled([sent, channel.done]);
   }
 }
 
-/** Sends it as data of the link, to a peer that knows no other way. Gives its length. */
-async function stream(
+/** Sends the stream over the link, for peers without a data channel. Returns its length. */
+async function sendOverLink(
   link: Link,
   { from, parent, version }: Source,
-  unpacks: boolean,
+  canCompress: boolean,
   meter: Pick<Meter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();
@@ -277,11 +307,11 @@ async function stream(
       bytes += count;
       meter.add(count);
     };
-    await link.sendAll(child.stream, onBytes, unpacks);
+    await link.sendAll(child.stream, onBytes, canCompress);
     await child.done;
     return bytes;
   } finally {
     stop.abort();
-    await child.done.catch(() => undefined); // thrown above, or it only says that it was stopped
+    await child.done.catch(() => undefined); // already thrown above, or caused by the abort
   }
 }

@@ -5,30 +5,32 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { deleteSubvolume, showSubvolume, snapshotSubvolume } from '../btrfs.ts';
 import type { Store } from '../store.ts';
 
-type Place = Pick<Store, 'root' | 'snapshotPath'>;
+type StagingStore = Pick<Store, 'root' | 'snapshotPath'>;
 
-/** Where one snapshot is received, hidden from everybody until it is whole. */
+/**
+ * A hidden directory that receives one snapshot, so that an incomplete snapshot is never visible.
+ */
 export interface Staging {
   folder: string;
   /**
-   * Lets what was received appear as the snapshot `name`, at once and on disk.
-   * Errors: `failed` if it is not the content `identity`, `conflict` if the name is taken.
+   * Publishes the received data as the snapshot `name`, atomically and durably. Errors: `failed` if
+   * its content does not have `identity`, `conflict` if the name exists.
    */
   land(name: string, identity: string): Promise<void>;
-  /** Removes the folder and what is in it. */
+  /** Removes the directory and its content. */
   discard(): Promise<void>;
 }
 
-/** A leading dot keeps it out of every list of snapshots. */
+/** The leading dot excludes the directory from every list of snapshots. */
 const PREFIX = '.incoming-';
 
-export async function openStaging(store: Place): Promise<Staging> {
-  const folder = path.join(store.root, 'snapshots', `${PREFIX}${randomUUID()}`);
-  await mkdir(folder);
+export async function openStaging(store: StagingStore): Promise<Staging> {
+  const directory = path.join(store.root, 'snapshots', `${PREFIX}${randomUUID()}`);
+  await mkdir(directory);
   return {
-    folder,
+    folder: directory,
     async land(name, identity) {
-      const entries = await readdir(folder);
+      const entries = await readdir(directory);
       const [entry] = entries;
       if (entry === undefined || entries.length > 1) {
         throw new CoveyError(
@@ -36,7 +38,7 @@ export async function openStaging(store: Place): Promise<Staging> {
           `The stream for snapshot ${name} contained ${entries.length} snapshots instead of one.`,
         );
       }
-      const received = path.join(folder, entry);
+      const received = path.join(directory, entry);
       const { readonly, receivedUuid } = await showSubvolume(received);
       if (!readonly || receivedUuid !== identity) {
         throw new CoveyError(
@@ -44,19 +46,20 @@ export async function openStaging(store: Place): Promise<Staging> {
           `The data received for snapshot ${name} ${receivedUuid === null ? 'is incomplete' : `has the UUID ${receivedUuid}`}, but the sender announced the UUID ${identity}.`,
         );
       }
-      // A read-only subvolume can't be moved to another folder, and its snapshot keeps the received
-      // UUID. Making one also puts all of its data on the disk, which a rename would not.
+      // A read-only subvolume cannot be moved to another directory, but a snapshot of it retains
+      // the received UUID. Creating the snapshot also writes all data to disk, which a rename would
+      // not.
       await snapshotSubvolume(received, store.snapshotPath(name), { readonly: true });
     },
-    discard: () => discard(folder),
+    discard: () => discard(directory),
   };
 }
 
 /**
- * Removes what a crash left in staging folders, while nothing is being received. The paths of those
- * folders, and why one stays.
+ * Removes the staging directories that a crash left behind. No transfer may be running. Returns
+ * their paths, each with an error if it could not be removed.
  */
-export async function sweepStaging(store: Place): Promise<{ leftover: string; error?: CoveyError }[]> {
+export async function sweepStaging(store: StagingStore): Promise<{ leftover: string; error?: CoveyError }[]> {
   const swept: Awaited<ReturnType<typeof sweepStaging>> = [];
   for (const leftover of await stagingFolders(store)) {
     try {
@@ -69,19 +72,19 @@ export async function sweepStaging(store: Place): Promise<{ leftover: string; er
   return swept;
 }
 
-/** Paths of all staging folders: of transfers that run, and what a crash left. */
-export async function stagingFolders(store: Pick<Place, 'root'>): Promise<string[]> {
+/** Returns the paths of all staging directories: those of running transfers, and leftovers. */
+export async function stagingFolders(store: Pick<StagingStore, 'root'>): Promise<string[]> {
   const snapshots = path.join(store.root, 'snapshots');
   const names = (await readdir(snapshots)).filter((name) => name.startsWith(PREFIX));
   return names.map((name) => path.join(snapshots, name));
 }
 
 /**
- * Whether `btrfs receive` can find parents in the store. It looks for them by their path in the
- * filesystem, from the root of the mount, which therefore has to be the root of a subvolume: not so
- * where a plain folder is bind-mounted.
+ * Whether `btrfs receive` can find parent snapshots in the store. It resolves their file system
+ * paths from the root of the mount, so that must be the root of a subvolume. A bind mount of a
+ * plain directory is not.
  */
-export async function findsParents(store: Pick<Place, 'root'>): Promise<boolean> {
+export async function findsParents(store: Pick<StagingStore, 'root'>): Promise<boolean> {
   let mount = '';
   for (const line of (await readFile('/proc/self/mountinfo', 'utf8')).split('\n')) {
     const point = line
@@ -94,7 +97,7 @@ export async function findsParents(store: Pick<Place, 'root'>): Promise<boolean>
   return (await stat(mount)).ino === 256;
 }
 
-async function discard(folder: string): Promise<void> {
-  for (const entry of await readdir(folder)) await deleteSubvolume(path.join(folder, entry));
-  await rmdir(folder);
+async function discard(directory: string): Promise<void> {
+  for (const entry of await readdir(directory)) await deleteSubvolume(path.join(directory, entry));
+  await rmdir(directory);
 }

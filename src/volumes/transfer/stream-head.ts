@@ -1,34 +1,34 @@
 import { CoveyError } from '../../lib/errors.ts';
 
-/** Lengths of what a stream of `btrfs send` begins with, and of what each command begins with. */
-const STREAM_HEAD = 17;
-const COMMAND_HEAD = 10;
-/** The attribute with the transaction that last changed the snapshot (BTRFS_SEND_A_CTRANSID). */
-const CHANGED_AT = 2;
+/** The lengths of the header of a `btrfs send` stream, and of the header of each command in it. */
+const STREAM_HEADER_BYTES = 17;
+const COMMAND_HEADER_BYTES = 10;
+/** The attribute that contains the transaction which last changed the snapshot. */
+const BTRFS_SEND_A_CTRANSID = 2;
 
 /**
- * Where the first command of a stream ends, which makes the subvolume; undefined while it has not
- * all come.
+ * Returns the end offset of the first command, which creates the subvolume, or undefined if `head`
+ * does not contain all of it yet.
  */
 export function firstCommandEnd(head: Buffer): number | undefined {
-  const start = STREAM_HEAD + COMMAND_HEAD;
+  const start = STREAM_HEADER_BYTES + COMMAND_HEADER_BYTES;
   if (head.length < start) return undefined;
-  const end = start + head.readUInt32LE(STREAM_HEAD);
+  const end = start + head.readUInt32LE(STREAM_HEADER_BYTES);
   return head.length < end ? undefined : end;
 }
 
 /**
- * The transaction that last changed what is sent, from the first command; undefined while that has
- * not all come.
+ * Returns the transaction that last changed the snapshot, or undefined if `head` does not contain
+ * all of the first command yet.
  */
 export function readChangedAt(head: Buffer): number | undefined {
   const end = firstCommandEnd(head);
   if (end === undefined) return undefined;
-  let at = STREAM_HEAD + COMMAND_HEAD;
-  while (at + 4 <= end) {
-    const [kind, length] = [head.readUInt16LE(at), head.readUInt16LE(at + 2)];
-    if (kind === CHANGED_AT) return Number(head.readBigUInt64LE(at + 4));
-    at += 4 + length;
+  let offset = STREAM_HEADER_BYTES + COMMAND_HEADER_BYTES;
+  while (offset + 4 <= end) {
+    const [kind, length] = [head.readUInt16LE(offset), head.readUInt16LE(offset + 2)];
+    if (kind === BTRFS_SEND_A_CTRANSID) return Number(head.readBigUInt64LE(offset + 4));
+    offset += 4 + length;
   }
   throw unknownHead();
 }

@@ -2,45 +2,45 @@ import { readFile } from 'node:fs/promises';
 import { run } from '../../lib/command.ts';
 
 /**
- * Versions of what `btrfs send` says. 2 comes in longer pieces, and brings what is compressed on
- * the disk as it lies there: neither end unpacks it, and less crosses.
+ * The versions of the `btrfs send` stream. Version 2 uses larger writes, and carries data that is
+ * compressed on disk as it is. Neither end decompresses that data, and the stream is smaller.
  */
 export type StreamVersion = 1 | 2;
 
 /**
- * Highest version of the stream that the kernel writes; kernels before 5.16 have no such file, and
- * write 1.
+ * Contains the highest stream version that the kernel can write. Kernels before 5.16 do not have
+ * this file, and write version 1.
  */
-const KERNEL = '/sys/fs/btrfs/features/send_stream_version';
+const KERNEL_VERSION_FILE = '/sys/fs/btrfs/features/send_stream_version';
 
-let known: Promise<StreamVersion> | undefined;
+let cached: Promise<StreamVersion> | undefined;
 
 /**
- * The newest version that this node can send: its kernel writes it and its btrfs-progs can ask for
- * it. Found out once.
+ * Returns the newest version that both this node's kernel and its btrfs-progs can send. The result
+ * is cached.
  */
 export function newestToSend(): Promise<StreamVersion> {
-  known ??= findNewestToSend().catch((error: unknown) => {
-    known = undefined;
+  cached ??= findNewestToSend().catch((error: unknown) => {
+    cached = undefined;
     throw error;
   });
-  return known;
+  return cached;
 }
 
 async function findNewestToSend(): Promise<StreamVersion> {
-  const kernel = await readFile(KERNEL, 'utf8').catch(() => '1');
-  return Number(kernel) >= 2 ? newest('send', '--compressed-data') : 1;
-}
-
-/** The newest version that this node's btrfs-progs can receive, whatever its kernel. */
-export function newestToReceive(): Promise<StreamVersion> {
-  return newest('receive', '--force-decompress');
+  const kernel = await readFile(KERNEL_VERSION_FILE, 'utf8').catch(() => '1');
+  return Number(kernel) >= 2 ? newestInProgs('send', '--compressed-data') : 1;
 }
 
 /**
- * Which version btrfs-progs have is told by an option that came with version 2 (btrfs-progs 5.19).
+ * Returns the newest version that this node's btrfs-progs can receive, regardless of the kernel.
  */
-async function newest(command: 'send' | 'receive', option: string): Promise<StreamVersion> {
+export function newestToReceive(): Promise<StreamVersion> {
+  return newestInProgs('receive', '--force-decompress');
+}
+
+/** Detects support for version 2 by an option that was introduced with it, in btrfs-progs 5.19. */
+async function newestInProgs(command: 'send' | 'receive', option: string): Promise<StreamVersion> {
   const { stdout, stderr } = await run('btrfs', [command, '--help'], { accept: [0, 1] });
   return `${stdout}${stderr}`.includes(option) ? 2 : 1;
 }

@@ -6,11 +6,11 @@ import { store, useStore } from '../../support/one-store.ts';
 
 useStore();
 
-let closing: (() => void) | undefined;
-afterEach(() => closing?.());
+let closeWatch: (() => void) | undefined;
+afterEach(() => closeWatch?.());
 
-/** Follows the store: how often it was called since the last look. */
-function follow() {
+/** Watches the store. The returned function waits for a notification since its previous call. */
+function watch() {
   let calls = 0;
   const { close } = watchStore(store.root, {
     onChange: () => {
@@ -20,27 +20,27 @@ function follow() {
       throw error;
     },
   });
-  closing = close;
+  closeWatch = close;
   return async () => {
     await vi.waitFor(() => expect(calls).toBeGreaterThan(0), { timeout: 5_000, interval: 5 });
     calls = 0;
   };
 }
 
-it('tells of volumes and snapshots that come and go, and not of what is written inside', async () => {
-  const told = follow();
+it('notifies when a volume or a snapshot is created or removed', async () => {
+  const expectNotification = watch();
   await store.create('db');
-  await told();
+  await expectNotification();
   const snapshot = await store.snapshot('db');
-  await told();
+  await expectNotification();
   await store.removeSnapshot(snapshot);
-  await told();
+  await expectNotification();
   await writeFile(path.join(store.volumePath('db'), 'row'), 'x');
   await store.remove('db');
-  await told();
+  await expectNotification();
 });
 
-it('says why it cannot follow', async () => {
+it('passes the error to onError if the store cannot be watched', async () => {
   const errors: string[] = [];
   const { close } = watchStore('/nowhere', {
     onChange: () => undefined,

@@ -8,16 +8,16 @@ import { type DriverSocket, serveDriver, volumeDriver } from '../../../src/volum
 import { openStore, type Store } from '../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 
-// Not in the folder where a Docker Engine looks: it never forgets a driver that it has once found,
-// and waits 15 s for it at every listing of volumes from then on. The lab's engines, which go with
-// the lab, use the driver for real.
-let folder: string;
+// The socket is not in Docker's plugin directory. Docker never forgets a driver that it has found,
+// and would wait 15 s for it whenever it lists volumes. The lab's disposable Docker engines test
+// the driver with real Docker.
+let directory: string;
 let disk: BtrfsMount;
 let store: Store;
 let driver: DriverSocket;
 
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-driver-'));
+  directory = await mkdtemp(path.join(tmpdir(), 'covey-driver-'));
   disk = await makeBtrfs();
   const root = path.join(disk.path, 'store');
   await mkdir(root);
@@ -29,17 +29,17 @@ beforeAll(async () => {
     mayCreate: async () => undefined,
     log,
   });
-  driver = await serveDriver('anybox/buttervolume:latest', listener, { folder });
+  driver = await serveDriver('anybox/buttervolume:latest', listener, { folder: directory });
 }, 120_000);
 afterAll(async () => {
   await driver.close();
   await disk.dispose();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 function call(name: string, body: object): Promise<Record<string, unknown>> {
   return new Promise((resolve, reject) => {
-    const asked = request(
+    const outgoing = request(
       { socketPath: driver.socket, path: `/VolumeDriver.${name}`, method: 'POST' },
       (response) => {
         let text = '';
@@ -49,12 +49,12 @@ function call(name: string, body: object): Promise<Record<string, unknown>> {
         response.on('end', () => resolve(JSON.parse(text)));
       },
     );
-    asked.on('error', reject);
-    asked.end(JSON.stringify(body));
+    outgoing.on('error', reject);
+    outgoing.end(JSON.stringify(body));
   });
 }
 
-it('keeps what is written under a mountpoint, in subvolumes as Buttervolume has them', async () => {
+it("creates, mounts and removes a volume in Buttervolume's layout, and preserves its snapshots", async () => {
   const created = await Promise.all([
     call('Create', { Name: 'db' }),
     call('Create', { Name: 'db', Opts: {} }),
@@ -75,8 +75,8 @@ it('keeps what is written under a mountpoint, in subvolumes as Buttervolume has 
   expect((await store.snapshots('db')).map(({ name }) => name)).toEqual([snapshot]);
 });
 
-describe('a volume that Docker removes', () => {
-  const kept = async (volume: string) =>
+describe('removal of a volume by Docker', () => {
+  const snapshotContents = async (volume: string) =>
     Promise.all(
       (await store.snapshots(volume)).map(async ({ name, mark }) => [
         mark,
@@ -85,29 +85,29 @@ describe('a volume that Docker removes', () => {
     );
   const write = (volume: string, text: string) => writeFile(path.join(store.volumePath(volume), 'row'), text);
 
-  it('leaves what no snapshot has, and that once', async () => {
+  it('saves data that no snapshot contains in exactly one safety snapshot', async () => {
     await call('Create', { Name: 'orders' });
     await write('orders', 'one');
     await store.snapshot('orders');
     await write('orders', 'two');
     for (let i = 0; i < 2; i++) expect(await call('Remove', { Name: 'orders' })).toEqual({ Err: '' });
     expect(await store.exists('orders')).toBe(false);
-    expect(await kept('orders')).toEqual([
+    expect(await snapshotContents('orders')).toEqual([
       [null, 'one'],
       ['removed', 'two'],
     ]);
-    // What was put back and not written to since is there already; what was written then is not.
+    // A restored volume needs no new snapshot until it is written to.
     const [, removed] = await store.snapshots('orders');
     await store.restore('orders', removed?.name ?? '');
     await call('Remove', { Name: 'orders' });
-    expect(await kept('orders')).toHaveLength(2);
+    expect(await snapshotContents('orders')).toHaveLength(2);
     await store.restore('orders', removed?.name ?? '');
     await write('orders', 'three');
     await call('Remove', { Name: 'orders' });
-    expect((await kept('orders')).at(-1)).toEqual(['removed', 'three']);
+    expect((await snapshotContents('orders')).at(-1)).toEqual(['removed', 'three']);
   });
 
-  it('leaves nothing where it held nothing, or nobody’s data', async () => {
+  it('creates no snapshot of an empty or a provisional volume', async () => {
     await call('Create', { Name: 'blank' });
     await call('Create', { Name: 'source' });
     await write('source', 'one');
@@ -121,12 +121,12 @@ describe('a volume that Docker removes', () => {
   });
 });
 
-it('makes a volume without copy on write', async () => {
+it('creates a volume without copy-on-write if copyonwrite is false', async () => {
   expect(await call('Create', { Name: 'nocow', Opts: { copyonwrite: 'false' } })).toEqual({ Err: '' });
   expect((await run('lsattr', ['-d', store.volumePath('nocow')])).stdout.split(' ')[0]).toContain('C');
 });
 
-it('leaves a plain folder alone, whatever Docker asks', async () => {
+it('refuses to create, remove or mount a plain directory, and leaves it unchanged', async () => {
   const plain = path.join(disk.path, 'store', 'volumes', 'plain');
   await mkdir(plain);
   await writeFile(path.join(plain, 'data'), 'x');

@@ -12,15 +12,15 @@ useStore();
 const NOBODY = 65_534;
 const inVolume = (volume: string, ...names: string[]) => path.join(store.volumePath(volume), ...names);
 
-/** As a container does it that has no privilege at all. */
-async function makeInner(volume: string, ...names: string[]): Promise<string> {
+/** Creates a nested subvolume as an unprivileged container would. */
+async function createNested(volume: string, ...names: string[]): Promise<string> {
   const inner = inVolume(volume, ...names);
   const nobody = ['--reuid=65534', '--regid=65534', '--clear-groups', '--bounding-set=-all'];
   await run('setpriv', [...nobody, 'btrfs', 'subvolume', 'create', inner]);
   return inner;
 }
 
-async function createOpen(volume: string): Promise<void> {
+async function createWorldAccessible(volume: string): Promise<void> {
   await chmod(path.dirname(disk.path), 0o755);
   await store.create(volume);
   await chown(store.volumePath(volume), NOBODY, NOBODY);
@@ -29,25 +29,26 @@ async function createOpen(volume: string): Promise<void> {
 const leftovers = async () =>
   (await readdir(path.join(store.root, 'volumes'))).filter((name) => name.startsWith('.'));
 
-/** A line as `btrfs subvolume list` would print it of another volume. */
+/** A name that imitates a line of `btrfs subvolume list` for another volume. */
 const FORGED =
   'x\nID 999 gen 9 cgen 9 top level 5 parent_uuid - received_uuid - uuid 80fb6e91-d843-f745-b281-293f2b788606 path y';
 
 describe.each([['machines'], ['a\nb'], [' - {} "quoted" '], [FORGED.replaceAll('/', '')]])(
-  'a subvolume %j that a container made in its volume',
+  'a nested subvolume named %j',
   (name) => {
-    it('is whole in snapshots, and comes back with them', async () => {
-      await createOpen('db');
+    it('is included completely in snapshots and restored as a directory', async () => {
+      await createWorldAccessible('db');
       await writeFile(inVolume('db', 'row'), 'outer');
-      await writeFile(path.join(await makeInner('db', name), 'row'), 'inner');
-      await writeFile(path.join(await makeInner('db', name, 'deeper'), 'row'), 'innermost');
+      await writeFile(path.join(await createNested('db', name), 'row'), 'inner');
+      await writeFile(path.join(await createNested('db', name, 'deeper'), 'row'), 'innermost');
       const snapshot = await store.snapshot('db');
-      const at = (...names: string[]) => readFile(path.join(store.snapshotPath(snapshot), ...names), 'utf8');
-      expect([await at('row'), await at(name, 'row'), await at(name, 'deeper', 'row')]).toEqual([
-        'outer',
-        'inner',
-        'innermost',
-      ]);
+      const readFromSnapshot = (...names: string[]) =>
+        readFile(path.join(store.snapshotPath(snapshot), ...names), 'utf8');
+      expect([
+        await readFromSnapshot('row'),
+        await readFromSnapshot(name, 'row'),
+        await readFromSnapshot(name, 'deeper', 'row'),
+      ]).toEqual(['outer', 'inner', 'innermost']);
       await writeFile(inVolume('db', name, 'row'), 'changed');
       const { kept } = await store.restore('db', snapshot);
       expect(await readFile(inVolume('db', name, 'row'), 'utf8')).toBe('inner');
@@ -57,11 +58,11 @@ describe.each([['machines'], ['a\nb'], [' - {} "quoted" '], [FORGED.replaceAll('
       expect(await leftovers()).toEqual([]);
     });
 
-    it('concerns no other volume, and goes with its own', async () => {
-      await createOpen('db');
+    it('does not affect other volumes, and is deleted with its volume', async () => {
+      await createWorldAccessible('db');
       await store.create('other');
       const snapshot = await store.snapshot('other');
-      await makeInner('db', name);
+      await createNested('db', name);
       expect((await store.snapshots()).map((each) => each.name)).toEqual([snapshot]);
       expect((await store.restore('other', null)).from).toBe(snapshot);
       expect([...(await store.subvolumes())]).toEqual([['db', [name]]]);
@@ -73,10 +74,10 @@ describe.each([['machines'], ['a\nb'], [' - {} "quoted" '], [FORGED.replaceAll('
   },
 );
 
-it('a volume goes whatever its subvolumes are: read-only ones, and names that are no UTF-8', async () => {
-  await createOpen('db');
-  const inner = await makeInner('db', 'frozen');
-  await writeFile(path.join(await makeInner('db', 'frozen', 'deeper'), 'row'), 'x');
+it('snapshots, restores and deletes a volume whose nested subvolumes are read-only or have non-UTF-8 names', async () => {
+  await createWorldAccessible('db');
+  const inner = await createNested('db', 'frozen');
+  await writeFile(path.join(await createNested('db', 'frozen', 'deeper'), 'row'), 'x');
   await run('btrfs', ['property', 'set', '-ts', inner, 'ro', 'true']);
   await run('sh', [
     '-c',
@@ -91,16 +92,16 @@ it('a volume goes whatever its subvolumes are: read-only ones, and names that ar
   expect((await subvolumesIn(path.join(store.root, 'volumes'))).length).toBe(0);
 });
 
-it('a copy of a volume has what its subvolumes hold', async () => {
-  await createOpen('db');
-  await writeFile(path.join(await makeInner('db', 'machines'), 'row'), 'inner');
+it('includes the content of nested subvolumes in a clone', async () => {
+  await createWorldAccessible('db');
+  await writeFile(path.join(await createNested('db', 'machines'), 'row'), 'inner');
   await store.clone('db', 'copy');
   expect(await readFile(inVolume('copy', 'machines', 'row'), 'utf8')).toBe('inner');
 });
 
-it('a volume with subvolumes is never taken for unchanged, and its snapshot is known as its own', async () => {
-  await createOpen('db');
-  const inner = await makeInner('db', 'machines');
+it('always treats a volume with nested subvolumes as changed, but recognizes its snapshots', async () => {
+  await createWorldAccessible('db');
+  const inner = await createNested('db', 'machines');
   const snapshot = await store.snapshot('db');
   await writeFile(path.join(inner, 'row'), 'later');
   expect(await isUnchangedSince(store, 'db', snapshot)).toBe(false);
@@ -109,7 +110,7 @@ it('a volume with subvolumes is never taken for unchanged, and its snapshot is k
   expect(await isMadeOf(store, 'db', snapshot)).toBe(false);
 });
 
-it('a volume that was on its way out is not replaced by an empty one', async () => {
+it('recovers a volume from an interrupted replacement instead of creating an empty one', async () => {
   await store.create('db');
   await writeFile(inVolume('db', 'row'), 'data');
   await rename(store.volumePath('db'), path.join(store.root, 'volumes', '.old@db'));
@@ -118,9 +119,9 @@ it('a volume that was on its way out is not replaced by an empty one', async () 
   expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
 });
 
-describe('what a deletion that failed has left', () => {
-  it('goes when the store is opened, and what only subvolumes in it held is kept', async () => {
-    await createOpen('db');
+describe('a leftover of a failed deletion', () => {
+  it('is deleted when the store is opened, after its nested subvolumes are saved in a snapshot', async () => {
+    await createWorldAccessible('db');
     await writeFile(inVolume('db', 'row'), 'data');
     await run('btrfs', ['subvolume', 'create', path.join(store.root, 'volumes', '.old@db')]);
     const inner = path.join(store.root, 'volumes', '.old@db', 'inner');
@@ -137,28 +138,31 @@ describe('what a deletion that failed has left', () => {
     expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
   });
 
-  it.each(['.old@db', '.new@db'])('is a trouble of its volume where it cannot be: %s', async (name) => {
-    await store.create('db');
-    await store.create('other');
-    const left = path.join(store.root, 'volumes', name);
-    // No subvolume, so nothing of covey's: it is not deleted.
-    await mkdir(left);
-    await writeFile(path.join(left, 'file'), 'whose?');
-    await reopen();
-    expect(await store.troubles()).toEqual([
-      { volume: 'db', path: left, error: expect.stringContaining('is not a BTRFS subvolume') },
-    ]);
-    expect((await store.restore('other', await store.snapshot('other'))).kept).not.toBeNull();
-    const snapshot = await store.snapshot('db');
-    await writeFile(inVolume('db', 'row'), 'data');
-    await expect(store.restore('db', snapshot)).rejects.toMatchObject({
-      code: 'conflict',
-      message: expect.stringContaining(left),
-    });
-    expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
-    expect(await readFile(path.join(left, 'file'), 'utf8')).toBe('whose?');
-    await run('rm', ['-r', left]);
-    expect(await store.troubles()).toEqual([]);
-    expect((await store.restore('db', snapshot)).from).toBe(snapshot);
-  });
+  it.each(['.old@db', '.new@db'])(
+    'is reported and blocks only its own volume if it cannot be deleted: %s',
+    async (name) => {
+      await store.create('db');
+      await store.create('other');
+      const leftover = path.join(store.root, 'volumes', name);
+      // covey did not create this plain directory, so it must not delete it.
+      await mkdir(leftover);
+      await writeFile(path.join(leftover, 'file'), 'whose?');
+      await reopen();
+      expect(await store.troubles()).toEqual([
+        { volume: 'db', path: leftover, error: expect.stringContaining('is not a BTRFS subvolume') },
+      ]);
+      expect((await store.restore('other', await store.snapshot('other'))).kept).not.toBeNull();
+      const snapshot = await store.snapshot('db');
+      await writeFile(inVolume('db', 'row'), 'data');
+      await expect(store.restore('db', snapshot)).rejects.toMatchObject({
+        code: 'conflict',
+        message: expect.stringContaining(leftover),
+      });
+      expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
+      expect(await readFile(path.join(leftover, 'file'), 'utf8')).toBe('whose?');
+      await run('rm', ['-r', leftover]);
+      expect(await store.troubles()).toEqual([]);
+      expect((await store.restore('db', snapshot)).from).toBe(snapshot);
+    },
+  );
 });

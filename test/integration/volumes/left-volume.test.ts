@@ -20,18 +20,19 @@ const names = async () => (await store.snapshots(VOLUME)).map(({ name }) => name
 const marks = async () => (await store.snapshots(VOLUME)).map(({ mark }) => mark);
 
 /**
- * A node that was away while another took the app over, and is to leave it. Docker removes no
- * volume that a container names, be it stopped.
- * @param tells whether Docker lists that container for the volume; else it only refuses
+ * Sets up a node that was down during a failover and must now clear the app. Docker does not remove
+ * a volume that a container refers to, even a stopped one.
+ * @param listsContainer whether Docker lists that container for the volume, or only rejects the
+ * removal
  */
-async function node({ tells = true, shared = [] as string[] } = {}) {
+async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}) {
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-left-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));
   const state = { isNamed: true };
   const deps = {
     engine: {
       containers: async ({ volume }: { volume?: string } = {}) =>
-        tells && state.isNamed && volume === VOLUME ? [{ name: 'backup', state: 'exited' }] : [],
+        listsContainer && state.isNamed && volume === VOLUME ? [{ name: 'backup', state: 'exited' }] : [],
       volumes: async ({ project }: { project?: string } = {}) => (project ? [] : [VOLUME]),
       removeVolume: async () => {
         if (state.isNamed) throw new CoveyError('conflict', 'volume is in use - [backup]');
@@ -62,12 +63,12 @@ async function node({ tells = true, shared = [] as string[] } = {}) {
 }
 
 it.each([true, false])(
-  'data that a container holds on to is put aside once, however often the node tries to leave it (%s)',
-  async (tells) => {
+  'saves a volume that is in use only once, however often clearing is retried (container listed: %s)',
+  async (listsContainer) => {
     await store.create(VOLUME);
     await write('nobody else has it');
-    const { state, leave } = await node({ tells });
-    for (let tries = 0; tries < 4; tries++)
+    const { state, leave } = await setUpNode({ listsContainer });
+    for (let attempt = 0; attempt < 4; attempt++)
       await expect(leave('n2')).rejects.toMatchObject({
         code: 'conflict',
         message: expect.stringContaining('backup'),
@@ -80,9 +81,9 @@ it.each([true, false])(
   },
 );
 
-it('what is written meanwhile costs no snapshot at each try, and is kept when the volume goes', async () => {
+it('creates no snapshot per retry for new writes, and saves them when the volume is removed', async () => {
   await store.create(VOLUME);
-  const { state, leave } = await node();
+  const { state, leave } = await setUpNode();
   for (const text of ['one', 'two', 'three']) {
     await write(text);
     await expect(leave('n2')).rejects.toMatchObject({ code: 'conflict' });
@@ -93,10 +94,10 @@ it('what is written meanwhile costs no snapshot at each try, and is kept when th
   expect(await marks()).toEqual(['diverged', 'diverged']);
 });
 
-it('the old master of a move that a container keeps from clearing has no pile either', async () => {
+it('accumulates no snapshots on the old master of a move while a container blocks clearing', async () => {
   await store.create(VOLUME);
   await write('sent');
-  const { leave } = await node();
+  const { leave } = await setUpNode();
   for (const text of ['one', 'two', 'three']) {
     await write(text);
     await expect(leave('')).rejects.toMatchObject({ code: 'conflict' });
@@ -104,15 +105,15 @@ it('the old master of a move that a container keeps from clearing has no pile ei
   expect(await marks()).toEqual([null]);
 });
 
-it('what was written after the last replication is put aside, though the newest snapshot is on the other node', async () => {
+it('saves the writes since the last replication, although the other node has the newest snapshot', async () => {
   await store.create(VOLUME);
   await write('replicated');
   const replicated = await store.snapshot(VOLUME);
-  const { leave } = await node({ shared: [replicated] });
+  const { leave } = await setUpNode({ shared: [replicated] });
   await expect(leave('n2')).rejects.toMatchObject({ code: 'conflict' });
   expect(await names()).toEqual([replicated]);
   await write('since');
-  for (let tries = 0; tries < 2; tries++)
+  for (let attempt = 0; attempt < 2; attempt++)
     await expect(leave('n2')).rejects.toMatchObject({ code: 'conflict' });
   expect(await marks()).toEqual([null, 'diverged']);
 });

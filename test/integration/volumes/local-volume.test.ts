@@ -19,8 +19,8 @@ const options = {
   mandate: { app: 'shop', fence: 1, operation: 'o' },
 };
 
-/** An app with one volume of Docker's own driver, made with these options. */
-async function appWith(...more: string[]) {
+/** Sets up an app with one volume that uses Docker's local driver and these options. */
+async function appWith(...volumeOptions: string[]) {
   const project = `local${randomUUID().slice(0, 8)}`;
   const volume = `${project}_db`;
   await run('docker', [
@@ -28,7 +28,7 @@ async function appWith(...more: string[]) {
     'create',
     '--label',
     `com.docker.compose.project=${project}`,
-    ...more,
+    ...volumeOptions,
     volume,
   ]);
   onTestFinished(() => engine.removeVolume(volume));
@@ -57,7 +57,7 @@ async function appWith(...more: string[]) {
   };
 }
 
-it('what a node has in a volume that does not go along is kept as a snapshot, with its owners', async () => {
+it('saves a local volume that does not move with the app as a snapshot, preserving file owners', async () => {
   const { volume, folder, leave } = await appWith();
   await mkdir(path.join(folder, '.base'), { mode: 0o700 });
   await writeFile(path.join(folder, '.base', 'row'), 'the only copy');
@@ -75,16 +75,16 @@ it('what a node has in a volume that does not go along is kept as a snapshot, wi
 
 it.each<[string, string[], boolean, boolean]>([
   ['it is empty', [], false, true],
-  ['its label says that it needs none', ['--label', 'covey.snapshot=off'], true, true],
-  ['its files lie elsewhere', ['--opt', 'type=none', '--opt', 'o=bind', '--opt', 'device=/srv'], true, true],
+  ['its label disables the snapshot', ['--label', 'covey.snapshot=off'], true, true],
+  ['it is a bind mount', ['--opt', 'type=none', '--opt', 'o=bind', '--opt', 'device=/srv'], true, true],
   ['the app is destroyed', [], true, false],
-])('it goes without one where %s', async (_, more, isWritten, copies) => {
-  const { folder, leave } = await appWith(...more);
+])('removes a local volume without a snapshot if %s', async (_, volumeOptions, isWritten, copies) => {
+  const { folder, leave } = await appWith(...volumeOptions);
   if (isWritten) await writeFile(path.join(folder, 'row'), 'text');
   expect(await leave({ copies })).toEqual({ said: [], stays: false, kept: [] });
 });
 
-it('it stays where its copy would fill the store', async () => {
+it('does not remove a local volume whose copy would use more than half of the free space', async () => {
   const { folder, leave } = await appWith();
   const { bavail, bsize } = await statfs(store.root);
   await run('fallocate', ['--length', `${Math.ceil(0.6 * bavail * bsize)}`, path.join(folder, 'large')]);

@@ -11,7 +11,7 @@ useStore();
 
 const VOLUME = 'foo_db';
 const file = () => path.join(store.volumePath(VOLUME), 'row');
-const marks = async () =>
+const markers = async () =>
   (await readdir(path.join(store.root, 'volumes'))).filter((name) => name.startsWith('.'));
 const names = async () => (await store.snapshots(VOLUME)).map(({ name }) => name);
 const options = {
@@ -20,9 +20,7 @@ const options = {
   mandate: { app: 'foo', fence: 1, operation: 'o' },
 };
 
-/**
- * A node that has got a first copy and then the last state, of a volume that is nowhere live on it.
- */
+/** Sets up a node that has received an initial copy and the final state, but has no live volume. */
 async function received(): Promise<{ first: string; last: string }> {
   await store.create(VOLUME);
   await writeFile(file(), 'first');
@@ -34,7 +32,7 @@ async function received(): Promise<{ first: string; last: string }> {
 }
 
 describe('a provisional volume', () => {
-  it('is live, and nothing of it is kept when the data comes, even where it was changed', async () => {
+  it('is listed as live, and is replaced without a safety snapshot even if it was modified', async () => {
     const { first, last } = await received();
     await store.restore(VOLUME, first, { provisional: true });
     expect([await store.list(), await store.provisional()]).toEqual([[VOLUME], [VOLUME]]);
@@ -42,12 +40,12 @@ describe('a provisional volume', () => {
     await writeFile(file(), 'of an image');
     expect(await store.restore(VOLUME, last)).toEqual({ from: last, kept: null });
     expect(await readFile(file(), 'utf8')).toBe('last');
-    expect([await store.provisional(), await marks(), await names()]).toEqual([[], [], [first, last]]);
-    // From now on it is data like any other.
+    expect([await store.provisional(), await markers(), await names()]).toEqual([[], [], [first, last]]);
+    // The volume is no longer provisional, so the next restore saves it.
     expect((await store.restore(VOLUME, first)).kept).toMatch(/@\+before-restore$/);
   });
 
-  it('may be put there again, and outlives a crash', async () => {
+  it('can be replaced by another provisional volume, and stays provisional after a restart', async () => {
     const { first, last } = await received();
     for (const each of [first, last]) {
       await store.restore(VOLUME, each, { provisional: true });
@@ -57,23 +55,23 @@ describe('a provisional volume', () => {
     expect(await names()).toEqual([first, last]);
   });
 
-  it('leaves nothing when it is removed, and a mark that was left means nothing', async () => {
+  it('loses its marker when it is removed, and a stale marker does not affect a new volume', async () => {
     const { first } = await received();
     await store.restore(VOLUME, first, { provisional: true });
-    const [mark = ''] = await marks();
-    const text = await readFile(path.join(store.root, 'volumes', mark), 'utf8');
+    const [marker = ''] = await markers();
+    const text = await readFile(path.join(store.root, 'volumes', marker), 'utf8');
     await store.remove(VOLUME);
-    expect([await store.provisional(), await marks()]).toEqual([[], []]);
-    await writeFile(path.join(store.root, 'volumes', mark), text);
+    expect([await store.provisional(), await markers()]).toEqual([[], []]);
+    await writeFile(path.join(store.root, 'volumes', marker), text);
     expect(await store.provisional()).toEqual([]);
     await store.create(VOLUME);
     expect(await store.provisional()).toEqual([]);
     await reopen();
-    expect(await marks()).toEqual([]);
+    expect(await markers()).toEqual([]);
   });
 });
 
-/** A node whose Docker has no container of the app, and knows the volumes of the store. */
+/** A node whose Docker has no container of the app and lists the volumes of the store. */
 const deps = () =>
   ({
     engine: {
@@ -88,20 +86,27 @@ const deps = () =>
     cutover: { hold: 30_000, drain: 5_000 },
   }) as unknown as ActionDeps;
 
-it('one that stayed on a node which was away is not seen there, and goes without a trace', async () => {
+it('omits a leftover provisional volume from a survey, and clears it without a snapshot', async () => {
   const { first, last } = await received();
   await store.restore(VOLUME, first, { provisional: true });
   await writeFile(file(), 'of an image');
-  const about = { name: 'foo', project: 'foo' };
-  const looked = { kind: 'survey' as const, ...about, volumes: [VOLUME], replicas: true };
-  expect(await survey.run(deps(), looked, options)).toMatchObject({
+  const app = { name: 'foo', project: 'foo' };
+  const surveyAction = { kind: 'survey' as const, ...app, volumes: [VOLUME], replicas: true };
+  expect(await survey.run(deps(), surveyAction, options)).toMatchObject({
     volumes: [],
     creates: true,
     replicas: { [VOLUME]: { snapshot: last } },
   });
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-clear-'));
-  const left = { kind: 'clear' as const, ...about, folder: '', everything: true, volumes: [], leftTo: 'n1' };
-  await clear.run({ ...deps(), deployRoot }, left, options);
+  const clearAction = {
+    kind: 'clear' as const,
+    ...app,
+    folder: '',
+    everything: true,
+    volumes: [],
+    leftTo: 'n1',
+  };
+  await clear.run({ ...deps(), deployRoot }, clearAction, options);
   expect([await store.list(), await names()]).toEqual([[], [first, last]]);
   await rm(deployRoot, { recursive: true });
 });

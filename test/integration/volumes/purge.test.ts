@@ -24,17 +24,17 @@ const cleanup = createCleanup();
 useDisk();
 afterEach(() => cleanup.run());
 
-interface World {
+interface Fixture {
   store: Store;
   pins: Pins;
   replicas: Replicas;
   purger: Purger;
-  /** Makes a snapshot of `db` of so many days ago, with what comes after its date. */
-  put(daysAgo: number, more?: string, readonly?: boolean): Promise<string>;
+  /** Creates a snapshot of `db` that is dated `daysAgo` days ago, with a suffix after its date. */
+  put(daysAgo: number, suffix?: string, readonly?: boolean): Promise<string>;
   names(): Promise<string[]>;
 }
 
-async function setUp(): Promise<World> {
+async function setUp(): Promise<Fixture> {
   const root = path.join(disk.path, `store${++count}`);
   await mkdir(root);
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
@@ -50,8 +50,8 @@ async function setUp(): Promise<World> {
     pins,
     replicas,
     purger: createPurger({ store, pins, replicas, guard: volumeGuard(), doubt: () => null }),
-    put: async (daysAgo, more = '', readonly = true) => {
-      const name = `${formatSnapshotName('db', (Date.now() - daysAgo * DAY) * 1000)}${more}`;
+    put: async (daysAgo, suffix = '', readonly = true) => {
+      const name = `${formatSnapshotName('db', (Date.now() - daysAgo * DAY) * 1000)}${suffix}`;
       await snapshotSubvolume(store.volumePath('db'), store.snapshotPath(name), { readonly });
       return name;
     },
@@ -59,11 +59,11 @@ async function setUp(): Promise<World> {
   };
 }
 
-describe('a purge of a real store', () => {
-  it('removes what has no place, and nothing else', async () => {
+describe('purge of a BTRFS store', () => {
+  it('removes the expired snapshots and retains all protected ones', async () => {
     const { store, pins, replicas, purger, put, names } = await setUp();
-    const gone = [await put(900), await put(800), await put(850, '@10.0.0.2')];
-    const stays = [
+    const expired = [await put(900), await put(800), await put(850, '@10.0.0.2')];
+    const retained = [
       await put(950, '@+diverged'),
       await put(940, '@+before-restore'),
       await put(930, '', false),
@@ -81,36 +81,36 @@ describe('a purge of a real store', () => {
     await store.create('other');
     const foreign = await store.snapshot('other');
 
-    const order = { volume: 'db', ages: parseRetention('1h:1d:1w:4w:1y'), partner: 'node2', releases: [] };
-    const planned = await purger.plan(order);
-    expect(planned.remove.toSorted()).toEqual(gone.toSorted());
+    const request = { volume: 'db', ages: parseRetention('1h:1d:1w:4w:1y'), partner: 'node2', releases: [] };
+    const planned = await purger.plan(request);
+    expect(planned.remove.toSorted()).toEqual(expired.toSorted());
     const removed: string[] = [];
-    const purge = () => purger.purge(order, { signal, removed: (name) => removed.push(name) });
+    const purge = () => purger.purge(request, { signal, removed: (name) => removed.push(name) });
     expect(await purge()).toEqual({ done: true, held: null });
     expect(removed).toEqual(planned.remove);
-    expect(await names()).toEqual([...stays, pinned, equal, pending, held, undated].sort());
+    expect(await names()).toEqual([...retained, pinned, equal, pending, held, undated].sort());
     expect((await store.snapshots('other')).map(({ name }) => name)).toEqual([foreign]);
     await purge();
-    expect(removed).toHaveLength(gone.length);
+    expect(removed).toHaveLength(expired.length);
   });
 
-  it('leaves a year of hourly and daily snapshots thin', async () => {
+  it('thins out hourly and daily snapshots according to the pattern', async () => {
     const { purger, put, names } = await setUp();
     for (let hour = 0; hour < 30; hour++) await put(hour / 24 + 0.001);
     for (let day = 2; day < 40; day++) await put(day);
     const newest = (await names()).at(-1);
-    const order = { volume: 'db', ages: parseRetention('2h:1d:1w:4w'), partner: null, releases: [] };
-    await purger.purge(order, { signal, removed: () => undefined });
-    const left = await names();
-    expect(left).toContain(newest);
-    // At most 2 young ones and the newest, 13 periods of two hours, 8 days, 5 weeks.
-    expect(left.length).toBeGreaterThan(15);
-    expect(left.length).toBeLessThanOrEqual(29);
+    const request = { volume: 'db', ages: parseRetention('2h:1d:1w:4w'), partner: null, releases: [] };
+    await purger.purge(request, { signal, removed: () => undefined });
+    const remaining = await names();
+    expect(remaining).toContain(newest);
+    // At most 2 recent ones, the newest one, 13 two-hour periods, 8 days and 5 weeks.
+    expect(remaining.length).toBeGreaterThan(15);
+    expect(remaining.length).toBeLessThanOrEqual(29);
   });
 });
 
-describe('a snapshot if changed', () => {
-  it('is made once for each change', async () => {
+describe('snapshotIfChanged', () => {
+  it('creates one snapshot per change', async () => {
     const { store } = await setUp();
     const first = await snapshotIfChanged(store, 'db');
     expect(first).toMatch(/^db@/);
@@ -123,7 +123,7 @@ describe('a snapshot if changed', () => {
     expect(await store.snapshots('db')).toHaveLength(2);
   });
 
-  it('is an error where there is no volume', async () => {
+  it('fails with not-found if the volume does not exist', async () => {
     const { store } = await setUp();
     await expect(snapshotIfChanged(store, 'nothing')).rejects.toMatchObject({ code: 'not-found' });
   });

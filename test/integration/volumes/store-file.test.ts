@@ -16,8 +16,9 @@ beforeEach(async () => {
 afterEach(() => rm(dir, { recursive: true }));
 
 /**
- * Runs a script on a machine whose whole disk is an ext4 of 2 GB: this one's files, and what is
- * changed on a disk of its own. All of it is gone with the shell.
+ * Runs a script on a simulated machine with a single 2 GB ext4 disk. It sees this machine's files
+ * through an overlay, and its changes go to that disk. All its mounts disappear when the shell
+ * exits.
  */
 const onSmallMachine = (script: string) =>
   execa('unshare', ['--mount', '--propagation', 'private', 'sh', '-euc', machine, 'sh', dir, process.cwd()], {
@@ -44,7 +45,7 @@ cat > root/mnt/script
 chroot root sh -eu /mnt/script
 `;
 
-it('a store made on a small disk goes on when the rest of the disk is full', async () => {
+it('a store on a small disk remains writable when the rest of the disk is full', async () => {
   const { all, exitCode } = await onSmallMachine(`
     /mnt/covey/node/install.sh --storage-only
     fallocate -l "$(df -P -B 1 / | awk 'NR == 2 { print $4 }')" /filler 2> /dev/null || true
@@ -58,7 +59,7 @@ it('a store made on a small disk goes on when the rest of the disk is full', asy
   expect(exitCode).toBe(0);
 });
 
-it('what a new node keeps is closed to other accounts, and nothing in a volume has rights of its own', async () => {
+it("a new node's directories are closed to other accounts, and setuid files in volumes have no effect", async () => {
   const { all, exitCode } = await onSmallMachine(`
     rm -rf /deploy /var/lib/covey
     /mnt/covey/node/install.sh --storage-only
@@ -66,7 +67,7 @@ it('what a new node keeps is closed to other accounts, and nothing in a volume h
     btrfs subvolume create /var/lib/buttervolume/volumes/db > /dev/null
     cp "$(command -v id)" /var/lib/buttervolume/volumes/db/tool
     chmod 4755 /var/lib/buttervolume/volumes/db/tool
-    # setpriv itself still gets in everywhere, and what it starts does not
+    # setpriv itself can still access every path, but the shell that it starts cannot.
     other="setpriv --reuid=65534 --regid=65534 --clear-groups sh -c"
     $other /var/lib/buttervolume/volumes/db/tool 2> /dev/null || echo "nobody gets in"
     mkdir /seen
@@ -85,7 +86,7 @@ it('what a new node keeps is closed to other accounts, and nothing in a volume h
   expect(exitCode).toBe(0);
 });
 
-it('a size that the disk has not is refused, and leaves nothing', async () => {
+it('rejects a store that is larger than the disk, and leaves no file', async () => {
   const { all, exitCode } = await onSmallMachine(`
     /mnt/covey/node/install.sh --storage-only --store-size 20G || echo "status $?"
     ls /var/lib | grep img || echo "no file"
@@ -94,7 +95,7 @@ it('a size that the disk has not is refused, and leaves nothing', async () => {
   expect(exitCode).toBe(0);
 });
 
-it('room that others take while the store is made ends it, and comes back', async () => {
+it('fails and frees its space if another program fills the disk while the store is created', async () => {
   const { all, exitCode } = await onSmallMachine(`
     mkfs=$(command -v mkfs.btrfs)
     printf '#!/bin/sh\nfallocate -l 1G /others\nexec %s "$@"\n' "$mkfs" > /usr/local/bin/mkfs.btrfs
@@ -109,7 +110,7 @@ it('room that others take while the store is made ends it, and comes back', asyn
   expect(exitCode).toBe(0);
 });
 
-it('packages come from the lists that are there where a list is not to be had, and drive out no others', async () => {
+it('installs packages from the cached lists if apt-get update fails, without removing other packages', async () => {
   const { all } = await onSmallMachine(`
     mkfs=$(command -v mkfs.btrfs)
     mv "$mkfs" /kept
@@ -176,7 +177,7 @@ it('a sparse store is not allocated if that would fill the disk', async () => {
   expect(exitCode).toBe(0);
 });
 
-it('no empty store replaces one that is in fstab and does not mount', async () => {
+it('does not create an empty store if the one in fstab cannot be mounted', async () => {
   const { all } = await onSmallMachine(`${WITH_FSTAB}
     echo '/unplugged/store.img /var/lib/buttervolume btrfs loop,nofail 0 0' > /etc/fstab
     install || echo "status $?"

@@ -23,7 +23,7 @@ const read = (volume: string) => readFile(file(volume), 'utf8');
 const leftovers = async () =>
   (await readdir(path.join(store.root, 'volumes'))).filter((name) => name.startsWith('.'));
 
-it('a snapshot does not take the place of what is there', async () => {
+it('fails to create a snapshot at a path that exists', async () => {
   await store.create('db');
   const [source, target] = [store.volumePath('db'), store.volumePath('taken')];
   await mkdir(target);
@@ -34,30 +34,30 @@ it('a snapshot does not take the place of what is there', async () => {
 });
 
 describe('volumes', () => {
-  it('are listed while one is put in another’s place', async () => {
+  it('can be listed while one of them is being replaced', async () => {
     for (const name of ['db', 'files']) await store.create(name);
-    const there = store.volumePath('db');
-    const away = path.join(path.dirname(there), '.aside');
+    const visible = store.volumePath('db');
+    const hidden = path.join(path.dirname(visible), '.aside');
     let isOver = false;
     const swap = async () => {
       while (!isOver) {
-        await rename(there, away);
-        await rename(away, there);
+        await rename(visible, hidden);
+        await rename(hidden, visible);
       }
     };
     const swapping = swap();
     const seen = new Set<string>();
     try {
-      for (let look = 0; look < 3_000; look += 1) seen.add((await store.list()).join());
+      for (let attempt = 0; attempt < 3_000; attempt += 1) seen.add((await store.list()).join());
     } finally {
       isOver = true;
       await swapping;
     }
-    // Both times were met.
+    // The listing ran both while the volume was present and while it was absent.
     expect([...seen].toSorted()).toEqual(['db,files', 'files']);
   });
 
-  it('are made once, listed and removed, and their snapshots stay', async () => {
+  it('are created once, listed, and removed without their snapshots', async () => {
     expect(await store.create('db')).toBe(true);
     await write('db', 'one');
     expect(await store.create('db')).toBe(false);
@@ -70,28 +70,28 @@ describe('volumes', () => {
     expect((await store.snapshots('db')).map(({ name }) => name)).toEqual([snapshot]);
   });
 
-  it('are made once when asked twice at the same time', async () => {
+  it('are created once by two concurrent calls', async () => {
     expect((await Promise.all([store.create('db'), store.create('db')])).sort()).toEqual([false, true]);
   });
 
-  it('have no copy on write when asked so', async () => {
+  it('have copy-on-write disabled if that is requested', async () => {
     await store.create('db', { copyOnWrite: false });
     await write('db', 'x');
     expect((await run('lsattr', [file('db')])).stdout.split(' ')[0]).toContain('C');
   });
 
-  it('are not made over a plain folder, nor is that deleted', async () => {
-    const folder = path.join(store.root, 'volumes', 'plain');
-    await mkdir(folder);
-    await writeFile(path.join(folder, 'data'), 'x');
+  it('are not created, removed or snapshotted at the path of a plain directory', async () => {
+    const directory = path.join(store.root, 'volumes', 'plain');
+    await mkdir(directory);
+    await writeFile(path.join(directory, 'data'), 'x');
     await expect(store.create('plain')).rejects.toMatchObject({ code: 'conflict' });
     await expect(store.remove('plain')).rejects.toMatchObject({ code: 'conflict' });
     await expect(store.snapshot('plain')).rejects.toMatchObject({ code: 'conflict' });
     expect(await store.list()).toEqual([]);
-    expect(await readdir(folder)).toEqual(['data']);
+    expect(await readdir(directory)).toEqual(['data']);
   });
 
-  it('are left out half-made when the caller gives up', async () => {
+  it('leave nothing behind if their creation is aborted', async () => {
     await expect(store.create('db', { signal: AbortSignal.abort() })).rejects.toMatchObject({
       code: 'cancelled',
     });
@@ -99,17 +99,17 @@ describe('volumes', () => {
   });
 });
 
-it('what the kernel holds of volumes is written out', async () => {
+it('flush writes the cached data of volumes to disk', async () => {
   await store.create('db');
   await writeFile(file('db'), randomBytes(4 * 1024 * 1024));
-  const held = async () => (await run('filefrag', ['-v', file('db')])).stdout.includes('delalloc');
-  expect(await held()).toBe(true);
+  const isCached = async () => (await run('filefrag', ['-v', file('db')])).stdout.includes('delalloc');
+  expect(await isCached()).toBe(true);
   await store.flush();
-  expect(await held()).toBe(false);
+  expect(await isCached()).toBe(false);
 });
 
 describe('snapshots', () => {
-  it('are read-only, and distinct when taken at once', async () => {
+  it('are read-only, and have distinct names when created concurrently', async () => {
     await store.create('db');
     const names = await Promise.all(Array.from({ length: 5 }, () => store.snapshot('db')));
     expect(new Set(names).size).toBe(5);
@@ -127,7 +127,7 @@ describe('snapshots', () => {
     const first = await store.snapshot('db');
     expect((await store.newest('db'))?.at).toBeGreaterThanOrEqual(before);
     expect((await store.newest('db'))?.at).toBeLessThan(Date.now() * 1000 + 1_000);
-    // What the old handler took a moment ago on a machine two hours east of Greenwich.
+    // The name that the old handler would have used just now on a machine in UTC+2.
     const local = formatSnapshotName('db', (Date.now() + 7_200_000) * 1000);
     await rename(store.snapshotPath(first), store.snapshotPath(local));
     await write('db', 'newer');
@@ -135,7 +135,7 @@ describe('snapshots', () => {
     expect((await store.newest('db'))?.name).toBe(second);
   });
 
-  it('of another volume with a longer name are not mixed up', async () => {
+  it('are not confused with those of a volume whose name starts the same', async () => {
     await store.create('db');
     await store.create('db2');
     const one = await store.snapshot('db');
@@ -144,7 +144,7 @@ describe('snapshots', () => {
     expect((await store.snapshots()).length).toBe(2);
   });
 
-  it('that are sent markers, put aside, undated or half received are never the newest', async () => {
+  it('are never the newest if they are sent markers, safety snapshots, undated or partially received', async () => {
     await store.create('db');
     const plain = await store.snapshot('db');
     const later = formatSnapshotName('db', (Date.now() + 60_000) * 1000);
@@ -163,7 +163,7 @@ describe('snapshots', () => {
     ]);
   });
 
-  it('are removed one by one; a missing one is no error', async () => {
+  it('are removed individually, and removing a missing one is not an error', async () => {
     await store.create('db');
     const name = await store.snapshot('db');
     expect(await store.removeSnapshot(name)).toBe(true);
@@ -174,7 +174,7 @@ describe('snapshots', () => {
 });
 
 describe('restore', () => {
-  it('takes the newest, keeps what it replaces, and does the same again', async () => {
+  it('uses the newest snapshot, saves the replaced state, and can be repeated', async () => {
     await store.create('db');
     await write('db', 'good');
     const good = await store.snapshot('db');
@@ -186,13 +186,13 @@ describe('restore', () => {
     await write('db', 'worse');
     expect((await store.restore('db', null)).from).toBe(good);
     expect(await read('db')).toBe('good');
-    // And what was replaced comes back by its name.
+    // The replaced state can be restored by its name.
     await store.restore('db', kept);
     expect(await read('db')).toBe('bad');
     expect(await leftovers()).toEqual([]);
   });
 
-  it('works for a volume that is gone, and to another name', async () => {
+  it('restores a removed volume, and restores to another name', async () => {
     await store.create('db');
     await write('db', 'data');
     const name = await store.snapshot('db');
@@ -203,7 +203,7 @@ describe('restore', () => {
     expect([await read('db'), await read('copy')]).toEqual(['data', 'writable']);
   });
 
-  it('without a snapshot is an error that changes nothing', async () => {
+  it('fails and changes nothing if the snapshot does not exist', async () => {
     await store.create('db');
     await write('db', 'data');
     await expect(store.restore('db', null)).rejects.toMatchObject({
@@ -217,7 +217,7 @@ describe('restore', () => {
     expect(await store.snapshots('db')).toEqual([]);
   });
 
-  it('keeps nothing where it is told that some snapshot has it', async () => {
+  it('creates no safety snapshot if keep is false', async () => {
     await store.create('db');
     await write('db', 'good');
     const good = await store.snapshot('db');
@@ -225,7 +225,7 @@ describe('restore', () => {
     expect((await store.snapshots('db')).map(({ name }) => name)).toEqual([good]);
   });
 
-  it('is ended after a crash: the old state comes back if nothing took its place', async () => {
+  it('recovers the old volume after a crash, unless the new one is already in place', async () => {
     await store.create('db');
     await write('db', 'data');
     const volumes = path.join(store.root, 'volumes');
@@ -240,7 +240,7 @@ describe('restore', () => {
   });
 });
 
-it('promotes an older state to the newest, once, and the newest not at all', async () => {
+it('promote copies an older snapshot only once, and does not copy the newest one', async () => {
   await store.create('db');
   await write('db', 'old');
   const old = await store.snapshot('db');
@@ -255,7 +255,7 @@ it('promotes an older state to the newest, once, and the newest not at all', asy
   await expect(store.promote('db@2020-01-01T00:00:00.000000')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-it('clones a volume, and not over another', async () => {
+it('clones a volume, and fails if the target exists or the source does not', async () => {
   await store.create('db');
   await write('db', 'data');
   await store.clone('db', 'copy');
@@ -267,7 +267,7 @@ it('clones a volume, and not over another', async () => {
 });
 
 describe('btrfs', () => {
-  it('freezes and thaws, and tells subvolumes from folders', async () => {
+  it('toggles the read-only flag, and distinguishes subvolumes from directories', async () => {
     await store.create('db');
     const db = store.volumePath('db');
     await setReadonly(db, true);
@@ -278,7 +278,7 @@ describe('btrfs', () => {
     expect((await subvolumesIn(path.dirname(db))).map((one) => one.path)).toEqual([db]);
   });
 
-  it('lists the same through a bind mount', async () => {
+  it('lists snapshots through a bind mount of the store', async () => {
     await store.create('db');
     const elsewhere = beside('bind');
     await mkdir(elsewhere);

@@ -19,8 +19,8 @@ import {
 
 useStores();
 
-/** Two nodes, of which the first has 16 MB to send. */
-async function filled(): Promise<{ one: Node; two: Node }> {
+/** Starts two nodes. The first has a volume with 16 MB of data. */
+async function startPairWithData(): Promise<{ one: Node; two: Node }> {
   const nodes = await pair();
   await nodes.one.store.create('db');
   await fill(nodes.one, 'big', 16 * MB);
@@ -32,12 +32,13 @@ async function expectSame(one: Node, two: Node, snapshot: string): Promise<void>
 }
 
 /**
- * A way to a port on which each connection's bytes are counted, and what becomes of them. `resets`
- * are the connections that the port did not end, but tore down.
+ * Starts a proxy to a port. It counts the bytes of each connection, and `decide` forwards them,
+ * drops them or cuts the connection. `resets` lists the connections that the server reset instead
+ * of closing.
  */
-async function way(
+async function startCountingProxy(
   to: number,
-  fate: (connection: number, total: number) => 'passes' | 'waits' | 'is cut' = () => 'passes',
+  decide: (connection: number, total: number) => 'passes' | 'waits' | 'is cut' = () => 'passes',
 ): Promise<{ port: number; totals: number[]; resets: number[] }> {
   const totals: number[] = [];
   const resets: number[] = [];
@@ -46,14 +47,14 @@ async function way(
     const index = totals.push(0) - 1;
     const upstream = connect(to, '127.0.0.1');
     open.push(client, upstream);
-    // Whoever ends it first, the other end is told.
+    // Closing either side also closes the other.
     client.on('error', () => upstream.destroy()).on('close', () => upstream.destroy());
     upstream.on('error', () => resets.push(index)).on('close', () => client.destroy());
     client.on('data', (bytes) => {
       totals[index] = (totals[index] ?? 0) + bytes.length;
-      const what = fate(index, totals[index]);
-      if (what === 'passes') upstream.write(bytes);
-      if (what === 'is cut') client.destroy();
+      const decision = decide(index, totals[index]);
+      if (decision === 'passes') upstream.write(bytes);
+      if (decision === 'is cut') client.destroy();
     });
     upstream.on('data', (bytes) => client.write(bytes));
   }).listen(0, '127.0.0.1');
@@ -65,41 +66,39 @@ async function way(
   return { port: (server.address() as AddressInfo).port, totals, resets };
 }
 
-it('the data has a connection of its own', async () => {
-  const { one, two } = await filled();
-  const { port, totals, resets } = await way(two.port);
+it('sends the data over a separate connection, which closes without a reset', async () => {
+  const { one, two } = await startPairWithData();
+  const { port, totals, resets } = await startCountingProxy(two.port);
   const { snapshot } = await hand(one, two, { port });
   await expectSame(one, two, snapshot);
   expect(totals.map((bytes) => bytes > 16 * MB)).toEqual([false, true]);
-  // A reset may overtake the last word, or take it back.
+  // A reset could discard the last bytes before they are read.
   expect(resets).not.toContain(1);
 });
 
-/**
- * The timers of the kernel for this machine's connections to a port; `02` looks after idle ones.
- */
+/** Returns the kernel timers of the local connections to a port. `02` is the keepalive timer. */
 async function timers(port: number): Promise<(string | undefined)[]> {
-  const end = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  const portSuffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   const lines = (await readFile('/proc/net/tcp', 'utf8')).split('\n').map((line) => line.trim().split(/\s+/));
-  return lines.filter(([, , remote]) => remote?.endsWith(end)).map((fields) => fields[5]?.slice(0, 2));
+  return lines.filter(([, , remote]) => remote?.endsWith(portSuffix)).map((fields) => fields[5]?.slice(0, 2));
 }
 
-it('the kernel tells the sender that the way is lost while it only waits', async () => {
-  const { one, two } = await filled();
-  const { port } = await way(two.port);
-  const looked = Promise.withResolvers<void>();
-  const handed = hand(one, two, { port, pace: () => looked.promise });
+it("enables TCP keepalive on the sender's data channel", async () => {
+  const { one, two } = await startPairWithData();
+  const { port } = await startCountingProxy(two.port);
+  const checked = Promise.withResolvers<void>();
+  const transfer = hand(one, two, { port, pace: () => checked.promise });
   try {
     await expect.poll(() => timers(port), { timeout: 20_000 }).toContain('02');
   } finally {
-    looked.resolve();
-    await handed;
+    checked.resolve();
+    await transfer;
   }
 });
 
-it('an older peer gets and sends it by the one it knows', async () => {
-  const { one, two } = await filled();
-  const { port, totals } = await way(two.port);
+it('sends the data over the main connection if either peer has no data channel', async () => {
+  const { one, two } = await startPairWithData();
+  const { port, totals } = await startCountingProxy(two.port);
   const first = await hand(one, two, { port, keys: undefined });
   await expectSame(one, two, first.snapshot);
   const older = await startNode('node2', two.store.root, true);
@@ -110,9 +109,9 @@ it('an older peer gets and sends it by the one it knows', async () => {
   expect(totals).toHaveLength(1);
 });
 
-describe('nothing lands', () => {
-  it('from who is another one by the certificate of that connection', async () => {
-    const { one, two } = await filled();
+describe('a failed data channel', () => {
+  it("stores no snapshot if the channel's certificate belongs to another identity or CA", async () => {
+    const { one, two } = await startPairWithData();
     await expect(hand(one, two, { keys: tls.operator })).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining(
@@ -128,9 +127,9 @@ describe('nothing lands', () => {
     await expect.poll(() => names(two)).toEqual([]);
   });
 
-  it('if that connection goes silent alone', async () => {
-    const { one, two } = await filled();
-    const { port } = await way(two.port, (connection, total) =>
+  it('times out and stores no snapshot if only the data channel stalls', async () => {
+    const { one, two } = await startPairWithData();
+    const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 8 * MB ? 'passes' : 'waits',
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({
@@ -142,9 +141,9 @@ describe('nothing lands', () => {
     await expect.poll(() => names(two)).toEqual([]);
   });
 
-  it('if that connection is cut before it stands, which is no fault of what was sent', async () => {
-    const { one, two } = await filled();
-    const { port } = await way(two.port, (connection, total) =>
+  it('fails with unavailable and stores no snapshot if the channel is cut during the handshake', async () => {
+    const { one, two } = await startPairWithData();
+    const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 100 ? 'passes' : 'is cut',
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({
@@ -156,9 +155,9 @@ describe('nothing lands', () => {
     await expect.poll(() => names(two)).toEqual([]);
   });
 
-  it('if that connection alone is cut', async () => {
-    const { one, two } = await filled();
-    const { port } = await way(two.port, (connection, total) =>
+  it('fails with unavailable and stores no snapshot if only the data channel is cut', async () => {
+    const { one, two } = await startPairWithData();
+    const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 8 * MB ? 'passes' : 'is cut',
     );
     await expect(hand(one, two, { port })).rejects.toMatchObject({

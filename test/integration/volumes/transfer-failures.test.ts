@@ -30,9 +30,9 @@ import {
 
 useStores();
 
-describe('a transfer that fails leaves nothing behind, and the next one works', () => {
-  /** What must be so after every failure. */
-  async function expectNothing({ one, two }: { one: Node; two: Node }, snapshot: string): Promise<void> {
+describe('a failed transfer leaves nothing behind, and the next one succeeds', () => {
+  /** Checks that a failed transfer left nothing behind, and that the next transfer succeeds. */
+  async function expectCleanRetry({ one, two }: { one: Node; two: Node }, snapshot: string): Promise<void> {
     await expect.poll(() => readdir(path.join(two.store.root, 'snapshots'))).toEqual([]);
     expect((await showSubvolume(one.store.snapshotPath(snapshot))).readonly).toBe(true);
     expect([one.pins.isPinned(snapshot), two.pins.isPinned(snapshot)]).toEqual([false, false]);
@@ -54,17 +54,17 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     const { one, two, snapshot } = await pairWithData();
     const port = await proxy(two.port, (total, cut) => total > 12 * MB && cut());
     await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({ code: 'unavailable' });
-    await expectNothing({ one, two }, snapshot);
+    await expectCleanRetry({ one, two }, snapshot);
   });
 
-  it('when the connection goes silent', async () => {
+  it('when the connection stalls', async () => {
     const { one, two, snapshot } = await pairWithData();
-    const held: Socket[] = [];
+    const sockets: Socket[] = [];
     let total = 0;
-    // Takes everything and passes nothing on.
+    // After 12 MB, this proxy accepts all data but forwards none.
     const server = createServer((client) => {
       const upstream = connect(two.port, '127.0.0.1');
-      held.push(
+      sockets.push(
         client.on('error', () => undefined),
         upstream.on('error', () => undefined),
       );
@@ -78,24 +78,24 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     await once(server, 'listening');
     cleanup.add(() => {
       server.close();
-      for (const socket of held) socket.destroy();
+      for (const socket of sockets) socket.destroy();
     });
     const { port } = server.address() as AddressInfo;
     await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({
       code: 'timeout',
       message: expect.stringContaining('node2 sent nothing for'),
     });
-    await expectNothing({ one, two }, snapshot);
+    await expectCleanRetry({ one, two }, snapshot);
   });
 
-  it('when the caller gives up', async () => {
+  it('when the caller aborts', async () => {
     const { one, two, snapshot } = await pairWithData();
     const controller = new AbortController();
     const port = await proxy(two.port, (total) => total > 12 * MB && controller.abort());
     await expect(hand(one, two, { snapshot, port, signal: controller.signal })).rejects.toMatchObject({
       code: 'cancelled',
     });
-    await expectNothing({ one, two }, snapshot);
+    await expectCleanRetry({ one, two }, snapshot);
   });
 
   it('when the receiver stops', async () => {
@@ -110,7 +110,7 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     });
     await stopping;
     const again = await startNode('node2', two.store.root);
-    await expectNothing({ one, two: again }, snapshot);
+    await expectCleanRetry({ one, two: again }, snapshot);
   });
 
   it("when the receiver's disk is full", async () => {
@@ -119,8 +119,8 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     try {
       await run('fallocate', ['-l', '150M', path.join(small.path, 'ballast')]);
       const two = await startNode('node2', small.path);
-      // It says so only once all is cleared away, for which the sender waits longer than for last
-      // words.
+      // The receiver reports the error only after its cleanup, so the sender must wait longer than
+      // `linger`.
       const brief = { ...times, linger: 1 };
       await expect(hand(one, two, { snapshot, times: brief })).rejects.toMatchObject({
         code: 'refused',
@@ -128,14 +128,14 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
       });
       expect(await names(two)).toEqual([]);
       await rm(path.join(small.path, 'ballast'));
-      await expectNothing({ one, two }, snapshot);
+      await expectCleanRetry({ one, two }, snapshot);
       await cleanup.run();
     } finally {
       await small.dispose();
     }
   });
 
-  it('when the parent is lost on the sender while it is negotiated', async () => {
+  it('when the sender loses the parent snapshot during the negotiation', async () => {
     const { one, two, snapshot } = await pairWithData();
     await hand(one, two, { snapshot });
     const next = await one.store.snapshot('db');
@@ -144,24 +144,24 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     const stale = { ...one, store: { ...one.store, snapshots: async () => all } };
     await expect(hand(stale, two, { snapshot: next })).rejects.toMatchObject({ code: 'failed' });
     await expect.poll(() => names(two)).toEqual([snapshot]);
-    // What was common before is not: all is sent.
+    // The previous common snapshot is gone, so a full copy is sent.
     expect(await hand(one, two, { snapshot: next })).toMatchObject({ parent: null });
   });
 
-  it('when it broke off with the peer: the rest is swept at its next start', async () => {
+  it('when the receiving peer crashed and cleans up at its next start', async () => {
     const { one, two, snapshot } = await pairWithData();
-    const left = path.join(two.store.root, 'snapshots', '.incoming-of-a-former-life');
-    await mkdir(left);
-    await createSubvolume(path.join(left, snapshot));
+    const leftover = path.join(two.store.root, 'snapshots', '.incoming-of-a-former-life');
+    await mkdir(leftover);
+    await createSubvolume(path.join(leftover, snapshot));
     expect(await two.store.snapshots()).toEqual([]);
     await two.stop();
-    await expectNothing({ one, two: await startNode('node2', two.store.root) }, snapshot);
+    await expectCleanRetry({ one, two: await startNode('node2', two.store.root) }, snapshot);
   });
 
-  type Said = Parameters<Link['send']>[0];
+  type OutgoingMessage = Parameters<Link['send']>[0];
 
-  /** A receiver that says what a test has it say. */
-  const saying = (messages: (hello: Hello) => Said[]) => async () => {
+  /** A fake receiver that responds to `hello` with the given messages. */
+  const fakeReceiver = (messages: (hello: Hello) => OutgoingMessage[]) => async () => {
     const [ours, theirs] = duplexPair();
     const link = createLink(theirs, { other: 'node1', times });
     void link.receive('hello').then((hello) => {
@@ -170,9 +170,9 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
     return ours;
   };
 
-  it.each<[string, (hello: Hello) => Said[], object]>([
+  it.each<[string, (hello: Hello) => OutgoingMessage[], object]>([
     [
-      'asks for a parent that it was not offered',
+      'requests a parent that was not offered',
       () => [{ kind: 'answer', have: false, parent: 'db@old' }],
       {
         code: 'invalid',
@@ -181,7 +181,7 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
       },
     ],
     [
-      'has something else in the end',
+      'confirms a different snapshot',
       ({ identity }) => [
         { kind: 'answer', have: true, parent: null },
         { kind: 'verdict', landed: 'db@other', identity },
@@ -191,14 +191,14 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
         message: expect.stringMatching(/^node2 confirmed snapshot db@other \(\S+\) instead of db@/),
       },
     ],
-  ])('to a node that %s', async (_, messages, error) => {
+  ])('when the receiver %s', async (_, messages, error) => {
     const { one, two, snapshot } = await pairWithData();
-    await expect(hand(one, two, { snapshot, open: saying(messages) })).rejects.toMatchObject(error);
-    await expectNothing({ one, two }, snapshot);
+    await expect(hand(one, two, { snapshot, open: fakeReceiver(messages) })).rejects.toMatchObject(error);
+    await expectCleanRetry({ one, two }, snapshot);
   });
 
-  /** A sender that does by hand what `hello` announces; what the receiver answers. */
-  async function sent(
+  /** A fake sender that sends `hello` and the given data. Returns the receiver's verdict. */
+  async function sendManually(
     two: Node,
     hello: Partial<Hello>,
     data?: (link: Link) => Promise<number>,
@@ -220,40 +220,40 @@ describe('a transfer that fails leaves nothing behind, and the next one works', 
   }
   const SNAPSHOT = 'db@2020-01-01T00:00:00.000000';
 
-  it('of what is not what was announced', async () => {
+  it('when the stream does not match what the sender announced', async () => {
     const { one, two, snapshot } = await pairWithData();
     const streams = (count: number) => async (link: Link) => {
       let bytes = 0;
       for (let i = 0; i < count; i++) {
         const again = i === 0 ? snapshot : await one.store.snapshot('db');
         const child = startSend(one.store.snapshotPath(again), null, 1, link.signal);
-        await link.sendAll(child.stream, (more) => {
-          bytes += more;
+        await link.sendAll(child.stream, (chunkBytes) => {
+          bytes += chunkBytes;
         });
         await child.done;
       }
       return bytes;
     };
-    await expect(sent(two, { snapshot: 'web@2020-01-01T00:00:00.000000' })).rejects.toMatchObject({
+    await expect(sendManually(two, { snapshot: 'web@2020-01-01T00:00:00.000000' })).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringContaining('web@2020-01-01T00:00:00.000000 does not belong to volume db'),
     });
-    await expect(sent(two, {}, async () => 5)).rejects.toMatchObject({
+    await expect(sendManually(two, {}, async () => 5)).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('Part of the stream was lost: 5 bytes were sent, but 0 were received'),
     });
-    await expect(sent(two, {}, streams(1))).rejects.toMatchObject({
+    await expect(sendManually(two, {}, streams(1))).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
         /The data received for snapshot db@2020\S+ has the UUID \S+, but the sender announced the UUID \S+/,
       ),
     });
-    await expect(sent(two, {}, streams(2))).rejects.toMatchObject({
+    await expect(sendManually(two, {}, streams(2))).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
         /The stream for snapshot db@2020\S+ contained 2 snapshots instead of one/,
       ),
     });
-    await expectNothing({ one, two }, snapshot);
+    await expectCleanRetry({ one, two }, snapshot);
   });
 });

@@ -10,7 +10,7 @@ import { digest, hand, MB, pair, proxy, times, useStores } from './transfer-node
 
 useStores();
 
-it('what is compressed on the disk crosses as it is there', async () => {
+it('sends data that is compressed on disk without decompressing it', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   await run('btrfs', ['property', 'set', one.store.volumePath('db'), 'compression', 'zstd']);
@@ -20,37 +20,37 @@ it('what is compressed on the disk crosses as it is there', async () => {
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
 });
 
-it('a volume that may only go slowly takes less than its size', async () => {
+it('compresses a volume if the rate limit is the bottleneck', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   await writeFile(path.join(one.store.volumePath('db'), 'log'), 'a line of a log\n'.repeat(MB));
-  let crossed = 0;
+  let wireBytes = 0;
   const port = await proxy(two.port, (total) => {
-    crossed = total;
+    wireBytes = total;
   });
   const { snapshot, bytes } = await hand(one, two, { port, pace: createPace(8 * MB) });
   expect(bytes).toBeGreaterThan(16 * MB);
-  expect(crossed).toBeLessThan(8 * MB);
+  expect(wireBytes).toBeLessThan(8 * MB);
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
 });
 
-it('a node that asks for no version of the stream gets the first one', async () => {
+it('sends stream version 1 unless the receiver requests version 2', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
-  const version = async (asked: { stream?: 1 | 2 }) => {
+  const version = async (requested: { stream?: 1 | 2 }) => {
     const [ours, theirs] = duplexPair();
     const link = createLink(theirs, { other: 'node1', times });
     const sent = hand(one, two, { open: async () => ours });
     const { snapshot, identity } = await link.receive('hello');
     const into = new PassThrough();
     const ended = link.receive('end', into);
-    link.send({ kind: 'answer', have: false, parent: null, ...asked });
+    link.send({ kind: 'answer', have: false, parent: null, ...requested });
     await ended;
     link.send({ kind: 'verdict', landed: snapshot, identity });
     await link.receive('settled');
     await Promise.all([sent, link.close()]);
     const stream = await buffer(into.end());
-    // Behind "btrfs-stream" and a zero.
+    // The version follows "btrfs-stream" and a zero byte.
     return stream.readUInt32LE(13);
   };
   expect(await version({})).toBe(1);

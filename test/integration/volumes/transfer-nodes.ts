@@ -27,20 +27,20 @@ export let tls: Record<'node1' | 'node2' | 'operator', TlsMaterial>;
 export let count = 0;
 export const cleanup = createCleanup();
 
-/** A node as far as volumes go: its store, its pins and its port. */
+/** The parts of a node that transfers need: its store, its pins and its port. */
 export interface Node {
   name: string;
   store: Store;
   pins: Pins;
   port: number;
-  /** Fencing numbers below it are refused. */
+  /** The node rejects lower fencing numbers. */
   fence: number;
-  /** How often it was asked whether a transfer may be. */
+  /** How often the node has checked whether a transfer is allowed. */
   asked: number;
   stop(): Promise<void>;
 }
 
-/** `isOlder`: it takes data by the stream of the conversation alone. */
+/** With `isOlder`, the node has no data channel, like a peer of an older version. */
 export async function startNode(name: 'node1' | 'node2', root: string, isOlder = false): Promise<Node> {
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
@@ -74,17 +74,17 @@ export async function startNode(name: 'node1' | 'node2', root: string, isOlder =
   return node;
 }
 
-/** Two nodes with fresh stores on the two disks. */
+/** Starts two nodes with empty stores on the two disks. */
 export async function pair(): Promise<{ one: Node; two: Node }> {
-  const folder = `test${++count}`;
-  const [first = '', second = ''] = disks.map((disk) => path.join(disk.path, folder));
+  const directory = `test${++count}`;
+  const [first = '', second = ''] = disks.map((disk) => path.join(disk.path, directory));
   return { one: await startNode('node1', first), two: await startNode('node2', second) };
 }
 
-interface More {
+interface HandOverOptions {
   port?: number;
   as?: TlsMaterial;
-  /** What the data's own connection goes with; undefined: as an older peer, it has none. */
+  /** The certificates for the data channel. If set to undefined, the sender has no data channel. */
   keys?: TlsMaterial | undefined;
   signal?: AbortSignal;
   snapshot?: string;
@@ -92,14 +92,18 @@ interface More {
   fence?: number;
   pace?: Pace;
   times?: typeof times;
-  /** So small that a few MB are a big first copy. */
+  /** Set this low, so that a few MB are split into parts like a large initial copy. */
   leastPart?: number;
   log?: { warn(fields: object, message: string): void };
   onProgress?: (progress: TransferProgress) => void;
   open?: () => Promise<Duplex>;
 }
 
-export function hand(from: Node, to: Node, { port = to.port, as, fence = 7, ...more }: More = {}) {
+export function hand(
+  from: Node,
+  to: Node,
+  { port = to.port, as, fence = 7, ...overrides }: HandOverOptions = {},
+) {
   const own = as ?? tls[from.name as 'node1' | 'node2'];
   return handOff({
     store: from.store,
@@ -114,11 +118,11 @@ export function hand(from: Node, to: Node, { port = to.port, as, fence = 7, ...m
     keys: own,
     open: (name, signal) =>
       openStream({ host: '127.0.0.1', port, name }, { tls: own, protocol: volumeProtocol, signal }),
-    ...more,
+    ...overrides,
   });
 }
 
-/** Writes a file that does not compress, and syncs, so that a snapshot's stream has all of it. */
+/** Writes an incompressible file into the volume `db`. */
 export async function fill(node: Node, name: string, bytes: number): Promise<void> {
   await run('dd', [
     'if=/dev/urandom',
@@ -128,17 +132,21 @@ export async function fill(node: Node, name: string, bytes: number): Promise<voi
   ]);
 }
 
-export const digest = async (folder: string) =>
-  (await run('sh', ['-c', 'cd "$0" && find . -type f | sort | xargs -r sha256sum', folder])).stdout;
+export const digest = async (directory: string) =>
+  (await run('sh', ['-c', 'cd "$0" && find . -type f | sort | xargs -r sha256sum', directory])).stdout;
 
-/** The snapshots of a node by name, and that nothing is there that they do not name. */
+/**
+ * Returns the names of a node's snapshots, and checks that their directory contains nothing else.
+ */
 export async function names(node: Node): Promise<string[]> {
   const listed = (await node.store.snapshots()).map(({ name }) => name);
   expect((await readdir(path.join(node.store.root, 'snapshots'))).sort()).toEqual([...listed].sort());
   return listed;
 }
 
-/** A TCP proxy that calls back with the bytes that went to the server, and can cut everything. */
+/**
+ * Starts a TCP proxy that reports the bytes sent to the server, and can cut all its connections.
+ */
 export async function proxy(
   target: number,
   onBytes: (total: number, cut: () => void) => void,
@@ -175,7 +183,7 @@ export async function proxy(
 }
 
 /**
- * For a file of tests: stores and certificates before all, and what a test started ends after it.
+ * Creates the disks and certificates for a test file, and stops each test's nodes after the test.
  */
 export function useStores(): void {
   beforeAll(async () => {

@@ -11,14 +11,14 @@ useStores();
 
 const leastPart = 4 * MB;
 
-/** Writes a file whose every MB is an extent of its own, as a database's that grows. */
+/** Writes a file in which every MB is a separate extent, as in a growing database file. */
 async function grow(node: Node, name: string, megabytes: number): Promise<void> {
   const file = path.join(node.store.volumePath('db'), name);
   await run('dd', ['if=/dev/urandom', `of=${file}`, 'bs=1M', `count=${megabytes}`, 'oflag=dsync']);
 }
 
-/** All that a volume may hold, of more than 40 MB. */
-async function furnish(node: Node): Promise<void> {
+/** Creates a volume of more than 40 MB with every kind of file and attribute. */
+async function populate(node: Node): Promise<void> {
   await node.store.create('db');
   const at = (name: string) => path.join(node.store.volumePath('db'), name);
   await grow(node, 'first', 6);
@@ -45,39 +45,46 @@ async function furnish(node: Node): Promise<void> {
 }
 
 /**
- * All that tells one tree from another: kinds, modes, owners, times, links, attributes, content,
- * and room on the disk but what is kept free.
+ * Returns everything that distinguishes two trees: file types, modes, owners, times, links,
+ * attributes, content, and disk usage other than preallocated space.
  */
-async function look(folder: string): Promise<string[]> {
-  const facts = await run('find', [folder, '-printf', '%P %y %m %U:%G %n %T@ %l %s\n']);
-  const room = await run('find', [folder, '-type', 'f', '!', '-name', 'room', '-printf', '%P %b\n']);
-  // What tar says besides is when a file was read, and its own process.
-  const same = '--pax-option=exthdr.name=%d/%f,delete=atime,delete=ctime';
-  const archive = ['--create', '--xattrs', '--xattrs-include=*', '--numeric-owner', '--sort=name', same];
-  const sum = await run('sh', ['-c', 'tar "$@" . | sha256sum', 'sh', ...archive, '--directory', folder]);
-  return [...`${facts.stdout}\n${room.stdout}`.split('\n').sort(), sum.stdout];
+async function describeTree(directory: string): Promise<string[]> {
+  const facts = await run('find', [directory, '-printf', '%P %y %m %U:%G %n %T@ %l %s\n']);
+  const diskUsage = await run('find', [directory, '-type', 'f', '!', '-name', 'room', '-printf', '%P %b\n']);
+  // Without this option, tar would also record access and change times, and its own PID.
+  const reproducible = '--pax-option=exthdr.name=%d/%f,delete=atime,delete=ctime';
+  const archive = [
+    '--create',
+    '--xattrs',
+    '--xattrs-include=*',
+    '--numeric-owner',
+    '--sort=name',
+    reproducible,
+  ];
+  const sum = await run('sh', ['-c', 'tar "$@" . | sha256sum', 'sh', ...archive, '--directory', directory]);
+  return [...`${facts.stdout}\n${diskUsage.stdout}`.split('\n').sort(), sum.stdout];
 }
 
-/** That no part is left. The node that receives removes its own after its last words. */
+/** Checks that no part remains. The receiver deletes its parts after its last message. */
 async function expectOnly(nodes: Node[], snapshot: string): Promise<void> {
   for (const node of nodes) await expect.poll(() => names(node), { timeout: 10_000 }).toEqual([snapshot]);
 }
 
-describe('a first copy that broke off', () => {
-  /** Sends until so much has gone. */
-  async function broken(one: Node, two: Node, snapshot: string, bytes: number): Promise<void> {
+describe('an interrupted initial copy', () => {
+  /** Starts a transfer and cuts the connection after `bytes`. */
+  async function interruptTransfer(one: Node, two: Node, snapshot: string, bytes: number): Promise<void> {
     const port = await proxy(two.port, (total, cut) => total > bytes && cut());
     await expect(hand(one, two, { snapshot, port, leastPart })).rejects.toMatchObject({
       code: 'unavailable',
     });
   }
 
-  it('goes on about where it was, each time, until all is there as it was', async () => {
+  it('resumes near the interruption each time, and produces an identical snapshot', async () => {
     const { one, two } = await pair();
-    await furnish(one);
+    await populate(one);
     const snapshot = await one.store.snapshot('db');
-    await broken(one, two, snapshot, 22 * MB);
-    await broken(one, two, snapshot, 12 * MB);
+    await interruptTransfer(one, two, snapshot, 22 * MB);
+    await interruptTransfer(one, two, snapshot, 12 * MB);
     expect(await two.store.newest('db')).toBeNull();
     const reports: TransferProgress[] = [];
     const sent = await hand(one, two, { snapshot, leastPart, onProgress: (report) => reports.push(report) });
@@ -85,29 +92,29 @@ describe('a first copy that broke off', () => {
     expect(sent.bytes).toBeLessThan(24 * MB);
     expect(reports.at(-1)?.bytes).toBe(sent.bytes);
     expect(Number(reports.at(-1)?.total) / sent.bytes).toBeCloseTo(1, 1);
-    expect(await look(two.store.snapshotPath(snapshot))).toEqual(
-      await look(one.store.snapshotPath(snapshot)),
+    expect(await describeTree(two.store.snapshotPath(snapshot))).toEqual(
+      await describeTree(one.store.snapshotPath(snapshot)),
     );
     await expectOnly([one, two], snapshot);
   });
 
-  it('goes on with a newer state', async () => {
+  it('resumes with a newer snapshot of the volume', async () => {
     const { one, two } = await pair();
-    await furnish(one);
-    await broken(one, two, await one.store.snapshot('db'), 26 * MB);
+    await populate(one);
+    await interruptTransfer(one, two, await one.store.snapshot('db'), 26 * MB);
     await grow(one, 'first', 2);
     await grow(one, 'newer', 5);
     const { snapshot, bytes } = await hand(one, two, { leastPart });
     expect(bytes).toBeLessThan(35 * MB);
-    expect(await look(two.store.snapshotPath(snapshot))).toEqual(
-      await look(one.store.snapshotPath(snapshot)),
+    expect(await describeTree(two.store.snapshotPath(snapshot))).toEqual(
+      await describeTree(one.store.snapshotPath(snapshot)),
     );
     await expectOnly([two], snapshot);
     expect(await names(one)).toHaveLength(2);
   });
 });
 
-/** Two nodes, the first with a volume of 20 MB, which is written in place. */
+/** Starts two nodes. The first has a volume of 20 MB without copy-on-write. */
 async function pairWithData(): Promise<{ one: Node; two: Node }> {
   const nodes = await pair();
   await nodes.one.store.create('db', { copyOnWrite: false });
@@ -116,10 +123,10 @@ async function pairWithData(): Promise<{ one: Node; two: Node }> {
   return nodes;
 }
 
-it('each part goes on from the one before, also where an older replica is copied on write and the volume is not', async () => {
+it('sends each part as an increment, even if an older replica uses copy-on-write and the volume does not', async () => {
   const { one, two } = await pairWithData();
   const old = await one.store.snapshot('db');
-  // As a node of an older version received it.
+  // This is how a node of an older version received it.
   const receive = 'btrfs send -q "$0" | btrfs receive -q "$1"';
   await run('sh', ['-c', receive, one.store.snapshotPath(old), path.dirname(two.store.snapshotPath(old))]);
   await grow(one, 'newer', 1);
@@ -128,28 +135,28 @@ it('each part goes on from the one before, also where an older replica is copied
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.snapshotPath(snapshot)));
 });
 
-it('a try that got nowhere leaves its parts to the next', async () => {
+it('reuses the parts of an attempt that made no progress', async () => {
   const { one, two } = await pairWithData();
   const snapshot = await one.store.snapshot('db');
   const parts = async () =>
     (await one.store.snapshots('db', { parts: true })).flatMap(({ kind, name }) =>
       kind === 'part' ? [name] : [],
     );
-  const made: string[][] = [];
+  const partsByAttempt: string[][] = [];
   for (let i = 0; i < 2; i++) {
     const port = await proxy(two.port, (total, cut) => total > MB && cut());
     await expect(hand(one, two, { snapshot, port, leastPart })).rejects.toMatchObject({
       code: 'unavailable',
     });
-    made.push(await parts());
+    partsByAttempt.push(await parts());
   }
-  expect(made[0]?.length).toBeGreaterThan(1);
-  expect(made[1]).toEqual(made[0]);
+  expect(partsByAttempt[0]?.length).toBeGreaterThan(1);
+  expect(partsByAttempt[1]).toEqual(partsByAttempt[0]);
   expect((await hand(one, two, { snapshot, leastPart })).parent).toBeNull();
   expect(await parts()).toEqual([]);
 });
 
-it('what came from another node goes in parts too, and none of them is taken for it', async () => {
+it('sends a received snapshot in parts, and never mistakes a part for the complete snapshot', async () => {
   const { one, two } = await pairWithData();
   const { snapshot } = await hand(one, two);
   await one.store.removeSnapshot(snapshot);
@@ -159,23 +166,25 @@ it('what came from another node goes in parts too, and none of them is taken for
   const [part] = await one.store.snapshots('db', { parts: true });
   await expect(one.store.restore('db', part?.name ?? '')).rejects.toMatchObject({ code: 'not-found' });
   expect((await hand(two, one, { snapshot, leastPart })).bytes).toBeLessThan(16 * MB);
-  expect(await look(one.store.snapshotPath(snapshot))).toEqual(await look(two.store.snapshotPath(snapshot)));
+  expect(await describeTree(one.store.snapshotPath(snapshot))).toEqual(
+    await describeTree(two.store.snapshotPath(snapshot)),
+  );
   await expectOnly([one, two], snapshot);
 });
 
-it('a copy that does not go on from a part begins from the start', async () => {
+it('starts over if the copy cannot be resumed from a part', async () => {
   const { one, two } = await pairWithData();
   const snapshot = await one.store.snapshot('db');
   const port = await proxy(two.port, (total, cut) => total > 14 * MB && cut());
   await expect(hand(one, two, { snapshot, port, leastPart })).rejects.toMatchObject({ code: 'unavailable' });
-  // What BTRFS is told to start from is not there.
+  // The parent path that `btrfs send` receives does not exist.
   const snapshotPath = (name: string) =>
     `${one.store.snapshotPath(name)}${name.includes('+') ? '.gone' : ''}`;
-  const said: string[] = [];
-  const log = { warn: (_fields: object, message: string) => said.push(message) };
+  const warnings: string[] = [];
+  const log = { warn: (_fields: object, message: string) => warnings.push(message) };
   const broken = { ...one, store: { ...one.store, snapshotPath } };
   const sent = await hand(broken, two, { snapshot, leastPart: 20 * MB, log });
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(/^Sending snapshot \S+ from the start because the transfer could not be resumed$/),
   ]);
   expect(sent).toMatchObject({ parent: null });
@@ -183,7 +192,7 @@ it('a copy that does not go on from a part begins from the start', async () => {
   await expectOnly([one, two], snapshot);
 });
 
-it('a node that does not say that it takes parts gets none', async () => {
+it('sends no parts to a node that does not announce support for them', async () => {
   const { one, two } = await pairWithData();
   const [ours, theirs] = duplexPair();
   const link = createLink(theirs, { other: 'node1', times });
@@ -191,24 +200,24 @@ it('a node that does not say that it takes parts gets none', async () => {
   const { snapshot, identity } = await link.receive('hello');
   const ended = link.receive('end', new Writable({ write: (_chunk, _encoding, done) => done() }));
   link.send({ kind: 'answer', have: false, parent: null });
-  const { bytes, ...more } = await ended;
-  expect([bytes > 20 * MB, more]).toEqual([true, { kind: 'end' }]);
+  const { bytes, ...otherFields } = await ended;
+  expect([bytes > 20 * MB, otherFields]).toEqual([true, { kind: 'end' }]);
   link.send({ kind: 'verdict', landed: snapshot, identity });
   await link.receive('settled');
   await Promise.all([sent, link.close()]);
   await expectOnly([one], snapshot);
 });
 
-it('a first copy goes in one piece where a part of it cannot be made', async () => {
+it('sends an initial copy in one piece if a part cannot be created', async () => {
   const { one, two } = await pairWithData();
   const last = path.join(one.store.volumePath('db'), 'last');
   await run('chattr', ['+i', last]);
   try {
-    const said: string[] = [];
-    const log = { warn: (_fields: object, message: string) => said.push(message) };
+    const warnings: string[] = [];
+    const log = { warn: (_fields: object, message: string) => warnings.push(message) };
     const { snapshot, parent } = await hand(one, two, { leastPart, log });
     expect(parent).toBeNull();
-    expect(said).toEqual([
+    expect(warnings).toEqual([
       expect.stringMatching(/^Sending snapshot \S+ in one piece because it could not be split into parts$/),
     ]);
     expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));

@@ -5,8 +5,8 @@ import { cleanup, fill, hand, MB, names, pair, proxy, tls, useStores } from './t
 
 useStores();
 
-describe('a transfer is refused', () => {
-  it('to those who are no peers', async () => {
+describe('a transfer is rejected', () => {
+  it('if the sender is not a peer', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await expect(hand(one, two, { as: tls.operator })).rejects.toMatchObject({
@@ -16,7 +16,7 @@ describe('a transfer is refused', () => {
     expect(await names(two)).toEqual([]);
   });
 
-  it('to a node that is not the one that was meant', async () => {
+  it("if the receiver's certificate names another node", async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await expect(hand(one, { ...two, name: 'node3' })).rejects.toMatchObject({
@@ -25,7 +25,7 @@ describe('a transfer is refused', () => {
     });
   });
 
-  it('to a peer that speaks only gRPC', async () => {
+  it('if the receiving peer supports only gRPC', async () => {
     const { one } = await pair();
     await one.store.create('db');
     const server = await startServer(tls.node2, {});
@@ -35,7 +35,7 @@ describe('a transfer is refused', () => {
     });
   });
 
-  it('to an operation that has lost its lock', async () => {
+  it('if the operation has lost its lock', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     two.fence = 8;
@@ -47,7 +47,7 @@ describe('a transfer is refused', () => {
     await hand(one, two, { fence: 8 });
   });
 
-  it('to an operation that lost its lock while it sent: nothing lands', async () => {
+  it('and stores no snapshot if the operation loses its lock during the transfer', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 16 * MB);
@@ -62,18 +62,18 @@ describe('a transfer is refused', () => {
     expect(await names(two)).toEqual([]);
   });
 
-  it('for what is not there or not finished', async () => {
+  it('if the volume or the snapshot is missing, or the snapshot is incomplete', async () => {
     const { one, two } = await pair();
     await expect(hand(one, two)).rejects.toMatchObject({ code: 'not-found' });
     await one.store.create('db');
     await expect(hand(one, two, { snapshot: 'db@2020-01-01T00:00:00.000000' })).rejects.toMatchObject({
       code: 'not-found',
     });
-    const half = 'db@2021-01-01T00:00:00.000000';
-    await createSubvolume(one.store.snapshotPath(half));
-    await expect(hand(one, two, { snapshot: half })).rejects.toMatchObject({
+    const incomplete = 'db@2021-01-01T00:00:00.000000';
+    await createSubvolume(one.store.snapshotPath(incomplete));
+    await expect(hand(one, two, { snapshot: incomplete })).rejects.toMatchObject({
       code: 'conflict',
-      message: `Snapshot ${half} is writable, so it may be incomplete and cannot be sent.`,
+      message: `Snapshot ${incomplete} is writable, so it may be incomplete and cannot be sent.`,
     });
   });
 });

@@ -9,14 +9,14 @@ useStores();
 
 const inVolume = ({ store }: Node, ...names: string[]) => path.join(store.volumePath('db'), ...names);
 
-/** As somebody does it who looks for something in a snapshot, and changes it by the way. */
-async function thaw(snapshot: string, change: () => Promise<void>): Promise<void> {
+/** Makes a snapshot writable, changes it and makes it read-only again, as a user might. */
+async function modifySnapshot(snapshot: string, change: () => Promise<void>): Promise<void> {
   await run('btrfs', ['property', 'set', '-f', '-ts', snapshot, 'ro', 'false']);
   await change();
   await run('btrfs', ['property', 'set', '-ts', snapshot, 'ro', 'true']);
 }
 
-it('what subvolumes in a volume hold comes along, and then costs no more than what changed', async () => {
+it('transfers the content of nested subvolumes, and afterwards only its changes', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   await run('btrfs', ['subvolume', 'create', inVolume(one, 'machines')]);
@@ -32,14 +32,14 @@ it('what subvolumes in a volume hold comes along, and then costs no more than wh
 it.each([
   ['written', (file: string) => writeFile(file, 'b')],
   ['removed', (file: string) => rm(file)],
-])('an increment starts from no snapshot in which a file was %s since', async (_, change) => {
+])('does not use a snapshot as the parent if a file in it was later %s', async (_, change) => {
   const { one, two } = await pair();
   await one.store.create('db');
   await writeFile(inVolume(one, 'row'), 'a');
   const { snapshot } = await hand(one, two);
-  const mine = one.store.snapshotPath(snapshot);
+  const local = one.store.snapshotPath(snapshot);
   expect(await isUnchangedSince(one.store, 'db', snapshot)).toBe(true);
-  await thaw(mine, () => change(path.join(mine, 'row')));
+  await modifySnapshot(local, () => change(path.join(local, 'row')));
   expect(await isUnchangedSince(one.store, 'db', snapshot)).toBe(false);
   await change(inVolume(one, 'row'));
   const sent = await hand(one, two);
@@ -48,31 +48,31 @@ it.each([
   expect((await hand(one, two)).parent).toBe(sent.snapshot);
 });
 
-it('a replica that was changed since is not taken for what it was', async () => {
+it('does not treat a modified replica as the original snapshot', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   await writeFile(inVolume(one, 'row'), 'a');
   const { snapshot } = await hand(one, two);
-  const its = two.store.snapshotPath(snapshot);
-  await thaw(its, () => writeFile(path.join(its, 'row'), 'b'));
+  const replica = two.store.snapshotPath(snapshot);
+  await modifySnapshot(replica, () => writeFile(path.join(replica, 'row'), 'b'));
   await expect(hand(one, two, { snapshot })).rejects.toMatchObject({ code: 'conflict' });
   const sent = await hand(one, two);
   expect(sent.parent).toBeNull();
   expect(await readFile(path.join(two.store.snapshotPath(sent.snapshot), 'row'), 'utf8')).toBe('a');
 });
 
-it('a snapshot that was thawed and not changed, or restored from, is as good as before', async () => {
+it('still uses a parent that was made writable without changes and was restored from', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   const { snapshot } = await hand(one, two);
-  await thaw(one.store.snapshotPath(snapshot), async () => {});
+  await modifySnapshot(one.store.snapshotPath(snapshot), async () => {});
   await one.store.restore('db', snapshot);
   expect((await hand(one, two)).parent).toBe(snapshot);
 });
 
-it('a volume without copy on write stays so on the other node, and on its way back', async () => {
+it('keeps copy-on-write disabled when a volume is sent to another node and back', async () => {
   const { one, two } = await pair();
-  const isNotCopied = async (file: string) =>
+  const hasNoCow = async (file: string) =>
     (await run('lsattr', ['-d', file])).stdout.split(' ')[0]?.includes('C');
   await one.store.create('db', { copyOnWrite: false });
   await fill(one, 'table', 4 * MB);
@@ -80,22 +80,22 @@ it('a volume without copy on write stays so on the other node, and on its way ba
   await writeFile(inVolume(one, 'later'), 'x');
   expect((await hand(one, two)).parent).toBe(first.snapshot);
   await two.store.restore('db', null);
-  for (const name of ['', 'table', 'later']) expect(await isNotCopied(inVolume(two, name))).toBe(true);
+  for (const name of ['', 'table', 'later']) expect(await hasNoCow(inVolume(two, name))).toBe(true);
   expect(await digest(inVolume(two))).toBe(await digest(inVolume(one)));
   await writeFile(inVolume(two, 'new'), 'x');
   await hand(two, one);
   await one.store.restore('db', null);
-  for (const name of ['', 'table', 'new']) expect(await isNotCopied(inVolume(one, name))).toBe(true);
+  for (const name of ['', 'table', 'new']) expect(await hasNoCow(inVolume(one, name))).toBe(true);
 });
 
-it('a node takes volumes though it cannot remove what a transfer has left', async () => {
+it('receives volumes although the leftovers of a transfer cannot be removed', async () => {
   const { one, two } = await pair();
-  const left = path.join(two.store.root, 'snapshots', '.incoming-odd');
-  await mkdir(left);
-  await writeFile(path.join(left, 'file'), 'whose?');
+  const leftover = path.join(two.store.root, 'snapshots', '.incoming-odd');
+  await mkdir(leftover);
+  await writeFile(path.join(leftover, 'file'), 'whose?');
   await two.stop();
   const again = await startNode('node2', two.store.root);
-  expect(await readFile(path.join(left, 'file'), 'utf8')).toBe('whose?');
+  expect(await readFile(path.join(leftover, 'file'), 'utf8')).toBe('whose?');
   await one.store.create('db');
   const { snapshot } = await hand(one, again);
   expect((await again.store.newest('db'))?.name).toBe(snapshot);

@@ -30,8 +30,8 @@ import {
 
 useStores();
 
-describe('a volume is handed over', () => {
-  it('in full first, then only what changed, then back', async () => {
+describe('volume handoff', () => {
+  it('sends a full copy first, then only the changes, in both directions', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 32 * MB);
@@ -55,7 +55,7 @@ describe('a volume is handed over', () => {
       await digest(one.store.volumePath('db')),
     );
 
-    // The other node goes on from it, and sends back its changes alone.
+    // The other node continues from the snapshot, and sends back only its changes.
     await two.store.restore('db', null);
     await writeFile(path.join(two.store.volumePath('db'), 'row'), 'three');
     const back = await hand(two, one);
@@ -74,7 +74,7 @@ describe('a volume is handed over', () => {
     }
   });
 
-  it('and how much that will be can be told before', async () => {
+  it('estimates the size of a transfer in advance', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 32 * MB);
@@ -93,17 +93,17 @@ describe('a volume is handed over', () => {
     expect((await expected(two, one)) ?? 0).toBeCloseTo(8 * MB, -5);
   });
 
-  it('in rounds while it is written to, until little is left', async () => {
+  it('sends a volume that is being written to in rounds, until little remains', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 80 * MB);
-    // What is written while a round goes.
+    // The MiB that are written during each round.
     const writes = [24, 2];
     const rounds: Awaited<ReturnType<typeof hand>>[] = [];
     const deps = {
       handOff: async () => {
         const mib = writes[rounds.length] ?? 0;
-        // After the round's snapshot, which is the state that it sends.
+        // The write follows the snapshot that this round sends.
         const snapshot = await one.store.snapshot('db');
         if (mib > 0) await fill(one, `more${mib}`, mib * MB);
         const sent = await hand(one, two, { snapshot });
@@ -132,13 +132,13 @@ describe('a volume is handed over', () => {
     );
   });
 
-  it('of about the size that was expected, though nobody waits for that', async () => {
+  it('estimates the stream size accurately, and succeeds even if the estimate fails', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 8 * MB);
     const parent = await one.store.snapshot('db');
     await fill(one, 'more', 4 * MB);
-    // The parent's generation may grow with that, and its content is the same.
+    // This may advance the parent's generation without changing its content.
     await one.store.restore('db', parent, { to: 'copy' });
     const snapshot = await one.store.snapshot('db');
     const [old] = await one.store.snapshots('db');
@@ -150,21 +150,21 @@ describe('a volume is handed over', () => {
     ];
     await hand(one, two, { snapshot: parent });
     const reports: TransferProgress[] = [];
-    // A number that the command refuses.
-    const ageless = async () =>
+    // `btrfs subvolume find-new` rejects this generation, so the estimate fails.
+    const withInvalidGeneration = async () =>
       (await one.store.snapshots('db')).map((each) => ({
         ...each,
         subvolume: { ...each.subvolume, createdAtGeneration: Number.POSITIVE_INFINITY },
       }));
-    const unknowing = { ...one, store: { ...one.store, snapshots: ageless } };
-    const sent = await hand(unknowing, two, { snapshot, onProgress: (report) => reports.push(report) });
+    const withoutEstimate = { ...one, store: { ...one.store, snapshots: withInvalidGeneration } };
+    const sent = await hand(withoutEstimate, two, { snapshot, onProgress: (report) => reports.push(report) });
     expect(sent).toMatchObject({ parent });
     expect(new Set(reports.map(({ total }) => total))).toEqual(new Set([null]));
     expect(increment / sent.bytes).toBeCloseTo(1, 2);
     expect(all).toBe(increment + 8 * MB);
   });
 
-  it('once, when asked again or twice at a time', async () => {
+  it('sends a snapshot only once for repeated or concurrent requests', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'some', 8 * MB);
@@ -175,7 +175,7 @@ describe('a volume is handed over', () => {
     expect(await names(two)).toEqual([snapshot]);
   });
 
-  it('in full where nothing is in common, though names are alike', async () => {
+  it('sends a full copy if the nodes have no common content, even if snapshot names match', async () => {
     const { one, two } = await pair();
     for (const node of [one, two]) {
       await node.store.create('db');
@@ -196,9 +196,9 @@ describe('a volume is handed over', () => {
   });
 
   it.each([
-    ['as it was named', (name: string) => name],
+    ['under its original name', (name: string) => name],
     ['renamed as a sent marker', (name: string) => `${name}@10.0.0.2`],
-  ])('from what Buttervolume sent before, %s', async (_, rename_) => {
+  ])('uses a snapshot that Buttervolume sent as the parent, %s', async (_, rename_) => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'big', 16 * MB);
@@ -218,27 +218,27 @@ describe('a volume is handed over', () => {
     expect(sent.bytes).toBeLessThan(2_000);
   });
 
-  it('also by a sender that is quicker with its data than the receiver with its folder', async () => {
+  it('accepts data that the sender sends immediately after the answer', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     const snapshot = await one.store.snapshot('db');
-    const [known] = await one.store.snapshots('db');
+    const [stored] = await one.store.snapshots('db');
     const stream = path.join(disks[0]?.path ?? '', `stream${count}`);
     await run('btrfs', ['send', '-q', '-f', stream, one.store.snapshotPath(snapshot)]);
     const content = await readFile(stream);
     const [left, right] = duplexPair();
-    const take = await openReceiver({
+    const receive = await openReceiver({
       store: two.store,
       pins: two.pins,
       guard: volumeGuard(),
       log: logger,
       admit: async () => {},
     });
-    const received = take(right, { name: 'node1', role: 'peer' });
+    const received = receive(right, { name: 'node1', role: 'peer' });
     const link = createLink(left, { other: 'node2', times });
     const mandate = { app: 'shop', fence: 7, operation: 'op-1' };
-    const what = { volume: 'db', snapshot, identity: known?.subvolume.uuid ?? '' };
-    link.send({ kind: 'hello', version: 1, ...mandate, ...what, parents: [] });
+    const announced = { volume: 'db', snapshot, identity: stored?.subvolume.uuid ?? '' };
+    link.send({ kind: 'hello', version: 1, ...mandate, ...announced, parents: [] });
     await link.receive('answer');
     await link.sendAll(Readable.from([content]), () => undefined);
     link.send({ kind: 'end', bytes: content.length });
@@ -249,7 +249,7 @@ describe('a volume is handed over', () => {
     expect(await names(two)).toEqual([snapshot]);
   });
 
-  it('and what is there under another name is not sent', async () => {
+  it('sends no data if the receiver has the snapshot under another name', async () => {
     const { one, two } = await pair();
     await one.store.create('db');
     await fill(one, 'some', 4 * MB);
@@ -259,12 +259,12 @@ describe('a volume is handed over', () => {
     expect(await names(two)).toEqual([snapshot, `${snapshot}@+aside`]);
   });
 
-  it('in full to a store in which increments find no parents', async () => {
+  it('sends full copies to a store in which btrfs receive cannot find parents', async () => {
     const { one } = await pair();
-    const folder = path.join(disks[1]?.path ?? '', `plain${count}`, 'store');
+    const directory = path.join(disks[1]?.path ?? '', `plain${count}`, 'store');
     const mount = await mkdtemp(path.join(tmpdir(), 'covey-bind-'));
-    await mkdir(folder, { recursive: true });
-    await run('mount', ['--bind', folder, mount]);
+    await mkdir(directory, { recursive: true });
+    await run('mount', ['--bind', directory, mount]);
     cleanup.add(async () => {
       await run('umount', [mount]);
       await rm(mount, { recursive: true });
@@ -279,7 +279,7 @@ describe('a volume is handed over', () => {
   });
 });
 
-it('what only passes is pinned on neither side, and leaves what they have in common as it is', async () => {
+it('pins a temporary snapshot on neither node, and leaves the common snapshot pinned', async () => {
   const { one, two } = await pair();
   await one.store.create('db');
   await fill(one, 'some', 4 * MB);

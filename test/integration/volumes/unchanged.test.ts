@@ -37,18 +37,17 @@ async function overwrite(text: string, { sync }: { sync: boolean }): Promise<voi
 }
 
 /**
- * A volume with a file of some pages, and a snapshot of it made while that was in the page cache
- * only.
+ * Creates a volume with a 64 KiB file, and snapshots it while the file is only in the page cache.
  */
-async function kept(copyOnWrite = true): Promise<string> {
+async function createWithSnapshot(copyOnWrite = true): Promise<string> {
   await store.create('db', { copyOnWrite });
   await writeFile(file(), 'x'.repeat(64 * 1024));
   return store.snapshot('db');
 }
 
 describe('a volume is unchanged', () => {
-  it('right after its snapshot, and when only others have changed', async () => {
-    const snapshot = await kept();
+  it('right after its snapshot, and after changes to other volumes', async () => {
+    const snapshot = await createWithSnapshot();
     expect(await unchanged(snapshot)).toBe(true);
     await store.create('other');
     await writeFile(path.join(store.volumePath('other'), 'row'), 'y');
@@ -56,8 +55,8 @@ describe('a volume is unchanged', () => {
     expect(await unchanged(snapshot)).toBe(true);
   });
 
-  it('since a snapshot that came transactions after its last write, until the next write', async () => {
-    await kept();
+  it('since a snapshot created several transactions after its last write, until the next write', async () => {
+    await createWithSnapshot();
     await store.create('other');
     await syncFilesystem(store.root);
     const later = await store.snapshot('db');
@@ -66,8 +65,8 @@ describe('a volume is unchanged', () => {
     expect(await unchanged(later)).toBe(false);
   });
 
-  it('though its snapshot was sent, or a snapshot was made of that', async () => {
-    const snapshot = await kept();
+  it('after its snapshot was sent or was itself snapshotted', async () => {
+    const snapshot = await createWithSnapshot();
     await run('sh', ['-c', 'btrfs send -q "$0" > /dev/null', store.snapshotPath(snapshot)]);
     await snapshotSubvolume(store.snapshotPath(snapshot), store.snapshotPath(`${snapshot}@+copy`), {
       readonly: true,
@@ -76,12 +75,13 @@ describe('a volume is unchanged', () => {
   });
 });
 
-describe('a volume is changed', () => {
-  it.each([true, false])('by a write that is in the page cache only (copy on write: %s)', async (cow) => {
-    const snapshot = await kept(cow);
+describe('a volume is treated as changed', () => {
+  it.each([true, false])('after a write that is only in the page cache (copy-on-write: %s)', async (cow) => {
+    const snapshot = await createWithSnapshot(cow);
     await overwrite('one', { sync: false });
     expect(await unchanged(snapshot)).toBe(false);
-    // The first write of a file without copy on write is a copy; what comes then is in place.
+    // Even without copy-on-write, the first write after a snapshot is a copy. Later writes are in
+    // place.
     const next = await store.snapshot('db');
     await overwrite('two', { sync: true });
     const last = await store.snapshot('db');
@@ -92,15 +92,15 @@ describe('a volume is changed', () => {
     expect(await unchanged(last)).toBe(false);
   });
 
-  it('by a file that came and went', async () => {
-    const snapshot = await kept();
+  it('after a file was created and deleted', async () => {
+    const snapshot = await createWithSnapshot();
     await writeFile(`${file()}2`, '');
     await rm(`${file()}2`);
     expect(await unchanged(snapshot)).toBe(false);
   });
 
-  it('for all that is known, by being restored', async () => {
-    await kept();
+  it('after a restore', async () => {
+    await createWithSnapshot();
     const later = await store.snapshot('db');
     expect(await unchanged(later)).toBe(true);
     await store.restore('db', later);
@@ -108,21 +108,21 @@ describe('a volume is changed', () => {
     expect(await unchanged(later)).toBe(false);
   });
 
-  it('where the snapshot is gone', async () => {
-    const snapshot = await kept();
+  it('if the snapshot no longer exists', async () => {
+    const snapshot = await createWithSnapshot();
     await store.removeSnapshot(snapshot);
     expect(await unchanged(snapshot)).toBe(false);
   });
 });
 
-it('a volume that is gone is not found', async () => {
-  const snapshot = await kept();
+it('fails with not-found for a volume that was removed', async () => {
+  const snapshot = await createWithSnapshot();
   await store.remove('db');
   await expect(unchanged(snapshot)).rejects.toMatchObject({ code: 'not-found' });
 });
 
-it('a snapshot is made of the volume that is there until another one takes its place', async () => {
-  const snapshot = await kept();
+it('attributes a snapshot to the current volume until a restore replaces the volume', async () => {
+  const snapshot = await createWithSnapshot();
   await overwrite('y', { sync: true });
   expect(await isMadeOf(store, 'db', snapshot)).toBe(true);
   await store.restore('db', snapshot);
@@ -130,8 +130,8 @@ it('a snapshot is made of the volume that is there until another one takes its p
   expect(await isMadeOf(store, 'db', 'db@2020-01-01T00:00:00.000000')).toBe(false);
 });
 
-it('a volume is still at the snapshot that it was put back to, until it is written to, and goes on from it', async () => {
-  const snapshot = await kept();
+it('reports a restored volume as being at its snapshot until it is written to, and reports its origin', async () => {
+  const snapshot = await createWithSnapshot();
   const still = () => isStillAt(store, 'db', snapshot);
   expect(await still()).toBe(true);
   await overwrite('one', { sync: false });
@@ -146,47 +146,47 @@ it('a volume is still at the snapshot that it was put back to, until it is writt
   expect(await still()).toBe(false);
 });
 
-describe('what a volume holds is kept before it goes', () => {
-  const keptRow = async (...names: string[]) => {
+describe('the safety snapshot before a volume is removed', () => {
+  const saveAndRead = async (...names: string[]) => {
     const name = await keepOnlyCopy(store, 'db', 'removed');
     return name && readFile(path.join(store.snapshotPath(name), ...names), 'utf8');
   };
 
-  it('though a snapshot was made of that state, if somebody has changed it since', async () => {
-    const snapshot = store.snapshotPath(await kept());
-    expect(await keptRow('row')).toBeNull();
+  it('is created if the existing snapshot of that state was modified', async () => {
+    const snapshot = store.snapshotPath(await createWithSnapshot());
+    expect(await saveAndRead('row')).toBeNull();
     await setReadonly(snapshot, false);
     await writeFile(path.join(snapshot, 'row'), 'spoilt');
     await setReadonly(snapshot, true);
-    expect(await keptRow('row')).toHaveLength(64 * 1024);
+    expect(await saveAndRead('row')).toHaveLength(64 * 1024);
   });
 
-  it('with subvolumes inside, which a snapshot of an older version lacks', async () => {
+  it('includes nested subvolumes, which the snapshot of an older version omits', async () => {
     await store.create('db');
     const inner = path.join(store.volumePath('db'), 'inner');
     await createSubvolume(inner);
     const snapshot = store.snapshotPath('db@2026-03-01T09:00:00.000000');
     await snapshotSubvolume(store.volumePath('db'), snapshot, { readonly: true });
     await writeFile(path.join(inner, 'row'), 'inner');
-    expect(await keptRow('inner', 'row')).toBe('inner');
+    expect(await saveAndRead('inner', 'row')).toBe('inner');
   });
 
-  it('as what it held last, also where a snapshot of a clock that was ahead is there, or one of a state that was given up', async () => {
-    const first = await kept();
+  it('becomes the last state, even after a future-dated snapshot of a discarded state', async () => {
+    const first = await createWithSnapshot();
     const ahead = store.snapshotPath('db@2126-03-01T09:00:00.000000');
     await writeFile(file(), 'given up');
     await snapshotSubvolume(store.volumePath('db'), ahead, { readonly: true });
     const last = async () => lastOf(await store.snapshots('db'))?.name;
     await store.restore('db', first, { keep: false });
-    expect(await keptRow('row')).toHaveLength(64 * 1024);
+    expect(await saveAndRead('row')).toHaveLength(64 * 1024);
     expect(await last()).toMatch(/@\+removed$/);
-    expect(await keptRow('row')).toBeNull();
+    expect(await saveAndRead('row')).toBeNull();
     await writeFile(file(), 'newer');
-    expect(await keptRow('row')).toBe('newer');
+    expect(await saveAndRead('row')).toBe('newer');
     expect(await readFile(path.join(store.snapshotPath((await last()) ?? ''), 'row'), 'utf8')).toBe('newer');
   });
 
-  it('and once, also where covey has Docker remove it, which asks the driver', async () => {
+  it('is created only once if covey has Docker remove the volume through the driver', async () => {
     await store.create('db');
     await createSubvolume(path.join(store.volumePath('db'), 'inner'));
     const removeVolume = async (volume: string) => {

@@ -32,8 +32,8 @@ const LIST = `ID 256 gen 7 cgen 6 top level 5 parent_uuid -                     
 ID 257 gen 7 cgen 7 top level 5 parent_uuid 33286ef7-f3f7-8e4b-96e2-958532d6d152 received_uuid 11111111-f3f7-8e4b-96e2-958532d6d152 uuid 80fb6e91-d843-f745-b281-293f2b788606 path s/a2
 `;
 
-describe('what btrfs prints', () => {
-  it('is read from show', () => {
+describe('btrfs output parsers', () => {
+  it('parse subvolume show, and reject output without a UUID', () => {
     expect(parseShow(SHOW, '/s/db')).toEqual({
       path: '/s/db',
       id: 257,
@@ -48,7 +48,7 @@ describe('what btrfs prints', () => {
     expect(() => parseShow('nonsense', '/s/db')).toThrow('no UUID');
   });
 
-  it('is read from list', () => {
+  it('parse subvolume list, and reject unknown output', () => {
     expect(parseList(LIST)).toMatchObject([
       {
         path: 'volumes/a b',
@@ -64,20 +64,20 @@ describe('what btrfs prints', () => {
     expect(parseList('')).toEqual([]);
   });
 
-  it('is read from list though one entry is odd, or a name has a line break', () => {
+  it('parse subvolume list despite an unknown entry or a line break in a name', () => {
     const [first = '', second = ''] = LIST.split('\n');
     const odd = ['ID 300 gen 9 of another kind', first, 'ID 7', second].join('\n');
     expect(parseList(odd).map(({ path }) => path)).toEqual(['volumes/a b\nID 7', 's/a2']);
   });
 
-  it('is read from show whatever the names of its snapshots are', () => {
+  it('ignore the snapshot names at the end of subvolume show', () => {
     const uuid = '11111111-d843-f745-b281-293f2b788606';
     expect(parseShow(`${SHOW}\t\t\t\tx\n\tUUID: \t\t\t${uuid}\n`, '/s/db')).toEqual(parseShow(SHOW, '/s/db'));
   });
 });
 
-describe('a folder that is not BTRFS', () => {
-  it('is refused with what to do', async () => {
+describe('a directory that is not on BTRFS', () => {
+  it('is rejected as a volume store, with a hint', async () => {
     await expect(assertBtrfs('/proc')).rejects.toMatchObject({
       code: 'refused',
       hint: expect.stringMatching(/`mount \/proc`.*install\.sh --storage-only/),
@@ -85,7 +85,7 @@ describe('a folder that is not BTRFS', () => {
     await expect(assertBtrfs('/nowhere/at/all')).rejects.toMatchObject({ code: 'refused' });
   });
 
-  it('is no subvolume, and is not deleted', async () => {
+  it('is not a subvolume and is not deleted', async () => {
     expect(await isSubvolume(tmpdir())).toBe(false);
     expect(await isSubvolume('/nowhere')).toBe(false);
     await expect(deleteSubvolume(tmpdir())).rejects.toMatchObject({ code: 'conflict' });

@@ -2,47 +2,69 @@ import { expect, it } from 'vitest';
 import { type ClockStanding, clockDoubt } from '../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 
-const HOUR = 3_600_000;
-const DAY = 24 * HOUR;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 const NOW = Date.UTC(2026, 2, 1, 10);
 const agreed: ClockStanding = { wrong: null, witnesses: 2, hasOthers: true };
 const alone: ClockStanding = { wrong: null, witnesses: 0, hasOthers: false };
 const wrong = 'its clock is 366 d ahead of node2';
-const named = (at: number, label?: string) => {
+const snapshotAt = (at: number, label?: string) => {
   const parsed = parseSnapshotName(formatSnapshotName('db', at * 1000, label));
   if (!parsed) throw new Error('no name');
   return { ...parsed, subvolume: { readonly: true } };
 };
 
 it.each<[string, ClockStanding, number, number | undefined, string | null]>([
-  ['the others agree, however long nothing was made or purged', agreed, -400 * DAY, NOW - 400 * DAY, null],
-  ['the others contradict it', { ...agreed, wrong }, -HOUR, NOW, wrong],
-  ['a snapshot is of the local time of Buttervolume', agreed, 13 * HOUR, NOW, null],
   [
-    'a snapshot is of a time that has not come, whatever the others say',
+    'trusts the clock if other nodes agree, even after a long time without snapshots or purges',
     agreed,
-    2 * DAY,
+    -400 * DAY_MS,
+    NOW - 400 * DAY_MS,
+    null,
+  ],
+  ['distrusts the clock if other nodes contradict it', { ...agreed, wrong }, -HOUR_MS, NOW, wrong],
+  ["trusts the clock if a snapshot has Buttervolume's local time", agreed, 13 * HOUR_MS, NOW, null],
+  [
+    'distrusts the clock if a snapshot is dated in the future, even if other nodes agree',
+    agreed,
+    2 * DAY_MS,
     NOW,
     'snapshot db@2026-03-03T10:00:00.000000 is dated 2 d in the future, so the clock is or was wrong',
   ],
   [
-    'the others have not told the time yet',
+    'distrusts the clock until another node has reported its time',
     { ...alone, hasOthers: true },
-    -HOUR,
+    -HOUR_MS,
     NOW,
     'no other node has reported its time yet',
   ],
-  ['the node is alone', alone, -HOUR, NOW - DAY, null],
-  ['the node is alone and new', alone, -400 * DAY, undefined, null],
-  ['it was off for days', alone, -6 * DAY, NOW - 6 * DAY, null],
+  ['trusts the clock of a single node', alone, -HOUR_MS, NOW - DAY_MS, null],
   [
-    'its clock may have jumped',
+    'trusts the clock of a single node that has no purge scheduled yet',
     alone,
-    -HOUR,
-    NOW - 366 * DAY,
+    -400 * DAY_MS,
+    undefined,
+    null,
+  ],
+  [
+    'trusts the clock of a single node that was down for six days',
+    alone,
+    -6 * DAY_MS,
+    NOW - 6 * DAY_MS,
+    null,
+  ],
+  [
+    'distrusts the clock of a single node whose purge is a year overdue',
+    alone,
+    -HOUR_MS,
+    NOW - 366 * DAY_MS,
     'the purge appears to be 366 d overdue, and there is no other node to check the clock against',
   ],
-])('%s', (_, standing, newest, dueAt, doubt) => {
-  const snapshots = [named(NOW - 500 * DAY), named(NOW + newest), named(NOW + 90 * DAY, 'diverged')];
-  expect(clockDoubt({ standing, snapshots, dueAt, now: NOW })).toBe(doubt);
+])('%s', (_, standing, newest, dueAt, expected) => {
+  const snapshots = [
+    snapshotAt(NOW - 500 * DAY_MS),
+    snapshotAt(NOW + newest),
+    snapshotAt(NOW + 90 * DAY_MS, 'diverged'),
+  ];
+  expect(clockDoubt({ standing, snapshots, dueAt, now: NOW })).toBe(expected);
 });

@@ -16,7 +16,7 @@ import { assertVolumeName } from '../../../src/volumes/snapshot-name.ts';
 import { badInputs, httpRequest, sendAll } from '../../support/bad-input.ts';
 
 const NAME = 'anybox/buttervolume:latest';
-let folder: string;
+let directory: string;
 let served: DriverSocket | null;
 let volumes: Map<string, boolean>;
 let mayMount: DriverDeps['mayMount'];
@@ -24,22 +24,20 @@ let mayCreate: DriverDeps['mayCreate'];
 let agent: Agent;
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-driver-'));
+  directory = await mkdtemp(path.join(tmpdir(), 'covey-driver-'));
   volumes = new Map();
   mayMount = async () => undefined;
   mayCreate = async () => undefined;
   agent = new Agent({ keepAlive: true });
-  served = await serveDriver(NAME, volumeDriver(deps()), { folder });
+  served = await serveDriver(NAME, volumeDriver(deps()), { folder: directory });
 });
 afterEach(async () => {
   agent.destroy();
   await served?.close();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
-/**
- * A store in memory; the one on BTRFS is driven through the same protocol in the integration test.
- */
+/** Uses an in-memory store. The integration test runs the same protocol against BTRFS. */
 function deps(): DriverDeps {
   const volumePath = (volume: string) => {
     assertVolumeName(volume);
@@ -61,7 +59,7 @@ function deps(): DriverDeps {
       exists: async (volume) => volumePath(volume) !== '' && volumes.has(volume),
       list: async () => [...volumes.keys()],
       root: '/store',
-      // Nobody's data: what is kept of others when they go is a matter of BTRFS.
+      // All volumes are provisional, because the safety snapshot on removal needs BTRFS.
       provisional: async () => [...volumes.keys()],
       snapshots: async () => [],
       snapshot: async (volume) => volume,
@@ -76,7 +74,7 @@ function call(
 ): Promise<{ status: number; body: Record<string, unknown> }> {
   return new Promise((resolve, reject) => {
     const sent = typeof body === 'string' ? body : JSON.stringify(body);
-    const socketPath = path.join(folder, `${NAME}.sock`);
+    const socketPath = path.join(directory, `${NAME}.sock`);
     const call = request({ socketPath, path: `/${name}`, method, agent }, (response) => {
       let text = '';
       response.on('data', (chunk) => {
@@ -89,38 +87,47 @@ function call(
   });
 }
 
-const answer = async (name: string, body?: unknown) => {
-  const { status, body: said } = await call(name, body);
+const expectResponse = async (name: string, body?: unknown) => {
+  const { status, body: responseBody } = await call(name, body);
   expect(status).toBe(200);
-  return said;
+  return responseBody;
 };
 
-describe('the protocol', () => {
-  it("activates, with Docker's body of null, and tells its scope", async () => {
-    expect(await answer('Plugin.Activate', 'null')).toEqual({ Err: '', Implements: ['VolumeDriver'] });
-    expect(await answer('Plugin.Activate', '')).toMatchObject({ Implements: ['VolumeDriver'] });
-    expect(await answer('VolumeDriver.Capabilities')).toEqual({ Err: '', Capabilities: { Scope: 'local' } });
+describe('volume plugin protocol', () => {
+  it('activates with a null or empty body, and reports its scope', async () => {
+    expect(await expectResponse('Plugin.Activate', 'null')).toEqual({
+      Err: '',
+      Implements: ['VolumeDriver'],
+    });
+    expect(await expectResponse('Plugin.Activate', '')).toMatchObject({ Implements: ['VolumeDriver'] });
+    expect(await expectResponse('VolumeDriver.Capabilities')).toEqual({
+      Err: '',
+      Capabilities: { Scope: 'local' },
+    });
   });
 
-  it('creates again and again, finds, lists, mounts, unmounts and removes', async () => {
+  it('creates, gets, lists, mounts, unmounts and removes a volume, and tolerates repeated calls', async () => {
     for (let i = 0; i < 2; i++)
-      expect(await answer('VolumeDriver.Create', { Name: 'db', Opts: null })).toEqual({ Err: '' });
-    expect(await answer('VolumeDriver.Get', { Name: 'db' })).toEqual({
+      expect(await expectResponse('VolumeDriver.Create', { Name: 'db', Opts: null })).toEqual({ Err: '' });
+    expect(await expectResponse('VolumeDriver.Get', { Name: 'db' })).toEqual({
       Err: '',
       Volume: { Name: 'db', Mountpoint: '/store/db', Status: {} },
     });
-    expect(await answer('VolumeDriver.List')).toEqual({
+    expect(await expectResponse('VolumeDriver.List')).toEqual({
       Err: '',
       Volumes: [{ Name: 'db', Mountpoint: '/store/db' }],
     });
-    expect(await answer('VolumeDriver.Path', { Name: 'db' })).toEqual({ Err: '', Mountpoint: '/store/db' });
-    expect(await answer('VolumeDriver.Mount', { Name: 'db', ID: 'x' })).toEqual({
+    expect(await expectResponse('VolumeDriver.Path', { Name: 'db' })).toEqual({
       Err: '',
       Mountpoint: '/store/db',
     });
-    expect(await answer('VolumeDriver.Unmount', { Name: 'db', ID: 'x' })).toEqual({ Err: '' });
+    expect(await expectResponse('VolumeDriver.Mount', { Name: 'db', ID: 'x' })).toEqual({
+      Err: '',
+      Mountpoint: '/store/db',
+    });
+    expect(await expectResponse('VolumeDriver.Unmount', { Name: 'db', ID: 'x' })).toEqual({ Err: '' });
     for (let i = 0; i < 2; i++)
-      expect(await answer('VolumeDriver.Remove', { Name: 'db' })).toEqual({ Err: '' });
+      expect(await expectResponse('VolumeDriver.Remove', { Name: 'db' })).toEqual({ Err: '' });
     expect(volumes.size).toBe(0);
   });
 
@@ -129,8 +136,8 @@ describe('the protocol', () => {
     ['False', false],
     ['true', true],
     ['1', true],
-  ])('takes copyonwrite=%s', async (value, expected) => {
-    await answer('VolumeDriver.Create', { Name: 'db', Opts: { copyonwrite: value } });
+  ])('accepts copyonwrite=%s', async (value, expected) => {
+    await expectResponse('VolumeDriver.Create', { Name: 'db', Opts: { copyonwrite: value } });
     expect(volumes.get('db')).toBe(expected);
   });
 
@@ -153,26 +160,26 @@ describe('the protocol', () => {
     ['VolumeDriver.Mount', { Name: 'nothing' }, 'Volume nothing does not exist on this node.'],
     ['VolumeDriver.Path', { Name: 'nothing' }, 'Volume nothing does not exist'],
     ['VolumeDriver.Get', { Name: 'nothing' }, 'Volume nothing does not exist'],
-  ])('%s %j says what is wrong', async (name, body, why) => {
-    expect(await answer(name, body)).toEqual({ Err: expect.stringContaining(why) });
+  ])('responds to %s %j with a specific error', async (name, body, expected) => {
+    expect(await expectResponse(name, body)).toEqual({ Err: expect.stringContaining(expected) });
   });
 
-  it('asks before it mounts, and passes the refusal on', async () => {
+  it('returns the error of mayMount instead of mounting', async () => {
     volumes.set('db', true);
     mayMount = async (volume) => {
       throw new CoveyError('refused', `${volume} belongs to node2`, { hint: 'Deploy it here first' });
     };
-    expect(await answer('VolumeDriver.Mount', { Name: 'db' })).toEqual({
+    expect(await expectResponse('VolumeDriver.Mount', { Name: 'db' })).toEqual({
       Err: 'db belongs to node2. Deploy it here first',
     });
   });
 
-  it('asks before it makes a volume that is not there, unless an empty one is meant', async () => {
+  it('returns the error of mayCreate for a missing volume, unless the option empty is set', async () => {
     mayCreate = async (volume) => {
       throw new CoveyError('refused', `${volume} is gone`, { hint: 'Restore it' });
     };
     volumes.set('there', true);
-    const create = (Name: string, Opts: object = {}) => answer('VolumeDriver.Create', { Name, Opts });
+    const create = (Name: string, Opts: object = {}) => expectResponse('VolumeDriver.Create', { Name, Opts });
     expect(await create('there')).toEqual({ Err: '' });
     for (const options of [{}, { copyonwrite: 'false' }, { empty: 'false' }])
       expect(await create('db', options)).toEqual({ Err: 'db is gone. Restore it' });
@@ -184,37 +191,37 @@ describe('the protocol', () => {
     expect(volumes.get('db')).toBe(false);
   });
 
-  it('does not know other calls', async () => {
+  it('responds with 404 to an unknown call or method', async () => {
     expect((await call('VolumeDriver.Explode')).status).toBe(404);
     expect((await call('VolumeDriver.List', '', 'GET')).status).toBe(404);
   });
 });
 
-describe('the socket', () => {
-  it('is for root alone', async () => {
-    expect(((await stat(path.join(folder, `${NAME}.sock`))).mode & 0o777).toString(8)).toBe('600');
+describe('driver socket', () => {
+  it('is accessible only to its owner', async () => {
+    expect(((await stat(path.join(directory, `${NAME}.sock`))).mode & 0o777).toString(8)).toBe('600');
   });
 
-  it('is not taken from a living server, which goes on', async () => {
-    await expect(serveDriver(NAME, () => undefined, { folder })).rejects.toMatchObject({
+  it('is not taken over from a running server, which keeps serving', async () => {
+    await expect(serveDriver(NAME, () => undefined, { folder: directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('Another process already serves the volume driver'),
       hint: expect.stringContaining('Buttervolume'),
     });
-    expect(await answer('VolumeDriver.Capabilities')).toMatchObject({ Err: '' });
+    expect(await expectResponse('VolumeDriver.Capabilities')).toMatchObject({ Err: '' });
   });
 
-  it('of a crashed server is replaced', async () => {
-    const stale = path.join(folder, 'gone.sock');
+  it('replaces the socket of a crashed server', async () => {
+    const stale = path.join(directory, 'gone.sock');
     await leaveSocket(stale);
-    const replaced = await serveDriver('gone', volumeDriver(deps()), { folder });
+    const replaced = await serveDriver('gone', volumeDriver(deps()), { folder: directory });
     await replaced.close();
     await expect(stat(stale)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('does not replace a file', async () => {
-    await writeFile(path.join(folder, 'file.sock'), 'x');
-    await expect(serveDriver('file', () => undefined, { folder })).rejects.toMatchObject({
+  it('does not replace a regular file', async () => {
+    await writeFile(path.join(directory, 'file.sock'), 'x');
+    await expect(serveDriver('file', () => undefined, { folder: directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('file.sock exists and is not a socket'),
     });
@@ -222,41 +229,45 @@ describe('the socket', () => {
 
   it('waits for a running call when it closes', async () => {
     volumes.set('db', true);
-    const asked = Promise.withResolvers<void>();
-    const go = Promise.withResolvers<void>();
+    const mountRequested = Promise.withResolvers<void>();
+    const mountAllowed = Promise.withResolvers<void>();
     mayMount = async () => {
-      asked.resolve();
-      await go.promise;
+      mountRequested.resolve();
+      await mountAllowed.promise;
     };
-    const mounting = answer('VolumeDriver.Mount', { Name: 'db' });
-    await asked.promise;
+    const mounting = expectResponse('VolumeDriver.Mount', { Name: 'db' });
+    await mountRequested.promise;
     let closed = false;
     const closing = served?.close().then(() => {
       closed = true;
     });
     served = null;
-    // A round trip through the event loop's poll phase: an unfinished close would show here.
-    await stat(folder);
+    // One round trip through the event loop's poll phase lets a premature close finish.
+    await stat(directory);
     expect(closed).toBe(false);
-    go.resolve();
+    mountAllowed.resolve();
     expect(await mounting).toEqual({ Err: '', Mountpoint: '/store/db' });
     agent.destroy();
     await closing;
   });
 
-  it.each(['', '..', 'a/../b', 'a/b/c', '/a', 'a b', 'x'.repeat(120)])('name %j is refused', (name) => {
-    const why = name.length > 100 ? 'is too long for a Unix socket' : 'is not a valid volume driver name';
-    expect(() => driverSocketPath(name)).toThrow(
-      expect.objectContaining({ code: 'invalid', message: expect.stringContaining(why) }),
-    );
-  });
+  it.each(['', '..', 'a/../b', 'a/b/c', '/a', 'a b', 'x'.repeat(120)])(
+    'rejects the driver name %j',
+    (name) => {
+      const expected =
+        name.length > 100 ? 'is too long for a Unix socket' : 'is not a valid volume driver name';
+      expect(() => driverSocketPath(name)).toThrow(
+        expect.objectContaining({ code: 'invalid', message: expect.stringContaining(expected) }),
+      );
+    },
+  );
 
-  it('lies where Docker looks', () => {
+  it("is in Docker's plugin directory", () => {
     expect(driverSocketPath(NAME)).toBe('/run/docker/plugins/anybox/buttervolume:latest.sock');
   });
 });
 
-/** A socket file that nobody listens on: hard-linked away while it is served, put back after. */
+/** Creates a socket file without a listener, as a hard link to a socket that is then closed. */
 async function leaveSocket(at: string): Promise<void> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(`${at}.live`, resolve));
@@ -269,7 +280,7 @@ it('keeps serving after wrong, truncated, repeated and oversized requests', asyn
     httpRequest(`POST /VolumeDriver.${name}`, ['Host: plugin'], '{"Name":"data","Opts":{},"ID":"1"}'),
   );
   const inputs = badInputs(valid, 120);
-  const socketPath = path.join(folder, `${NAME}.sock`);
+  const socketPath = path.join(directory, `${NAME}.sock`);
   expect(await sendAll((onReady) => connect(socketPath, onReady), inputs)).toBe(inputs.length);
   expect(await call('VolumeDriver.Create', { Name: 'after' })).toMatchObject({ status: 200 });
   expect(volumes.has('after')).toBe(true);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { keyedLock } from '../../../src/volumes/keyed-lock.ts';
 
-it('who gives up waiting is let go at once, does nothing, and lets nobody in before his turn', async () => {
+it('rejects an aborted waiter at once, skips its work, and keeps later callers waiting', async () => {
   const locked = keyedLock();
   const log: string[] = [];
   const first = Promise.withResolvers<void>();
@@ -21,20 +21,20 @@ it('who gives up waiting is let go at once, does nothing, and lets nobody in bef
   expect(log).toEqual(['last', 'after']);
 });
 
-it('what has begun is not left alone by an abort', async () => {
+it('returns the result of work that started before the abort', async () => {
   const locked = keyedLock();
   const controller = new AbortController();
   const { promise, resolve } = Promise.withResolvers<string>();
-  const begun = Promise.withResolvers<void>();
+  const started = Promise.withResolvers<void>();
   const running = locked(
     'db',
     () => {
-      begun.resolve();
+      started.resolve();
       return promise;
     },
     controller.signal,
   );
-  await begun.promise;
+  await started.promise;
   controller.abort();
   resolve('done');
   expect(await running).toBe('done');

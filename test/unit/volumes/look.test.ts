@@ -21,10 +21,10 @@ beforeAll(async () => {
 });
 afterAll(() => rm(top, { recursive: true }));
 
-const all = (path: string, root = volume) => Array.fromAsync(lookAt(root, path));
+const readAll = (path: string, root = volume) => Array.fromAsync(lookAt(root, path));
 
-test('a folder tells what it has, and a file its bytes', async () => {
-  const entries = (await all('')) as Entry[];
+test('yields the entries of a directory and the bytes of a file', async () => {
+  const entries = (await readAll('')) as Entry[];
   expect(entries.map(({ name, kind }) => `${name} ${kind}`).sort()).toEqual([
     'file link',
     'folder link',
@@ -33,10 +33,12 @@ test('a folder tells what it has, and a file its bytes', async () => {
     'root link',
     'uploads folder',
   ]);
-  expect(await all('/uploads/ä b/')).toEqual([
+  expect(await readAll('/uploads/ä b/')).toEqual([
     { name: '<b>.html', kind: 'file', size: 200_000, modifiedAt: expect.any(Number) },
   ]);
-  expect(Buffer.concat((await all('uploads/ä b/<b>.html')) as Buffer[]).toString()).toBe('x'.repeat(200_000));
+  expect(Buffer.concat((await readAll('uploads/ä b/<b>.html')) as Buffer[]).toString()).toBe(
+    'x'.repeat(200_000),
+  );
 });
 
 test.each([
@@ -52,10 +54,10 @@ test.each([
   ['uploads/../../secret', 'is not a valid path in a volume.'],
   ['./uploads', 'is not a valid path in a volume.'],
   ['a\0b', 'is not a valid path in a volume.'],
-])('no link or path leads out of it: %j', async (path, message) => {
-  await expect(all(path)).rejects.toThrow(message);
+])('rejects a link, a special file, a missing path or an invalid path: %j', async (path, message) => {
+  await expect(readAll(path)).rejects.toThrow(message);
 });
 
-test('a volume that is a link is none', async () => {
-  await expect(all('', join(volume, 'folder'))).rejects.toThrow('Cannot find the volume.');
+test('rejects a volume whose root is a symbolic link', async () => {
+  await expect(readAll('', join(volume, 'folder'))).rejects.toThrow('Cannot find the volume.');
 });

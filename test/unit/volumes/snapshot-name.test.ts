@@ -33,7 +33,7 @@ describe('parseSnapshotName', () => {
     ['db@2026-02-03T24:00:00.000000', 'undated', null, null],
     ['db@2026-03-04 05:06:07.123456', 'undated', null, null],
     ['db@yesterday@node2', 'undated', null, 'node2'],
-  ])('%s is %s', (name, kind, date, mark) => {
+  ])('parses %s as %s', (name, kind, date, mark) => {
     expect(parseSnapshotName(name)).toEqual({ name, volume: 'db', kind, at: date, mark });
   });
 
@@ -44,9 +44,9 @@ describe('parseSnapshotName', () => {
     '.incoming@x',
     '.db@2026-03-04T05:06:07.123456',
     'db@2026-03-04T05:06:07.123456@a\nb',
-  ])('%j is no snapshot', (name) => expect(parseSnapshotName(name)).toBeNull());
+  ])('returns null for %j', (name) => expect(parseSnapshotName(name)).toBeNull());
 
-  it('reads back what it writes, and names sort as dates do', () => {
+  it('parses the names that it formats, and they sort in date order', () => {
     const stamps = fc.integer({ min: 0, max: at('2200-01-01T00:00:00Z') });
     fc.assert(
       fc.property(stamps, stamps, (a, b) => {
@@ -63,14 +63,14 @@ describe('parseSnapshotName', () => {
     );
   });
 
-  it('takes any text without throwing', () => {
+  it('never throws for any text', () => {
     fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(text)));
     fc.assert(fc.property(fc.string(), (text) => void parseSnapshotName(`v@${text}`)));
   });
 });
 
-describe('newestOf', () => {
-  it('passes over sent markers, those put aside and those without a date', () => {
+describe('newestSnapshotOf', () => {
+  it('ignores sent markers, safety snapshots and undated snapshots', () => {
     const names = [
       'db@2026-01-02T00:00:00.000000',
       'db@2026-01-03T00:00:00.000000',
@@ -84,7 +84,7 @@ describe('newestOf', () => {
   });
 });
 
-describe('names from outside', () => {
+describe('name validation', () => {
   it.each([
     ['', 'The volume name "" is invalid: it is empty.'],
     ['a@b', 'it contains "@"'],
@@ -94,23 +94,23 @@ describe('names from outside', () => {
     ['a\nb', 'it contains a control character'],
     ['a\u0000', 'control'],
     ['x'.repeat(181), 'longer'],
-  ])('volume %j is refused', (name, why) => {
+  ])('rejects the volume name %j', (name, expected) => {
     expect(() => assertVolumeName(name)).toThrow(
-      expect.objectContaining({ code: 'invalid', message: expect.stringContaining(why) }),
+      expect.objectContaining({ code: 'invalid', message: expect.stringContaining(expected) }),
     );
   });
 
-  it.each(['db', 'foobarmasterddb14_data', 'A.b-c_d', 'a..b', '_x'])('volume %j is fine', (name) => {
+  it.each(['db', 'foobarmasterddb14_data', 'A.b-c_d', 'a..b', '_x'])('accepts the volume name %j', (name) => {
     expect(() => assertVolumeName(name)).not.toThrow();
   });
 
-  it.each(['db', '../x@2026', 'db@../../etc', 'db@a\nb', '@x'])('snapshot %j is refused', (name) => {
+  it.each(['db', '../x@2026', 'db@../../etc', 'db@a\nb', '@x'])('rejects the snapshot name %j', (name) => {
     expect(() => assertSnapshotName(name)).toThrow(
       /(is not a snapshot name of the form VOLUME@DATE|contains a slash or a control character, or is longer than 255 bytes|it contains "[@/]"|it is empty)\.$/,
     );
   });
 
-  it.each(['', '+x', 'a@b', 'a/b', 'a b', 'x'.repeat(41)])('label %j is refused', (label) => {
+  it.each(['', '+x', 'a@b', 'a/b', 'a b', 'x'.repeat(41)])('rejects the label %j', (label) => {
     expect(() => assertLabel(label)).toThrow(`The snapshot label ${JSON.stringify(label)} is invalid.`);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { firstCommandEnd, readChangedAt } from '../../../src/volumes/transfer/stream-head.ts';
 
-/** A stream that begins with these attributes: number and value. */
+/** Builds a stream whose first command has these attributes, given as number and value. */
 function stream(attributes: readonly [number, Buffer][]): Buffer {
   const parts = attributes.flatMap(([kind, value]) => {
     const head = Buffer.alloc(4);
@@ -18,20 +18,20 @@ function stream(attributes: readonly [number, Buffer][]): Buffer {
 
 const transaction = Buffer.alloc(8);
 transaction.writeBigUInt64LE(48_211n);
-const whole = stream([
+const complete = stream([
   [15, Buffer.from('db@2026')],
   [1, Buffer.alloc(16)],
   [2, transaction],
 ]);
 
-it('the head of a stream tells when the snapshot was changed, in whatever pieces it comes', () => {
-  expect(readChangedAt(Buffer.concat([whole, Buffer.from('more')]))).toBe(48_211);
-  expect(firstCommandEnd(Buffer.concat([whole, Buffer.from('more')]))).toBe(whole.length);
-  for (let length = 0; length < whole.length; length++)
-    expect(readChangedAt(whole.subarray(0, length))).toBeUndefined();
+it('reads the last transaction from a complete first command, and returns undefined for a partial one', () => {
+  expect(readChangedAt(Buffer.concat([complete, Buffer.from('more')]))).toBe(48_211);
+  expect(firstCommandEnd(Buffer.concat([complete, Buffer.from('more')]))).toBe(complete.length);
+  for (let length = 0; length < complete.length; length++)
+    expect(readChangedAt(complete.subarray(0, length))).toBeUndefined();
 });
 
-it('a stream that begins otherwise is an error', () => {
+it('throws if the first command has no transaction attribute', () => {
   expect(() => readChangedAt(stream([[15, Buffer.from('x')]]))).toThrow(
     'The output of `btrfs send` does not start with a snapshot.',
   );

@@ -32,8 +32,8 @@ function encode(items: Item[]): Buffer {
   );
 }
 
-/** What a parser finds: messages in their place among the bytes of data. */
-function decode(pieces: Iterable<Buffer>): unknown[] {
+/** Returns the parsed messages, interleaved with the data between them. */
+function decode(chunks: Iterable<Buffer>): unknown[] {
   const found: unknown[] = [];
   let data = '';
   const parse = frameParser({
@@ -48,25 +48,25 @@ function decode(pieces: Iterable<Buffer>): unknown[] {
       data += `(${content.toString('hex')})`;
     },
   });
-  for (const piece of pieces) parse(piece);
+  for (const input of chunks) parse(input);
   return [...found, data];
 }
 
-describe('frames', () => {
-  it('are found again however the bytes are cut', () => {
+describe('transfer frames', () => {
+  it('are parsed the same however the bytes are split', () => {
     fc.assert(
       fc.property(
         fc.array(item),
         fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }),
         (items, sizes) => {
           const bytes = encode(items);
-          const pieces: Buffer[] = [];
+          const chunks: Buffer[] = [];
           for (let at = 0, turn = 0; at < bytes.length; turn++) {
             const size = sizes[turn % sizes.length] ?? 1;
-            pieces.push(bytes.subarray(at, at + size));
+            chunks.push(bytes.subarray(at, at + size));
             at += size;
           }
-          expect(decode(pieces)).toEqual(decode([bytes]));
+          expect(decode(chunks)).toEqual(decode([bytes]));
           expect(decode([bytes]).filter((one) => typeof one === 'object')).toEqual(
             items.flatMap((one) => (one !== 'ping' && 'message' in one ? [one.message] : [])),
           );
@@ -90,30 +90,30 @@ describe('frames', () => {
 
   it.each([
     [
-      'another type',
+      'an unknown type',
       Buffer.from([9, 0, 0, 0, 0]),
       'Received an invalid transfer frame of type 9 with 0 bytes.',
     ],
     ['HTTP', Buffer.from('GET / HTTP/1.1\r\n'), 'type 71'],
-    ['a ping with content', frameHeader(frameType.ping, 1), 'with 1 bytes'],
+    ['a ping with a payload', frameHeader(frameType.ping, 1), 'with 1 bytes'],
     [
       'a message that is too long',
       frameHeader(frameType.message, MAX_MESSAGE_BYTES + 1),
       'invalid transfer frame of type 1',
     ],
-    ['endless data', frameHeader(frameType.data, 0xffffffff), 'with 4294967295 bytes'],
+    ['an oversized data frame', frameHeader(frameType.data, 0xffffffff), 'with 4294967295 bytes'],
     [
-      'a message that is no JSON',
+      'a message that is not JSON',
       Buffer.concat([frameHeader(frameType.message, 1), Buffer.from('{')]),
       'Received a transfer message that is not valid JSON.',
     ],
-  ])('refuse %s', (_, bytes, why) => {
+  ])('are rejected for %s', (_, bytes, expected) => {
     expect(() => decode([bytes])).toThrow(
-      expect.objectContaining({ code: 'invalid', message: expect.stringContaining(why) }),
+      expect.objectContaining({ code: 'invalid', message: expect.stringContaining(expected) }),
     );
   });
 
-  it('are not made where they would be refused', () => {
+  it('are not created for a message that exceeds the limit', () => {
     expect(() => messageFrame({ text: 'x'.repeat(MAX_MESSAGE_BYTES) })).toThrow(
       /^A transfer message of \d+ bytes exceeds the limit of \d+ bytes\.$/,
     );

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
 import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
 
-/** Work that goes on until it is let go. */
-function held() {
+/** Returns work that runs until it is released. */
+function pendingWork() {
   const { promise, resolve } = Promise.withResolvers<void>();
   return { work: () => promise, release: () => resolve() };
 }
 
-it('a volume is not purged while it is transferred, and others are', async () => {
+it('blocks the purge of a volume during its transfers, but not the purge of other volumes', async () => {
   const guard = volumeGuard();
-  const [one, two] = [held(), held()];
+  const [one, two] = [pendingWork(), pendingWork()];
   const transfers = [guard.transfer('db', one.work), guard.transfer('db', two.work)];
   const purge = (volume: string) => guard.purge(volume, async () => 'purged');
   expect([await purge('db'), await purge('files')]).toEqual([null, 'purged']);
@@ -21,23 +21,23 @@ it('a volume is not purged while it is transferred, and others are', async () =>
   expect(await purge('db')).toBe('purged');
 });
 
-it('a purge gives way to a transfer, which begins after it', async () => {
+it('stops a running purge for a transfer, which starts after the purge has finished', async () => {
   const guard = volumeGuard();
   const log: string[] = [];
-  const begun = Promise.withResolvers<void>();
-  const purge = guard.purge('db', async (giveWay) => {
-    begun.resolve();
-    await new Promise((resolve) => giveWay.addEventListener('abort', resolve, { once: true }));
+  const started = Promise.withResolvers<void>();
+  const purge = guard.purge('db', async (yieldSignal) => {
+    started.resolve();
+    await new Promise((resolve) => yieldSignal.addEventListener('abort', resolve, { once: true }));
     log.push('purge ends');
   });
-  await begun.promise;
+  await started.promise;
   expect(await guard.purge('db', async () => 'twice')).toBeNull();
   await guard.transfer('db', async () => log.push('transfer'));
   await purge;
   expect(log).toEqual(['purge ends', 'transfer']);
 });
 
-it('what failed holds nobody up', async () => {
+it('releases the volume after a purge or a transfer fails', async () => {
   const guard = volumeGuard();
   const fail = async () => {
     throw new Error('no');

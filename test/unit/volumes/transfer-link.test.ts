@@ -33,8 +33,8 @@ const links = () => ({
   receiver: createLink(right, { other: 'node1', times }),
 });
 
-describe('a link', () => {
-  it('carries messages and a stream, and ends on both sides', async () => {
+describe('transfer link', () => {
+  it('carries messages and a stream, and closes on both sides', async () => {
     const { sender, receiver } = links();
     sender.send({ kind: 'end', bytes: 1 });
     expect(await receiver.receive('end')).toEqual({ kind: 'end', bytes: 1 });
@@ -61,7 +61,7 @@ describe('a link', () => {
     ]);
   });
 
-  it('gives each part of a stream to the socket together with its header', async () => {
+  it('writes each chunk to the socket together with its header', async () => {
     const writes: number[][] = [];
     const socket = new Duplex({
       read: () => undefined,
@@ -79,7 +79,7 @@ describe('a link', () => {
     ]);
   });
 
-  it('is as fast as the slower side: what waits in memory is bounded, and slow is not silent', async () => {
+  it('limits buffering for a slow receiver, and does not time out while it stalls', async () => {
     const { sender, receiver } = links();
     const release: (() => void)[] = [];
     const sink = new Writable({ write: (_chunk, _encoding, done) => void release.push(done) });
@@ -93,26 +93,26 @@ describe('a link', () => {
     const sending = sender.sendAll(source, (bytes) => {
       sent += bytes;
     });
-    // Longer than the longest silence: the receiver's disk does nothing all the while.
-    const began = Date.now();
-    await expect.poll(() => Date.now() - began > 3 * times.idle, { timeout: 5_000 }).toBe(true);
+    // The receiver's disk stalls for longer than the idle timeout.
+    const startedAt = Date.now();
+    await expect.poll(() => Date.now() - startedAt > 3 * times.idle, { timeout: 5_000 }).toBe(true);
     expect(sink.writableLength + left.writableLength).toBeLessThan(12 * MB);
     expect(sent).toBeLessThan(32 * MB);
-    let whole = false;
+    let isComplete = false;
     const flow = async () => {
-      while (!whole) {
+      while (!isComplete) {
         for (const done of release.splice(0)) done();
         await new Promise(setImmediate);
       }
     };
     const ended = received.finally(() => {
-      whole = true;
+      isComplete = true;
     });
     await Promise.all([sending.then(() => sender.send({ kind: 'end', bytes: sent })), flow()]);
     expect(await ended).toEqual({ kind: 'end', bytes: 64 * MB });
   });
 
-  it('tells an error to the other side, which knows then whose it is', async () => {
+  it("sends an error to the other side, which prefixes it with the node's name", async () => {
     const { sender, receiver } = links();
     const waiting = sender.receive('verdict');
     const failing = receiver.fail(new CoveyError('refused', 'The disk is full', { hint: 'Make room' }));
@@ -125,7 +125,7 @@ describe('a link', () => {
     await failing;
   });
 
-  it('lets the last words arrive though data is still on its way', async () => {
+  it('delivers an error while data is still in flight', async () => {
     const { sender, receiver } = links();
     const source = Readable.from(
       (function* () {
@@ -134,7 +134,8 @@ describe('a link', () => {
     );
     const sending = sender.sendAll(source, () => undefined);
     const sink = new Writable({ write: (_chunk, _encoding, done) => done(new Error('EPIPE')) });
-    receiver.receive('end', sink).catch(() => undefined); // it ends with the connection, after the test
+    // it rejects when the connection closes after the test
+    receiver.receive('end', sink).catch(() => undefined);
     await once(sink, 'error');
     const failing = receiver.fail(new CoveyError('refused', 'The disk is full'));
     await expect(sending).rejects.toMatchObject({ code: 'refused' });
@@ -143,16 +144,16 @@ describe('a link', () => {
     await failing;
   });
 
-  it('breaks off when the other side is silent, is gone or says nonsense', async () => {
-    const silent = createLink(left, { other: 'node2', times });
-    await expect(silent.receive('answer')).rejects.toMatchObject({
+  it('fails with timeout if the other side is idle, and with unavailable if it has disconnected', async () => {
+    const idleLink = createLink(left, { other: 'node2', times });
+    await expect(idleLink.receive('answer')).rejects.toMatchObject({
       code: 'timeout',
       message: expect.stringContaining('node2 sent nothing'),
     });
-    await silent.close();
+    await idleLink.close();
 
-    const nonsense = createLink(right, { other: 'node1', times });
-    await expect(nonsense.receive('hello')).rejects.toMatchObject({
+    const disconnectedLink = createLink(right, { other: 'node1', times });
+    await expect(disconnectedLink.receive('hello')).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('The connection to node1 '),
     });
@@ -160,16 +161,16 @@ describe('a link', () => {
 
   it.each([
     [
-      'bytes that are no frames',
+      'bytes that are not frames',
       Buffer.from('GET / HTTP/1.1\r\n\r\n'),
       'invalid transfer frame of type 71 with',
     ],
     [
-      'data that nobody asked for',
+      'data that was not requested',
       Buffer.concat([frameHeader(frameType.data, 1), Buffer.from('x')]),
       'node1 sent data that was not requested.',
     ],
-  ])('breaks off at %s', async (_, bytes, message) => {
+  ])('fails if it receives %s', async (_, bytes, message) => {
     const link = createLink(right, { other: 'node1', times });
     const waiting = link.receive('hello');
     left.write(bytes);
@@ -180,7 +181,7 @@ describe('a link', () => {
     await link.fail(new CoveyError('invalid', 'x'));
   });
 
-  it('breaks off when a message comes out of turn', async () => {
+  it('fails if it receives an unexpected message', async () => {
     const { sender, receiver } = links();
     sender.send({ kind: 'settled' });
     await expect(receiver.receive('hello')).rejects.toMatchObject({
@@ -191,9 +192,9 @@ describe('a link', () => {
   });
 
   it.each([
-    ['before it began', true],
+    ['before the link is created', true],
     ['while it waits', false],
-  ])('ends with the signal of its caller, %s', async (_, before) => {
+  ])("fails with the caller's reason if the signal aborts %s", async (_, before) => {
     const controller = new AbortController();
     const reason = new CoveyError('cancelled', 'Lost the lock');
     if (before) controller.abort(reason);

@@ -15,7 +15,7 @@ const hello = {
   parents: [{ name: 'db@2026-01-01T00:00:00.000000', identity }],
 };
 
-describe('messages', () => {
+describe('transfer messages', () => {
   it.each([
     hello,
     { ...hello, fence: null },
@@ -25,24 +25,24 @@ describe('messages', () => {
     { kind: 'end', bytes: 2 ** 45 },
     { kind: 'verdict', landed: hello.snapshot, identity },
     { kind: 'settled' },
-  ])('are read: $kind', (message) => {
+  ])('are parsed if valid: $kind', (message) => {
     expect(readMessage(JSON.parse(JSON.stringify(message)))).toEqual(message);
   });
 
   it.each([
     ['nothing', null],
-    ['another kind', { kind: 'other' }],
-    ['another version', { ...hello, version: 2 }],
-    ['no UUID', { ...hello, identity: 'x' }],
+    ['an unknown kind', { kind: 'other' }],
+    ['an unknown version', { ...hello, version: 2 }],
+    ['an invalid UUID', { ...hello, identity: 'x' }],
     ['a negative fence', { ...hello, fence: -1 }],
-    ['a stream that nobody knows', { kind: 'answer', have: false, parent: null, stream: 3 }],
-    ['parts of bytes', { kind: 'end', bytes: 1.5 }],
+    ['an unknown stream version', { kind: 'answer', have: false, parent: null, stream: 3 }],
+    ['a fractional byte count', { kind: 'end', bytes: 1.5 }],
     ['an unknown code', { kind: 'error', code: 'odd', message: '' }],
-  ])('are refused: %s', (_, json) => {
+  ])('are rejected if invalid: %s', (_, json) => {
     expect(() => readMessage(json)).toThrow('Received a malformed transfer message: ');
   });
 
-  it('carry errors with their code and hint, whose they are, and no secret', () => {
+  it('carry errors with their code, hint and node, redacted and truncated', () => {
     const error = new CoveyError('refused', 'https://me:secret@host is full', { hint: 'Make room' });
     const arrived = readError(errorMessage(error), 'node2');
     expect(arrived).toMatchObject({

@@ -4,33 +4,32 @@ import { createPace } from '../../../src/volumes/transfer/pace.ts';
 const { signal } = new AbortController();
 
 /**
- * How long 1000 pieces of a kilobyte take at a megabyte a second, with timers that are so late, in
- * milliseconds.
+ * Returns how many milliseconds 1,000 chunks of 1 kB take at 1 MB/s if timers fire `lateMs` late.
  */
-async function taken(late: number, interrupt: (piece: number) => number = () => 0): Promise<number> {
+async function measure(lateMs: number, interrupt: (chunk: number) => number = () => 0): Promise<number> {
   let now = 1_000;
   const pause = async (time: number) => {
-    now += time + late;
+    now += time + lateMs;
   };
   const pace = createPace(1e6, { now: () => now, pause });
-  for (let piece = 0; piece < 1_000; piece++) {
-    now += interrupt(piece);
+  for (let chunk = 0; chunk < 1_000; chunk++) {
+    now += interrupt(chunk);
     await pace(1_000, signal);
   }
   return now - 1_000;
 }
 
-test('late timers do not make a line slower than it was set', async () => {
-  expect(await taken(0)).toBeGreaterThan(900);
-  expect(await taken(3)).toBeLessThan(1_010);
+test('reaches the configured rate although timers fire late', async () => {
+  expect(await measure(0)).toBeGreaterThan(900);
+  expect(await measure(3)).toBeLessThan(1_010);
 });
 
-test('a source that was silent does not get all of that time back at once', async () => {
-  const silent = await taken(0, (piece) => (piece === 500 ? 10_000 : 0));
-  expect(silent).toBeGreaterThan(10_000 + 850);
+test('does not let a source that paused catch up on all of the lost time', async () => {
+  const withPause = await measure(0, (chunk) => (chunk === 500 ? 10_000 : 0));
+  expect(withPause).toBeGreaterThan(10_000 + 850);
 });
 
-test('bytes that took a while to go are paid for by that time', async () => {
+test('credits the time that bytes have already taken to send', async () => {
   let now = 1_000;
   const pause = async (time: number) => {
     now += time;

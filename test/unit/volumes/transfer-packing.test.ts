@@ -9,67 +9,67 @@ import { createJudge, type Judge, PIECE, unpack } from '../../../src/volumes/tra
 const MB = 1024 * 1024;
 
 /**
- * Sends for some seconds in steps of 10 ms, with so many bytes of the source going each way; the
- * share of the time in which it was packed.
- * @param shrinks what a piece has left when it is packed
+ * Simulates a transfer in steps of 10 ms, with the given source bytes per second in each mode.
+ * Returns the share of the time in which it was compressed.
+ * @param ratio the size of a compressed chunk relative to the original
  */
-function share(
-  judge: Judge,
+function compressedShare(
+  tuner: Judge,
   seconds: number,
   rates: { plain: number; packed: number },
-  shrinks = 0.3,
+  ratio = 0.3,
 ): number {
   let packed = 0;
   for (let at = 0; at < seconds * 100; at += 1) {
-    const isPacked = judge.isWorth();
-    if (isPacked) {
+    const isCompressed = tuner.isWorth();
+    if (isCompressed) {
       packed += 1;
-      judge.packed(PIECE, PIECE * shrinks);
+      tuner.packed(PIECE, PIECE * ratio);
     }
-    judge.crossed((isPacked ? rates.packed : rates.plain) / 100, start + at * 10);
+    tuner.crossed((isCompressed ? rates.packed : rates.plain) / 100, start + at * 10);
   }
   start += seconds * 1_000;
   return packed / (seconds * 100);
 }
 let start = 0;
 
-describe('what goes is packed', () => {
-  it('where more of the source goes so, from the second second on', () => {
-    const judge = createJudge();
-    expect(share(judge, 0.4, { plain: 10 * MB, packed: 30 * MB })).toBe(0);
-    expect(share(judge, 60, { plain: 10 * MB, packed: 30 * MB })).toBeGreaterThan(0.95);
+describe('compression tuner', () => {
+  it('compresses after the first sample if that is faster', () => {
+    const tuner = createJudge();
+    expect(compressedShare(tuner, 0.4, { plain: 10 * MB, packed: 30 * MB })).toBe(0);
+    expect(compressedShare(tuner, 60, { plain: 10 * MB, packed: 30 * MB })).toBeGreaterThan(0.95);
   });
 
-  it('not where it is slower, or hardly faster, but for a short trial now and then', () => {
+  it('compresses only in short occasional trials if that is slower or barely faster', () => {
     for (const packed of [50, 105]) {
-      const used = share(createJudge(), 120, { plain: 100 * MB, packed: packed * MB });
+      const used = compressedShare(createJudge(), 120, { plain: 100 * MB, packed: packed * MB });
       expect(used).toBeGreaterThan(0);
       expect(used).toBeLessThan(0.05);
     }
   });
 
-  it('hardly ever where nothing shrinks, whatever came of it before', () => {
-    const judge = createJudge();
-    share(judge, 10, { plain: 10 * MB, packed: 30 * MB });
-    expect(share(judge, 60, { plain: 10 * MB, packed: 10 * MB }, 1)).toBeLessThan(0.02);
+  it('almost never compresses data that does not shrink, even if compression helped before', () => {
+    const tuner = createJudge();
+    compressedShare(tuner, 10, { plain: 10 * MB, packed: 30 * MB });
+    expect(compressedShare(tuner, 60, { plain: 10 * MB, packed: 10 * MB }, 1)).toBeLessThan(0.02);
   });
 
-  it('or not, as the line changes', () => {
-    const judge = createJudge();
+  it('switches modes when the network speed changes', () => {
+    const tuner = createJudge();
     for (const [plain, expected] of [
       [10, 1],
       [200, 0],
       [10, 1],
     ] as const)
-      expect(share(judge, 120, { plain: plain * MB, packed: 30 * MB })).toBeCloseTo(expected, 0);
+      expect(compressedShare(tuner, 120, { plain: plain * MB, packed: 30 * MB })).toBeCloseTo(expected, 0);
   });
 });
 
-/** Sends content to a link that unpacks, or does not; how much crossed, and how long it took. */
-async function crossed(
+/** Sends `content` over a link. Returns the number of bytes on the wire and the duration. */
+async function measureTransfer(
   content: Buffer,
   pace: Pace,
-  unpacks: boolean,
+  canCompress: boolean,
 ): Promise<{ bytes: number; ms: number }> {
   const [left, right] = duplexPair();
   let bytes = 0;
@@ -81,12 +81,12 @@ async function crossed(
   const sink = new PassThrough();
   const arrived = buffer(sink);
   const ended = receiver.receive('end', sink);
-  const began = performance.now();
-  const pieces = Array.from({ length: content.length / 65_536 }, (_, index) =>
+  const startedAt = performance.now();
+  const chunks = Array.from({ length: content.length / 65_536 }, (_, index) =>
     content.subarray(index * 65_536, (index + 1) * 65_536),
   );
-  await sender.sendAll(Readable.from(pieces), () => undefined, unpacks);
-  const ms = performance.now() - began;
+  await sender.sendAll(Readable.from(chunks), () => undefined, canCompress);
+  const ms = performance.now() - startedAt;
   sender.send({ kind: 'end', bytes: content.length });
   await ended;
   sink.end();
@@ -96,29 +96,29 @@ async function crossed(
   return { bytes, ms };
 }
 
-describe('a stream on a slow line', () => {
+describe('a rate-limited stream', () => {
   const text = Buffer.alloc(4 * MB, 'a line of a log, and one more\n');
 
-  it('is packed where the other side unpacks', async () => {
+  it('is compressed if the other side supports it', async () => {
     const long = Buffer.concat(Array(4).fill(text));
-    const { bytes } = await crossed(long, createPace(8 * MB), true);
+    const { bytes } = await measureTransfer(long, createPace(8 * MB), true);
     expect(bytes).toBeLessThan(long.length / 2);
   });
 
-  it('goes as it is where the other side does not, and where it does not shrink', async () => {
-    expect((await crossed(text, createPace(64 * MB), false)).bytes).toBeGreaterThan(text.length);
+  it('is not compressed if the other side does not support it, or if it does not shrink', async () => {
+    expect((await measureTransfer(text, createPace(64 * MB), false)).bytes).toBeGreaterThan(text.length);
     const noise = randomBytes(4 * MB);
-    expect((await crossed(noise, createPace(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
+    expect((await measureTransfer(noise, createPace(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
   });
 
-  it('is no faster than all together may be', async () => {
+  it('shares the rate limit with other streams', async () => {
     const pace = createPace(16 * MB);
-    const both = await Promise.all([1, 2].map(() => crossed(text.subarray(0, 2 * MB), pace, false)));
-    // 4 MiB at 16 a second, but for the last bytes, after which nobody waits.
+    const both = await Promise.all([1, 2].map(() => measureTransfer(text.subarray(0, 2 * MB), pace, false)));
+    // 4 MiB at 16 MiB/s take 250 ms, minus the last chunk, after which there is no wait.
     expect(Math.max(...both.map(({ ms }) => ms))).toBeGreaterThan(200);
   });
 });
 
-it('what nobody packed is refused', () => {
+it('rejects input that is not compressed data', () => {
   expect(() => unpack(Buffer.from('nonsense'))).toThrow('Cannot decompress a part of the transferred data.');
 });

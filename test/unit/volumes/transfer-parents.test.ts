@@ -24,8 +24,8 @@ function snapshot(
 
 const day = (number: number, mark = '') => `db@2026-01-0${number}T00:00:00.000000${mark}`;
 
-describe('an increment starts from', () => {
-  it('the newest first, then what was put aside, parts last, and nothing that is writable or the same', () => {
+describe('parent selection', () => {
+  it('offers the newest first, then safety snapshots, then parts, and omits writable and identical ones', () => {
     const target = snapshot(day(6), 'target');
     const all = [
       snapshot(day(1), 'one'),
@@ -48,31 +48,31 @@ describe('an increment starts from', () => {
     ]);
   });
 
-  it('the first of the offered that is there, as original or as a copy', () => {
-    const mine = [
+  it('chooses the first offered snapshot that exists locally, as the original or as a received copy', () => {
+    const local = [
       snapshot(day(1), 'one'),
       snapshot(day(2), 'x', { receivedUuid: 'two' }),
       snapshot(day(3), 'y', { receivedUuid: 'three', readonly: false }),
     ];
     const offered = ['four', 'three', 'two', 'one'].map((identity) => ({ name: `db@${identity}`, identity }));
-    expect(commonParent(mine, offered)).toMatchObject({
+    expect(commonParent(local, offered)).toMatchObject({
       offered: { name: 'db@two' },
       mine: { name: day(2) },
     });
-    expect(commonParent(mine, [{ name: 'db@one', identity: 'one' }])).toMatchObject({
+    expect(commonParent(local, [{ name: 'db@one', identity: 'one' }])).toMatchObject({
       mine: { name: day(1) },
     });
-    expect(commonParent(mine, [{ name: day(1), identity: 'other' }])).toBeNull();
-    expect(commonParent(mine, [])).toBeNull();
+    expect(commonParent(local, [{ name: day(1), identity: 'other' }])).toBeNull();
+    expect(commonParent(local, [])).toBeNull();
   });
 });
 
-it('the identity of a content is where it was first made', () => {
+it('identifies a snapshot by its original UUID, and prefers a plain snapshot among equal ones', () => {
   expect(identityOf(snapshot(day(1), 'own'))).toBe('own');
   expect(identityOf(snapshot(day(1), 'own', { receivedUuid: 'origin' }))).toBe('origin');
-  const alike = [
+  const identical = [
     snapshot(day(1, '@node2'), 'a', { receivedUuid: 'i' }),
     snapshot(day(1), 'b', { receivedUuid: 'i' }),
   ];
-  expect(withIdentity(alike, 'i')?.name).toBe(day(1));
+  expect(withIdentity(identical, 'i')?.name).toBe(day(1));
 });

@@ -12,26 +12,26 @@ const cuts: Cut[] = [
 const snapshot = (name: string, uuid: string, parentUuid: string | null, readonly = true) =>
   ({ ...parseSnapshotName(name), subvolume: { uuid, parentUuid, readonly } }) as Snapshot;
 
-it('the name of a part says where it ends, and no part is the newest state', () => {
+it('encodes the cut point in the name of a part, and never treats a part as the newest snapshot', () => {
   const names = namedParts('db', cuts, []).map(({ name }) => name);
   const parsed = names.flatMap((name) => parseSnapshotName(name) ?? []);
   expect(parsed.map(({ kind }) => kind)).toEqual(['part', 'part']);
   expect(parsed.map(cutOf)).toEqual(cuts);
   expect([...names].sort()).toEqual(names);
   expect(newestOf(parsed)).toBeNull();
-  const aside = parseSnapshotName(formatSnapshotName('db', 1, 'before-restore'));
-  expect([aside?.kind, aside && cutOf(aside)]).toEqual(['aside', null]);
+  const safetySnapshot = parseSnapshotName(formatSnapshotName('db', 1, 'before-restore'));
+  expect([safetySnapshot?.kind, safetySnapshot && cutOf(safetySnapshot)]).toEqual(['aside', null]);
 });
 
-it('parts are taken again if they are whole, of the same snapshot and cut at the same places', () => {
+it('reuses parts only if they are complete, from the same snapshot and have the same cut points', () => {
   const parts = namedParts('db', cuts, []);
   const [first = '', last = ''] = parts.map(({ name }) => name);
-  const whole = snapshot(formatSnapshotName('db', 1), 'whole', 'volume');
-  const made = [whole, snapshot(first, 'first', 'last'), snapshot(last, 'last', 'whole')];
-  expect(madeBefore(whole, cuts, made)).toEqual(parts);
-  expect(madeBefore(whole, cuts.slice(0, 1), made)).toBeNull();
-  expect(madeBefore(whole, cuts, made.slice(0, 2))).toBeNull();
-  expect(madeBefore(snapshot(whole.name, 'other', 'volume'), cuts, made)).toBeNull();
-  const half = [whole, snapshot(first, 'first', 'last', false), snapshot(last, 'last', 'whole')];
-  expect(madeBefore(whole, cuts, half)).toBeNull();
+  const source = snapshot(formatSnapshotName('db', 1), 'whole', 'volume');
+  const existing = [source, snapshot(first, 'first', 'last'), snapshot(last, 'last', 'whole')];
+  expect(madeBefore(source, cuts, existing)).toEqual(parts);
+  expect(madeBefore(source, cuts.slice(0, 1), existing)).toBeNull();
+  expect(madeBefore(source, cuts, existing.slice(0, 2))).toBeNull();
+  expect(madeBefore(snapshot(source.name, 'other', 'volume'), cuts, existing)).toBeNull();
+  const incomplete = [source, snapshot(first, 'first', 'last', false), snapshot(last, 'last', 'whole')];
+  expect(madeBefore(source, cuts, incomplete)).toBeNull();
 });
