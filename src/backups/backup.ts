@@ -7,55 +7,63 @@ import { FROM_BACKUP, formatSnapshotName } from '../volumes/snapshot-name.ts';
 import type { Kept } from './restic.ts';
 import { clusterTag, type StoreSettings } from './store.ts';
 
-/** A backup of one app, as restic has noted it. */
+/** A backup of one app, derived from a restic snapshot. */
 export interface AppBackup {
   app: string;
   id: string;
-  /** Of its data, in unix milliseconds. */
+  /** When its data was captured, in unix milliseconds. */
   at: number;
-  /** That has sent it. */
+  /** The node that uploaded it. */
   node: string;
   bytes?: number | undefined;
-  /** Full names of the volumes in it. */
+  /** The full names of the volumes that it contains. */
   volumes: string[];
 }
 
-/** Tags begin so that name an image which a backup of an app needs. */
+/** Starts each tag that names an image which an app's backup needs. */
 export const IMAGE = 'image:';
 
-/** The cluster's backups of apps among restic's snapshots. */
-export function backupsOf(kept: readonly Kept[], settings: Pick<StoreSettings, 'cluster'>): AppBackup[] {
-  const own = clusterTag(settings);
-  return kept.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
-    // Peers of older versions take the first one, whatever follows.
-    const app = tags.find((tag) => tag !== own && !tag.startsWith(IMAGE));
-    if (app === undefined || !tags.includes(own)) return [];
+/** Selects this cluster's app backups from a list of restic snapshots. */
+export function backupsOf(snapshots: readonly Kept[], settings: Pick<StoreSettings, 'cluster'>): AppBackup[] {
+  const ownTag = clusterTag(settings);
+  return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
+    // Peers of older versions treat the first tag as the app's name, whatever follows it.
+    const app = tags.find((tag) => tag !== ownTag && !tag.startsWith(IMAGE));
+    if (app === undefined || !tags.includes(ownTag)) return [];
     const volumes = paths.flatMap((path) => /\/volumes\/([^/]+)$/.exec(path)?.[1] ?? []);
     return [{ app, id, at, node, bytes, volumes }];
   });
 }
 
-/** Those of a moment or before, as `--at` says it; empty: all. @throws CoveyError `invalid` */
-export function backupsUntil<T extends Pick<AppBackup, 'at'>>(all: readonly T[], at: string): T[] {
+/**
+ * Returns the backups created at or before `at`, which has the format of `--at`. Returns all
+ * backups if `at` is empty.
+ * @throws CoveyError `invalid`
+ */
+export function backupsUntil<T extends Pick<AppBackup, 'at'>>(backups: readonly T[], at: string): T[] {
   const until = at === '' ? Number.POSITIVE_INFINITY : parseMoment(at, Date.now()) / 1_000;
-  return all.filter((each) => each.at <= until);
+  return backups.filter((each) => each.at <= until);
 }
 
-/** Why this node's clock can't tell the age of backups of these volumes; null: it can. */
+/**
+ * Returns why this node's clock cannot be trusted to determine the age of these volumes' backups,
+ * or null if it can be trusted.
+ */
 export type Doubt = (volumes: readonly string[]) => string | null;
 
 /**
- * Ids of those that a pattern has no place for; the newest always has one, and that of the time
- * `proven`.
- * @throws CoveyError `refused` where some would go by a clock that is in `doubt`
+ * Returns the IDs of the backups that the retention pattern `keep` does not cover. They never
+ * include the newest backup, or the verified one, whose time is `proven`.
+ * @throws CoveyError `refused` if there are expired backups and `doubt` gives a reason to distrust
+ * the clock
  */
 export function tooOld(
-  all: readonly Pick<AppBackup, 'id' | 'at'>[],
+  backups: readonly Pick<AppBackup, 'id' | 'at'>[],
   { keep, proven, doubt }: { keep: string; proven?: number | undefined; doubt: string | null },
 ): string[] {
-  const about = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
-  const candidates = all.map(({ id, at }) => ({ ...about, name: id, at: at * 1_000 }));
-  const isProtected = (id: string) => all.some((each) => each.id === id && each.at === proven);
+  const defaults = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
+  const candidates = backups.map(({ id, at }) => ({ ...defaults, name: id, at: at * 1_000 }));
+  const isProtected = (id: string) => backups.some((each) => each.id === id && each.at === proven);
   const ids = surplus(candidates, { ages: parseRetention(keep), now: Date.now(), isProtected });
   if (ids.length === 0 || doubt === null) return ids;
   throw new CoveyError(
@@ -67,6 +75,8 @@ export function tooOld(
   );
 }
 
-/** What its volumes are called on a node to which it has come back. */
+/**
+ * Returns the names of the snapshots that a node creates when it downloads the backup's volumes.
+ */
 export const snapshotsOf = ({ volumes, at }: Pick<AppBackup, 'volumes' | 'at'>): string[] =>
   volumes.map((volume) => formatSnapshotName(volume, at * 1_000, FROM_BACKUP));

@@ -29,13 +29,15 @@ import type { Restic } from './restic.ts';
 import { createRetention } from './retention.ts';
 import { type BackupStore, consulDataTag, OWN } from './store.ts';
 
-/** What Consul alone has, as it is there; secrets are another thing. */
-const KEPT = [
+/**
+ * The keys and prefixes that exist only in Consul and are backed up verbatim. Secrets are separate.
+ */
+const BACKED_UP_PREFIXES = [
   ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX],
   ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, LEFT_PREFIX, BACKUP_STORE_KEY],
 ];
 
-/** The file `cluster.json` of such a backup. */
+/** The file `cluster.json` in a backup of Consul's data. */
 const fileSchema = z.object({
   version: z.literal(1),
   entries: z.array(z.object({ key: z.string(), value: z.string() })),
@@ -44,7 +46,7 @@ const fileSchema = z.object({
 const sessionSchema = z.looseObject({ session: z.looseObject({}) });
 
 export interface ClusterData {
-  /** Keys of Consul with their values. */
+  /** Consul keys with their values. */
   entries: readonly { key: string; value: string }[];
   secrets: readonly { place: Place; value: Buffer }[];
 }
@@ -58,17 +60,21 @@ export interface ClusterBackup {
 }
 
 /**
- * The backups of what Consul alone has. Restic alone shows them so, below a tag that no app has:
+ * Backs up and restores the data that exists only in Consul. The restic snapshots have a tag that
+ * no app has, and this layout:
  *
- *     cluster.json            records, users, tokens, what apps follow, maintenance, ...
- *     secrets/APP/OWNER/NAME  each secret's value; of operators OWNER is `-`
+ *     cluster.json            records, users, tokens, follow settings, maintenance, ...
+ *     secrets/APP/OWNER/NAME  the value of each secret; OWNER is `-` for the operators
  */
 export interface ClusterBackups {
-  /** Changes with what a backup would have. */
+  /** Returns a hash that changes whenever the content of a backup would change. */
   digest(signal: AbortSignal): Promise<string>;
-  /** `warnings`: what could not be read, and is not in it. Errors: those of restic's driver. */
+  /**
+   * Creates a backup. `warnings` include the secrets that were omitted because they are unreadable.
+   * Errors: those of `Restic`.
+   */
   save(signal: AbortSignal): Promise<ClusterBackup & { digest: string; warnings: string[] }>;
-  /** Oldest first. */
+  /** Returns the backups, oldest first. */
   list(signal: AbortSignal): Promise<ClusterBackup[]>;
   load(id: string, signal: AbortSignal): Promise<ClusterData>;
 }
@@ -79,19 +85,19 @@ export function createClusterBackups(deps: {
   vault: Pick<Vault, 'find' | 'open'>;
   restic: Restic;
   where: Pick<BackupStore, 'open'>;
-  /** A folder in memory, since secrets pass through it. */
+  /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
   doubt: Doubt;
 }): ClusterBackups {
-  const { node, kv, vault, restic, where, memory } = deps;
-  const inTurn = keyedLock();
+  const { node, kv, vault, restic, where: backupStore, memory } = deps;
+  const locked = keyedLock();
   const retention = createRetention(deps);
 
   async function read(signal: AbortSignal): Promise<{ entries: KvEntry[]; sealed: KvEntry[] }> {
     const list = async (prefix: string) => kv.list(prefix, { signal, consistent: true });
-    const found = (await Promise.all(KEPT.map(list))).flat();
+    const listed = (await Promise.all(BACKED_UP_PREFIXES.map(list))).flat();
     const sealed = (await list(SECRET_PREFIX)).filter(({ key }) => placeOf(key).app !== OWN);
-    return { entries: found.filter((entry) => entry.key !== MAINTENANCE_MARK && !isSession(entry)), sealed };
+    return { entries: listed.filter((entry) => entry.key !== MAINTENANCE_MARK && !isSession(entry)), sealed };
   }
 
   const digestOf = ({ entries, sealed }: Awaited<ReturnType<typeof read>>): string => {
@@ -99,55 +105,70 @@ export function createClusterBackups(deps: {
     return createHash('sha256').update(JSON.stringify(all)).digest('hex');
   };
 
-  /** One whose key is lost must not keep all others from being safe. */
-  async function writeSecrets(folder: string, sealed: readonly KvEntry[], signal: AbortSignal) {
+  /**
+   * Returns a warning for each unreadable secret, so that it does not block the backup of the
+   * others.
+   */
+  async function writeSecrets(directory: string, sealed: readonly KvEntry[], signal: AbortSignal) {
     const warnings: string[] = [];
     for (const { key } of sealed) {
-      const place = placeOf(key);
+      const secretId = placeOf(key);
       try {
-        const kept = await vault.find(place, signal);
-        if (kept === undefined) continue; // removed meanwhile
-        const file = join(folder, 'secrets', pathOf(place));
+        const stored = await vault.find(secretId, signal);
+        if (stored === undefined) continue; // removed concurrently
+        const file = join(directory, 'secrets', pathOf(secretId));
         await mkdir(dirname(file), { recursive: true });
-        await writeFile(file, await vault.open(place, kept, signal), { mode: 0o600 });
+        await writeFile(file, await vault.open(secretId, stored, signal), { mode: 0o600 });
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code !== 'invalid') throw thrown;
-        warnings.push(`The secret ${place.name} of ${place.app} is not in the backup: ${message}`);
+        warnings.push(`The secret ${secretId.name} of ${secretId.app} is not in the backup: ${message}`);
       }
     }
     return warnings;
   }
 
   const list: ClusterBackups['list'] = async (signal) => {
-    const { settings, repository } = await where.open(signal);
+    const { settings, repository } = await backupStore.open(signal);
     const all = await restic.list(repository, signal, consulDataTag(settings));
     return all.map(({ id, at, host }) => ({ id, at, node: host }));
   };
 
   const save: ClusterBackups['save'] = (signal) =>
-    inMemory({ node, memory, name: OWN }, async (folder) => {
-      const { settings, repository } = await where.open(signal);
+    inMemory({ node, memory, name: OWN }, async (directory) => {
+      const { settings, repository } = await backupStore.open(signal);
       const { entries, sealed } = await read(signal);
-      const kept = entries.map(({ key, value }) => ({ key, value }));
-      const text = JSON.stringify({ version: 1, entries: kept }, null, 2);
-      await writeFile(join(folder, 'cluster.json'), `${text}\n`, { mode: 0o600 });
-      await mkdir(join(folder, 'secrets'));
-      const warnings = await writeSecrets(folder, sealed, signal);
+      const pairs = entries.map(({ key, value }) => ({ key, value }));
+      const text = JSON.stringify({ version: 1, entries: pairs }, null, 2);
+      await writeFile(join(directory, 'cluster.json'), `${text}\n`, { mode: 0o600 });
+      await mkdir(join(directory, 'secrets'));
+      const warnings = await writeSecrets(directory, sealed, signal);
       const at = Date.now();
-      const what = { folder, paths: ['cluster.json', 'secrets'], host: node, at, limit: settings.limit };
-      const { id } = await restic.save(repository, { ...what, tags: [consulDataTag(settings)] }, { signal });
+      const source = {
+        folder: directory,
+        paths: ['cluster.json', 'secrets'],
+        host: node,
+        at,
+        limit: settings.limit,
+      };
+      const { id } = await restic.save(
+        repository,
+        { ...source, tags: [consulDataTag(settings)] },
+        { signal },
+      );
       warnings.push(...(await retention.afterBackup(OWN, signal)).map(problemText));
       return { id, at, node, digest: digestOf({ entries, sealed }), warnings };
     });
 
   const load: ClusterBackups['load'] = (id, signal) =>
-    inMemory({ node, memory, name: OWN }, async (folder) => {
-      const { repository } = await where.open(signal);
+    inMemory({ node, memory, name: OWN }, async (directory) => {
+      const { repository } = await backupStore.open(signal);
       const include = ['/cluster.json', '/secrets'];
-      await restic.load(repository, { id, include, into: folder }, { signal });
-      const { entries } = fileSchema.parse(JSON.parse(await readFile(join(folder, 'cluster.json'), 'utf8')));
-      const root = join(folder, 'secrets');
+      await restic.load(repository, { id, include, into: directory }, { signal });
+      const { entries } = fileSchema.parse(
+        JSON.parse(await readFile(join(directory, 'cluster.json'), 'utf8')),
+      );
+      const root = join(directory, 'secrets');
       const files = await readdir(root, { recursive: true, withFileTypes: true });
       const paths = files.flatMap((file) => (file.isFile() ? [join(file.parentPath, file.name)] : []));
       const secrets = paths.map(async (path) => ({
@@ -159,13 +180,13 @@ export function createClusterBackups(deps: {
 
   return {
     digest: async (signal) => digestOf(await read(signal)),
-    save: (signal) => inTurn('', () => retention.retryIfFull(OWN, () => save(signal), { signal }), signal),
+    save: (signal) => locked('', () => retention.retryIfFull(OWN, () => save(signal), { signal }), signal),
     list,
-    load: (id, signal) => inTurn('', () => load(id, signal), signal),
+    load: (id, signal) => locked('', () => load(id, signal), signal),
   };
 }
 
-/** Somebody's login in a browser, which is not worth a backup. */
+/** Whether the entry is a browser session, which is not worth backing up. */
 function isSession({ key, value }: KvEntry): boolean {
   return key.startsWith(TOKEN_PREFIX) && readJson(value, sessionSchema) !== undefined;
 }

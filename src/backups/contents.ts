@@ -28,16 +28,19 @@ import { type BackupStore, clusterTag, type StoreSettings } from './store.ts';
 
 const MEGABYTE = 1_000_000;
 
-/** Folders in the store: of the app that is being sent, and of what comes, as backups name it. */
-const GOING = 'of-';
-const COMING = 'volumes';
+/**
+ * Names of working directories in the volume store. An upload uses the prefix and the app's name.
+ * The directory for a download has the name that backups use for their volumes.
+ */
+const UPLOAD_DIR_PREFIX = 'of-';
+const DOWNLOAD_DIR = 'volumes';
 
 /** The file `app.json` of a backup. */
-const aboutSchema = z.object({
+const appFileSchema = z.object({
   version: z.literal(1),
   app: z.string(),
   record: recordSchema,
-  /** Backups of older versions have none. */
+  /** Missing in backups that older versions created. */
   images: releaseImagesSchema.optional(),
 });
 
@@ -54,19 +57,19 @@ export interface ContentsDeps {
   kv: Pick<Kv, 'get'>;
   vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
   store: Pick<Store, 'root' | 'snapshotPath' | 'snapshots'>;
-  /** Root of all deployments. */
+  /** The directory that contains all release directories. */
   deployRoot: string;
   certificates: Pick<CaddyStorage, 'certificates' | 'keep'>;
   restic: Restic;
   where: Pick<BackupStore, 'open'>;
-  /** A folder in memory, since secrets pass through it. */
+  /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
   engine: Parameters<typeof createBackupImages>[0]['engine'];
   registry: Pick<Registry, 'has' | 'pull'>;
   doubt: Doubt;
 }
 
-/** What was sent. */
+/** The result of uploading a backup. */
 export const savedSchema = z.object({
   app: z.string(),
   id: z.string(),
@@ -74,19 +77,19 @@ export const savedSchema = z.object({
   node: z.string(),
   bytes: z.number(),
   volumes: z.array(z.string()),
-  /** What whoever asked should know, though the data is safe. */
+  /** Warnings for the caller. The data is backed up despite them. */
   warnings: z.array(z.string()),
   warningDetails: warningDetailsSchema,
 });
 
 export type Saved = z.output<typeof savedSchema>;
 
-/** What a backup has brought besides volumes, where that was asked for. */
+/** The result of downloading a backup: everything other than volumes, if it was requested. */
 export const loadedSchema = z.object({
   record: recordSchema.optional(),
-  /** The secrets that were missing, by name. */
+  /** The names of the secrets that were missing and have been restored. */
   secrets: z.array(z.string()),
-  /** That the release ran; here only where they were asked for. */
+  /** The images that the release ran. They are on this node only if they were requested. */
   images: releaseImagesSchema.optional(),
   warnings: z.array(z.string()).optional(),
   warningDetails: warningDetailsSchema,
@@ -95,75 +98,81 @@ export const loadedSchema = z.object({
 export type Loaded = z.output<typeof loadedSchema>;
 
 /**
- * What a backup of an app is made of, by this node's disk. Restic alone shows it so:
+ * Uploads and downloads app backups from this node's disk. The restic snapshot has this layout:
  *
- *     app.json             its record, and which images it runs
+ *     app.json             the app's record, and the images that it runs
  *     volumes/FULL_NAME/   each replicated volume
- *     release/APP-ID/      the folder of its release, with the commit
- *     secrets/NAME         each secret's value
- *     certificates.json    of its sites, with their keys
+ *     release/APP-ID/      the release directory, with the commit
+ *     secrets/NAME         the value of each secret
+ *     certificates.json    the certificates of the app's sites, with their keys
  *
- * Images that no registry has are beside it: see `BackupImages`.
+ * Images that no registry has are stored separately: see `BackupImages`.
  */
 export interface Contents {
-  /** One goes after the other, whoever asks. Errors: those of the driver. */
+  /** Uploads a backup. The uploads of a node run one at a time. Errors: those of `Restic`. */
   save(
-    what: {
+    input: {
       app: string;
       snapshots: readonly string[];
       at: number;
-      /** By id, the images of its release that a node has pulled, as a registry names them. */
+      /** Maps the ID of each image that the release pulled to its name in the registry. */
       pulled?: Readonly<Record<string, string>>;
     },
     options: Required<ResticOptions>,
   ): Promise<Saved>;
   /**
-   * Brings these volumes as snapshots that are put aside, unless they are here. `whole`: also what
-   * else an app needs that the cluster has not any more, with `images` those that it ran. Errors:
-   * `not-found`.
+   * Downloads the given volumes as safety snapshots, unless these already exist. With `whole`, it
+   * also restores everything else that the app needs and the cluster no longer has. That includes
+   * the app's images if `images` is set. Errors: `not-found`.
    */
   load(
-    what: { app: string; id: string; volumes: readonly string[]; whole: boolean; images?: boolean },
+    input: { app: string; id: string; volumes: readonly string[]; whole: boolean; images?: boolean },
     options: Required<ResticOptions>,
   ): Promise<Loaded>;
 }
 
 export function createContents(deps: ContentsDeps): Contents {
-  const { node, kv, vault, store, deployRoot, certificates, restic, where, memory } = deps;
-  const own = join(store.root, 'backups');
-  const inTurn = keyedLock();
+  const { node, kv, vault, store, deployRoot, certificates, restic, where: backupStore, memory } = deps;
+  const workRoot = join(store.root, 'backups');
+  const locked = keyedLock();
   const retention = createRetention(deps);
 
   async function clear(name: string): Promise<void> {
-    const folder = join(own, name);
-    for (const volume of (await exists(folder)) ? await readdir(folder) : [])
-      if (await isSubvolume(join(folder, volume))) await deleteSubvolume(join(folder, volume));
-    await rm(folder, { recursive: true, force: true });
+    const directory = join(workRoot, name);
+    for (const volume of (await exists(directory)) ? await readdir(directory) : [])
+      if (await isSubvolume(join(directory, volume))) await deleteSubvolume(join(directory, volume));
+    await rm(directory, { recursive: true, force: true });
   }
 
-  /** What a peer has left that died takes room until it goes. */
+  /** Deletes the working directories that a crashed peer left behind, to free their space. */
   async function sweep(): Promise<void> {
-    const names = (await exists(own)) ? await readdir(own) : [];
-    for (const name of names) if (name === COMING || name.startsWith(GOING)) await clear(name);
+    const names = (await exists(workRoot)) ? await readdir(workRoot) : [];
+    for (const name of names)
+      if (name === DOWNLOAD_DIR || name.startsWith(UPLOAD_DIR_PREFIX)) await clear(name);
   }
-  const swept = sweep().catch(() => undefined); // what is in the way is told by who needs the place
+  const swept = sweep().catch(() => undefined); // `onDisk` retries the cleanup and reports a failure
 
-  /** Folders for subvolumes on the store's disk, which go with the end of `work`. */
-  async function onDisk<T>(name: string, work: (folder: string) => Promise<T>): Promise<T> {
+  /** Runs `work` with a directory for subvolumes in the volume store, and deletes it afterwards. */
+  async function onDisk<T>(name: string, work: (directory: string) => Promise<T>): Promise<T> {
     await swept;
     await clear(name);
-    const folder = join(own, name);
-    await mkdir(folder, { recursive: true, mode: 0o700 });
+    const directory = join(workRoot, name);
+    await mkdir(directory, { recursive: true, mode: 0o700 });
     try {
-      return await work(folder);
+      return await work(directory);
     } finally {
       await clear(name);
     }
   }
 
-  const images = createBackupImages({ ...deps, onDisk: (name, work) => onDisk(`${GOING}${name}`, work) });
+  const images = createBackupImages({
+    ...deps,
+    onDisk: (name, work) => onDisk(`${UPLOAD_DIR_PREFIX}${name}`, work),
+  });
 
-  /** Of the release that runs. What is not known of it a restore makes anew. */
+  /**
+   * Returns the images of the current release. A restore rebuilds or pulls any that are unknown.
+   */
   async function imagesOf(app: string, { deploy_id: id }: AppRecord, signal: AbortSignal) {
     const key = `${RELEASES_PREFIX}${app}`;
     const entry = await kv.get(key, { signal, consistent: true });
@@ -172,18 +181,18 @@ export function createContents(deps: ContentsDeps): Contents {
       const all = entry ? parseReleases(key, entry.value) : [];
       return all.find(({ record }) => record.deploy_id === id)?.images ?? none;
     } catch {
-      return none; // the next deploy writes it anew, and says so
+      return none; // the next deploy rewrites the unreadable key and reports that
     }
   }
 
-  async function writeSecrets(folder: string, app: string, record: AppRecord, signal: AbortSignal) {
+  async function writeSecrets(directory: string, app: string, record: AppRecord, signal: AbortSignal) {
     const holder = { app, owner: record.owner };
-    await mkdir(join(folder, 'secrets'));
+    await mkdir(join(directory, 'secrets'));
     for (const name of (await vault.list(holder, signal)).keys()) {
-      const kept = await vault.find({ ...holder, name }, signal);
-      if (kept === undefined) continue; // removed meanwhile
-      const value = await vault.open({ ...holder, name }, kept, signal);
-      await writeFile(join(folder, 'secrets', name), value, { mode: 0o600 });
+      const stored = await vault.find({ ...holder, name }, signal);
+      if (stored === undefined) continue; // removed concurrently
+      const value = await vault.open({ ...holder, name }, stored, signal);
+      await writeFile(join(directory, 'secrets', name), value, { mode: 0o600 });
     }
   }
 
@@ -204,8 +213,9 @@ export function createContents(deps: ContentsDeps): Contents {
       });
     const record = parseRecord(app, entry.value);
     const release = deployFolder(deployRoot, app, record);
-    return onDisk(`${GOING}${app}`, async (volumes) => {
-      // Under names that stay, and safe from a purge however long it takes.
+    return onDisk(`${UPLOAD_DIR_PREFIX}${app}`, async (volumes) => {
+      // The copies have the same paths in every backup, and no purge deletes them during the
+      // upload.
       const names = snapshots.map((snapshot) => assertSnapshotName(snapshot).volume);
       for (const [index, snapshot] of snapshots.entries())
         await snapshotSubvolume(store.snapshotPath(snapshot), join(volumes, names[index] ?? ''), {
@@ -214,50 +224,55 @@ export function createContents(deps: ContentsDeps): Contents {
         });
       report(-1, 'waiting for other backups on this node');
       const work = () =>
-        inMemory({ node, memory, name: app }, async (folder) => {
-          const { settings, repository } = await where.open(signal);
-          const run = {
+        inMemory({ node, memory, name: app }, async (directory) => {
+          const { settings, repository } = await backupStore.open(signal);
+          const imagesRequest = {
             app,
             owner: record.owner || undefined,
             images: await imagesOf(app, record, signal),
             pulled,
           };
-          const ran = await images.save({ settings, repository }, run, { signal, report });
-          const about = { version: 1, app, record, images: ran.images };
-          await writeFile(join(folder, 'app.json'), `${JSON.stringify(about, null, 2)}\n`);
-          const given = await certificates.certificates(siteHosts(app, record));
-          await writeFile(join(folder, 'certificates.json'), JSON.stringify(given), { mode: 0o600 });
-          await writeSecrets(folder, app, record, signal);
-          await symlink(volumes, join(folder, 'volumes'));
-          await symlink(deployRoot, join(folder, 'release'));
+          const savedImages = await images.save({ settings, repository }, imagesRequest, { signal, report });
+          const appFile = { version: 1, app, record, images: savedImages.images };
+          await writeFile(join(directory, 'app.json'), `${JSON.stringify(appFile, null, 2)}\n`);
+          const certificateList = await certificates.certificates(siteHosts(app, record));
+          await writeFile(join(directory, 'certificates.json'), JSON.stringify(certificateList), {
+            mode: 0o600,
+          });
+          await writeSecrets(directory, app, record, signal);
+          await symlink(volumes, join(directory, 'volumes'));
+          await symlink(deployRoot, join(directory, 'release'));
           const hasRelease = await exists(release);
           const paths = [
             ...['app.json', 'certificates.json', 'secrets'],
             ...names.map((volume) => join('volumes', volume)),
             ...(hasRelease ? [join('release', basename(release))] : []),
           ];
-          const before = await ownBackups(repository, settings, app, signal);
-          const parent = before.findLast((backup) => backup.node === node)?.id;
-          const tags = [app, clusterTag(settings), ...ran.tags];
-          const root = join(await realpath(folder), 'volumes');
+          const previous = await ownBackups(repository, settings, app, signal);
+          const parent = previous.findLast((backup) => backup.node === node)?.id;
+          const tags = [app, clusterTag(settings), ...savedImages.tags];
+          const root = join(await realpath(directory), 'volumes');
           const exclude = pathsLeftOut(record).map((path) => join(root, path));
           const { limit } = settings;
-          const what = { folder, paths, exclude, host: node, tags, at, parent, limit };
-          const { id, bytes, sent } = await restic.save(repository, what, { signal, report });
+          const input = { folder: directory, paths, exclude, host: node, tags, at, parent, limit };
+          const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
           report(100, `${(sent / MEGABYTE).toFixed(1)} MB of new data`);
           const message = `${node} does not have the files of the release, so a restore fetches them from git.`;
           const warnings = [
             ...(hasRelease ? [] : [createWarning('backup-lacks-release', { node, message })]),
-            ...ran.warnings,
+            ...savedImages.warnings,
             ...(await retention.afterBackup(app, signal)),
           ];
           return { app, id, at, node, bytes, volumes: names, ...warningFields(warnings) };
         });
-      return inTurn('store', () => retention.retryIfFull(app, work, { signal, report }), signal);
+      return locked('store', () => retention.retryIfFull(app, work, { signal, report }), signal);
     });
   };
 
-  /** Makes snapshots of the volumes that are not here yet, each when it is whole. */
+  /**
+   * Downloads the volumes whose snapshots are missing. Snapshots are created only from complete
+   * data.
+   */
   async function loadVolumes(
     repository: Repository,
     backup: AppBackup,
@@ -265,61 +280,67 @@ export function createContents(deps: ContentsDeps): Contents {
   ): Promise<void> {
     const { signal, report } = options;
     const names = snapshotsOf(backup);
-    const there = new Set((await store.snapshots()).map(({ name }) => name));
-    const missing = names.filter((name) => !there.has(name)).map((name) => assertSnapshotName(name));
+    const existing = new Set((await store.snapshots()).map(({ name }) => name));
+    const missing = names.filter((name) => !existing.has(name)).map((name) => assertSnapshotName(name));
     if (missing.length === 0) return;
-    // Restic makes the folders above them anew.
-    await onDisk(COMING, async (folder) => {
-      for (const { volume } of missing) await createSubvolume(join(folder, volume), { signal });
+    // Restic recreates the directories above the volumes.
+    await onDisk(DOWNLOAD_DIR, async (directory) => {
+      for (const { volume } of missing) await createSubvolume(join(directory, volume), { signal });
       const include = missing.map(({ volume }) => `/volumes/${volume}`);
       report(-1, `${((backup.bytes ?? 0) / MEGABYTE).toFixed(0)} MB`);
-      await restic.load(repository, { id: backup.id, include, into: own }, options);
+      await restic.load(repository, { id: backup.id, include, into: workRoot }, options);
       for (const { volume, name } of missing)
-        await snapshotSubvolume(join(folder, volume), store.snapshotPath(name), { readonly: true, signal });
+        await snapshotSubvolume(join(directory, volume), store.snapshotPath(name), {
+          readonly: true,
+          signal,
+        });
     });
   }
 
-  /** What the app needs besides its data. What is here already stays as it is. */
+  /**
+   * Restores everything that the app needs other than its data. Existing items are not overwritten.
+   */
   async function loadRest(
     { repository, settings }: { repository: Repository; settings: StoreSettings },
     { app, id, withImages }: AppBackup & { withImages: boolean },
     options: Required<ResticOptions>,
   ): Promise<Loaded> {
     const { signal } = options;
-    return inMemory({ node, memory, name: app }, async (folder) => {
+    return inMemory({ node, memory, name: app }, async (directory) => {
       const include = ['/app.json', '/certificates.json', '/secrets'];
-      await restic.load(repository, { id, include, into: folder }, options);
-      const about = aboutSchema.parse(JSON.parse(await readFile(join(folder, 'app.json'), 'utf8')));
-      const { record } = about;
+      await restic.load(repository, { id, include, into: directory }, options);
+      const appFile = appFileSchema.parse(JSON.parse(await readFile(join(directory, 'app.json'), 'utf8')));
+      const { record } = appFile;
       const holder = { app, owner: record.owner };
       const present = await vault.list(holder, signal);
-      const secrets = (await readdir(join(folder, 'secrets'))).filter((name) => !present.has(name));
+      const secrets = (await readdir(join(directory, 'secrets'))).filter((name) => !present.has(name));
       for (const name of secrets) {
-        const value = await readFile(join(folder, 'secrets', name));
+        const value = await readFile(join(directory, 'secrets', name));
         await vault.set({ ...holder, name }, value, 'covey: restore', signal);
       }
-      const given = await readFile(join(folder, 'certificates.json'), 'utf8');
-      for (const each of z.array(certificateSchema).parse(JSON.parse(given))) await certificates.keep(each);
+      const certificatesJson = await readFile(join(directory, 'certificates.json'), 'utf8');
+      for (const each of z.array(certificateSchema).parse(JSON.parse(certificatesJson)))
+        await certificates.keep(each);
       await loadRelease(
         repository,
         { id, release: basename(deployFolder(deployRoot, app, record)) },
         options,
       );
-      const known = about.images && { images: about.images };
-      if (!withImages || about.images === undefined) return { record, secrets, ...known };
-      const ran = { app, owner: record.owner || undefined, images: about.images };
-      const { warnings } = await images.load({ repository, settings }, ran, options);
-      return { record, secrets, ...known, ...warningFields(warnings) };
+      const imageFields = appFile.images && { images: appFile.images };
+      if (!withImages || appFile.images === undefined) return { record, secrets, ...imageFields };
+      const imagesRequest = { app, owner: record.owner || undefined, images: appFile.images };
+      const { warnings } = await images.load({ repository, settings }, imagesRequest, options);
+      return { record, secrets, ...imageFields, ...warningFields(warnings) };
     });
   }
 
-  /** Puts the commit where earlier releases have theirs: a fetch takes it from there. */
+  /** Stores the commit with the archived commits of earlier releases, where a fetch finds it. */
   async function loadRelease(
     repository: Repository,
     { id, release }: { id: string; release: string },
     options: Required<ResticOptions>,
   ): Promise<void> {
-    // By that name it is swept at the start of a peer.
+    // A peer deletes leftover directories with such a name when it starts.
     const into = join(deployRoot, `.${release}.cloning-00000000`);
     try {
       await restic.load(repository, { id, include: [`/release/${release}/.git`], into }, options);
@@ -331,24 +352,24 @@ export function createContents(deps: ContentsDeps): Contents {
   }
 
   return {
-    save: (what, options) => inTurn(`app ${what.app}`, () => save(what, options), options.signal),
+    save: (input, options) => locked(`app ${input.app}`, () => save(input, options), options.signal),
 
-    // Whoever restores does not wait for a backup.
-    load: ({ app, id, volumes, whole, images: withImages = false }, options) => {
+    // Downloads and uploads use separate locks, so that a restore does not wait for a backup.
+    load: ({ app, id, volumes, whole: includesApp, images: withImages = false }, options) => {
       const work = async () => {
         const { signal } = options;
-        const { settings, repository } = await where.open(signal);
+        const { settings, repository } = await backupStore.open(signal);
         const backup = (await ownBackups(repository, settings, app, signal)).find((each) => each.id === id);
         if (backup === undefined)
           throw new CoveyError('not-found', `The backup ${id} of ${app} no longer exists.`, {
             hint: `Run \`covey backups ${app}\` to list its backups.`,
           });
-        const wanted = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
-        await loadVolumes(repository, wanted, options);
-        if (!whole) return { secrets: [] };
+        const requested = { ...backup, volumes: backup.volumes.filter((volume) => volumes.includes(volume)) };
+        await loadVolumes(repository, requested, options);
+        if (!includesApp) return { secrets: [] };
         return loadRest({ repository, settings }, { ...backup, withImages }, options);
       };
-      return inTurn('load', work, options.signal);
+      return locked('load', work, options.signal);
     },
   };
 }

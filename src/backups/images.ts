@@ -22,50 +22,54 @@ import { IMAGE } from './backup.ts';
 import type { Kept, Repository, Restic, ResticOptions } from './restic.ts';
 import { clusterTag, type StoreSettings } from './store.ts';
 
-/** The images of an app's release, as `app.json` of a backup has them. */
+/** The images of an app's release, as stored in the `app.json` of a backup. */
 export const releaseImagesSchema = z.object({
-  /** As a past release has them: ids by name and by service. */
+  /** Image IDs by image name and by service, as in `PastRelease`. */
   ids: z.record(z.string(), z.string()),
   services: z.record(z.string(), z.string()).optional(),
   /** The CPU architecture of the node that ran them. Version 0.2.0 stored none. */
   architecture: z.string().optional(),
-  /** By id, the name and digest by which a registry gives just this one. */
+  /** Maps an image ID to the name and digest under which a registry serves exactly that image. */
   pulled: z.record(z.string(), z.string()),
 });
 
 type ReleaseImages = z.output<typeof releaseImagesSchema>;
 
-/** The file `image.json` of an image's own backup. Its layers are beside it, each unpacked. */
+/**
+ * The file `image.json` in the backup of an image. The layers are stored next to it, uncompressed.
+ */
 const imageSchema = z.object({ version: z.literal(1), config: z.string(), layers: z.array(z.string()) });
 
-/** An image that no backup needs goes when it is so old, in ms: its app may still be on its way. */
-const GRACE = 8 * 24 * 3_600_000;
+/**
+ * An unused image is retained this long, because the backup that needs it may still be uploading.
+ */
+const UNUSED_IMAGE_GRACE_MS = 8 * 24 * 3_600_000;
 
 const hexOf = (digest: string): string => digest.replace('sha256:', '');
 
-/** What a backup of an app has among its tags for an image that it needs. */
+/** The tag of an image's backup, and of every app backup that needs the image. */
 const imageTag = (id: string): string => `${IMAGE}${hexOf(id)}`;
 
-/** Not the cluster's tag, by which backups of apps are found. */
-const allTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `images:${cluster}`;
+/** Tags all image backups of a cluster. Not `clusterTag`, which identifies the backups of apps. */
+const allImagesTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `images:${cluster}`;
 
-interface Store {
+interface OpenStore {
   repository: Repository;
   settings: StoreSettings;
 }
 
 /**
- * The images that no registry has. Each is a backup of its own, made once: it never changes, while
- * its app has a new backup each day.
+ * Backs up the images that no registry has. Each image is a separate restic snapshot that is
+ * uploaded once, because an image never changes while its app is backed up every day.
  */
 export interface BackupImages {
   /**
-   * Sees to it that the repository has the images of a release which no registry gives. `tags`: for
-   * the backup that needs them. Errors: those of restic's driver.
+   * Ensures that the repository contains the images of a release that no registry serves. Returns
+   * the `tags` for the app backup that needs them. Errors: those of `Restic`.
    */
   save(
-    store: Store,
-    what: {
+    store: OpenStore,
+    input: {
       app: string;
       owner: string | undefined;
       images: PastRelease['images'];
@@ -73,10 +77,12 @@ export interface BackupImages {
     },
     options: Required<ResticOptions>,
   ): Promise<{ images: ReleaseImages; tags: string[]; warnings: Problem[] }>;
-  /** Gives Docker those that it lacks; `warnings`: those that no one gives any more. */
+  /**
+   * Loads or pulls the images that Docker is missing. Returns a warning for each unavailable one.
+   */
   load(
-    store: Store,
-    what: { app: string; owner: string | undefined; images: ReleaseImages },
+    store: OpenStore,
+    input: { app: string; owner: string | undefined; images: ReleaseImages },
     options: Required<ResticOptions>,
   ): Promise<{ warnings: Problem[] }>;
 }
@@ -85,8 +91,8 @@ export interface BackupImages {
 export function unusedImages(snapshots: readonly Kept[], settings: Pick<StoreSettings, 'cluster'>): string[] {
   const tagged = (tag: string) => snapshots.filter(({ tags }) => tags.includes(tag));
   const needed = new Set(tagged(clusterTag(settings)).flatMap(({ tags }) => tags));
-  return tagged(allTag(settings))
-    .filter(({ at, tags }) => at < Date.now() - GRACE && !tags.some((tag) => needed.has(tag)))
+  return tagged(allImagesTag(settings))
+    .filter(({ at, tags }) => at < Date.now() - UNUSED_IMAGE_GRACE_MS && !tags.some((tag) => needed.has(tag)))
     .map(({ id }) => id);
 }
 
@@ -95,57 +101,62 @@ export function createBackupImages(deps: {
   engine: Pick<Engine, 'image' | 'loadImages' | 'storage' | 'tagImage' | 'untagImage'>;
   restic: Restic;
   registry: Pick<Registry, 'has' | 'pull'>;
-  /** Gives a folder on a disk with room, which goes with the end of `work`. */
-  onDisk<T>(name: string, work: (folder: string) => Promise<T>): Promise<T>;
+  /** Runs `work` with a directory on a disk that has free space, and deletes it afterwards. */
+  onDisk<T>(name: string, work: (directory: string) => Promise<T>): Promise<T>;
 }): BackupImages {
   const { node, engine, restic, registry, onDisk } = deps;
 
-  /** Sends one as it is kept on this node's disk. */
-  async function send(
-    { repository, settings }: Store,
+  /** Uploads one image, reading its layers from Docker's storage on this node. */
+  async function uploadImage(
+    { repository, settings }: OpenStore,
     id: string,
     image: StoredImage,
     options: Required<ResticOptions>,
   ) {
     const { signal, report } = options;
-    await onDisk(`image-${hexOf(id).slice(0, 12)}`, async (folder) => {
+    await onDisk(`image-${hexOf(id).slice(0, 12)}`, async (directory) => {
       const layers = image.layers.map(({ diffId }) => diffId);
-      const about = { version: 1, config: image.config.toString('utf8'), layers };
-      await writeFile(join(folder, 'image.json'), JSON.stringify(about));
-      await mkdir(join(folder, 'layers'));
+      const imageFile = { version: 1, config: image.config.toString('utf8'), layers };
+      await writeFile(join(directory, 'image.json'), JSON.stringify(imageFile));
+      await mkdir(join(directory, 'layers'));
       for (const layer of image.layers) {
         report(-1, `reading image ${hexOf(id).slice(0, 12)}`);
-        await writeLayer(join(folder, 'layers', hexOf(layer.diffId)), layer, signal);
+        await writeLayer(join(directory, 'layers', hexOf(layer.diffId)), layer, signal);
       }
-      const what = { folder, paths: ['image.json', 'layers'], host: node, at: Date.now() };
-      const tags = [imageTag(id), allTag(settings)];
-      await restic.save(repository, { ...what, tags, limit: settings.limit }, options);
+      const input = { folder: directory, paths: ['image.json', 'layers'], host: node, at: Date.now() };
+      const tags = [imageTag(id), allImagesTag(settings)];
+      await restic.save(repository, { ...input, tags, limit: settings.limit }, options);
     });
   }
 
-  const list = ({ repository, settings }: Store, signal: AbortSignal) =>
-    restic.list(repository, signal, allTag(settings));
+  const list = ({ repository, settings }: OpenStore, signal: AbortSignal) =>
+    restic.list(repository, signal, allImagesTag(settings));
 
   const save: BackupImages['save'] = async (store, { app, owner, images, pulled }, options) => {
     const { signal } = options;
-    const kept = new Set((await list(store, signal)).flatMap(({ tags }) => tags));
-    const given: Record<string, string> = {};
+    const storedTags = new Set((await list(store, signal)).flatMap(({ tags }) => tags));
+    const inRegistry: Record<string, string> = {};
     const tags: string[] = [];
     const warnings: Problem[] = [];
     for (const id of idsOf(images)) {
       const name = pulled[id];
       if (name !== undefined && (await registry.has(name, owner, signal))) {
-        given[id] = name;
+        inRegistry[id] = name;
         continue;
       }
       try {
-        if (!kept.has(imageTag(id))) {
-          const found =
+        if (!storedTags.has(imageTag(id))) {
+          const image =
             (await engine.image(keptName(projectOf(app), id), { signal })) ??
             (await engine.image(id, { signal }));
-          if (found === undefined)
+          if (image === undefined)
             throw new CoveyError('not-found', `${node} does not have the image ${id}.`);
-          await send(store, id, await readStoredImage(await engine.storage({ signal }), found), options);
+          await uploadImage(
+            store,
+            id,
+            await readStoredImage(await engine.storage({ signal }), image),
+            options,
+          );
         }
         tags.push(imageTag(id));
       } catch (thrown) {
@@ -162,46 +173,46 @@ export function createBackupImages(deps: {
       ids,
       ...(services && { services }),
       ...(architecture && { architecture }),
-      pulled: given,
+      pulled: inRegistry,
     };
     return { images: saved, tags, warnings };
   };
 
-  /** Gives Docker an image out of its own backup. */
-  async function bring(
-    { repository }: Store,
+  /** Loads an image into Docker from the image's backup. */
+  async function restoreImage(
+    { repository }: OpenStore,
     snapshot: string,
     name: string,
     options: Required<ResticOptions>,
   ) {
     const { signal } = options;
-    await onDisk(`loading-${name.slice(-12)}`, async (folder) => {
+    await onDisk(`loading-${name.slice(-12)}`, async (directory) => {
       await restic.load(
         repository,
-        { id: snapshot, include: ['/image.json', '/layers'], into: folder },
+        { id: snapshot, include: ['/image.json', '/layers'], into: directory },
         options,
       );
       const { config, layers } = imageSchema.parse(
-        JSON.parse(await readFile(join(folder, 'image.json'), 'utf8')),
+        JSON.parse(await readFile(join(directory, 'image.json'), 'utf8')),
       );
-      const fileOf = (digest: string) => join(folder, 'layers', hexOf(digest));
+      const fileOf = (digest: string) => join(directory, 'layers', hexOf(digest));
       const files = await Promise.all(
         [...new Set(layers)].map(async (digest) => {
           const { size: bytes } = await stat(fileOf(digest));
           return { digest, type: PLAIN_LAYER, bytes };
         }),
       );
-      const all = layers.map(
+      const allLayers = layers.map(
         (digest) => files.find((file) => file.digest === digest) ?? { digest, type: PLAIN_LAYER, bytes: 0 },
       );
       const loading = startLoading(
-        [{ name, config: Buffer.from(config), layers: all }],
+        [{ name, config: Buffer.from(config), layers: allLayers }],
         files,
         (archive, stop) => engine.loadImages(archive, { signal: AbortSignal.any([signal, stop]) }),
       );
       try {
         for (const { digest } of files)
-          for await (const piece of createReadStream(fileOf(digest))) await loading.write(piece);
+          for await (const chunk of createReadStream(fileOf(digest))) await loading.write(chunk);
       } catch (thrown) {
         loading.abort();
         throw thrown;
@@ -218,16 +229,16 @@ export function createBackupImages(deps: {
 
   const load: BackupImages['load'] = async (store, { app, owner, images }, options) => {
     const { signal, report } = options;
-    const kept = await list(store, signal);
+    const snapshots = await list(store, signal);
     const warnings: Problem[] = [];
     for (const id of idsOf({ ...images, node })) {
       const name = keptName(projectOf(app), id);
       if ((await engine.image(name, { signal })) !== undefined) continue;
       report(-1, `image ${hexOf(id).slice(0, 12)}`);
       const from = images.pulled[id];
-      const snapshot = kept.findLast(({ tags }) => tags.includes(imageTag(id)))?.id;
+      const snapshot = snapshots.findLast(({ tags }) => tags.includes(imageTag(id)))?.id;
       try {
-        if (snapshot !== undefined) await bring(store, snapshot, name, options);
+        if (snapshot !== undefined) await restoreImage(store, snapshot, name, options);
         else if (from === undefined) throw new CoveyError('not-found', 'The image is not in the backup.');
         else {
           await registry.pull(from, owner, signal);
@@ -249,7 +260,10 @@ export function createBackupImages(deps: {
   return { save, load };
 }
 
-/** Unpacked, so that restic finds what two images have in common. Errors: `failed`. */
+/**
+ * Writes a layer uncompressed, so that restic can deduplicate the content that images share.
+ * Errors: `failed`.
+ */
 async function writeLayer(
   file: string,
   { diffId, type, open }: StoredImage['layers'][number],
@@ -257,17 +271,23 @@ async function writeLayer(
 ) {
   const archive = await open();
   const hash = createHash('sha256');
-  const summed = new PassThrough().on('data', (bytes: Buffer) => hash.update(bytes));
-  await pipeline(Readable.from(archive.read(0, signal)), unpacked(type), summed, createWriteStream(file), {
-    signal,
-  });
+  const hashing = new PassThrough().on('data', (bytes: Buffer) => hash.update(bytes));
+  await pipeline(
+    Readable.from(archive.read(0, signal)),
+    createDecompressor(type),
+    hashing,
+    createWriteStream(file),
+    {
+      signal,
+    },
+  );
   if (`sha256:${hash.digest('hex')}` === diffId) return;
   throw new CoveyError('failed', `The layer ${diffId} is damaged on this node's disk.`, {
     hint: 'Deploy the app again, or run `covey update APP` if its images are pulled from a registry.',
   });
 }
 
-function unpacked(type: string): Duplex {
+function createDecompressor(type: string): Duplex {
   if (/[+.]gzip$/.test(type)) return createGunzip();
   return /[+.]zstd$/.test(type) ? createZstdDecompress() : new PassThrough();
 }

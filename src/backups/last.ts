@@ -9,18 +9,18 @@ import { type Proofs, parseProofs } from './proofs.ts';
 import { parseSettings } from './store.ts';
 import { parseUpkeepTask, UPKEEP_TASKS, type UpkeepState, upkeepKey } from './upkeep-state.ts';
 
-/** The value of `covey/backups/APP`: how its last backups went. */
+/** The value of `covey/backups/APP`: the outcome of the app's most recent backups. */
 const lastSchema = z.looseObject({
-  /** The newest whole one: of its data, in unix milliseconds. */
+  /** The newest complete backup. `at` is the time of its data, in unix milliseconds. */
   good: z
     .looseObject({
       at: z.number(),
       node: z.string(),
-      /** Of Consul's data: what was in it. */
+      /** For a backup of Consul's data: the hash of its content. */
       digest: z.string().optional(),
     })
     .nullish(),
-  /** Tries that have failed since: how many, when the last one did, and why. */
+  /** The failed attempts since then: their number, and the time and error of the last one. */
   failed: z.looseObject({ tries: z.number(), at: z.number(), error: z.string() }).nullish(),
   /** When the first upload since the last good backup started, in unix milliseconds. */
   uploadStarted: z.number().nullish(),
@@ -28,61 +28,72 @@ const lastSchema = z.looseObject({
 
 export type LastBackups = z.output<typeof lastSchema>;
 
-/** What is known of all backups without asking their store. */
+/** The state of all backups according to Consul, available without contacting the backup store. */
 export interface KnownBackups {
-  /** Between two backups of an app, in milliseconds; 0: only by hand. */
+  /** The interval between two backups of an app, in milliseconds, or 0 for manual backups only. */
   every: number;
-  /** When they begin by the clock; without them at any time. */
+  /** The hours in which scheduled backups may start. If undefined, they start at any time. */
   hours?: Hours | undefined;
-  /** The same between two proofs. */
+  /**
+   * The interval between two verifications, in milliseconds, or 0 for manual verifications only.
+   */
   prove: number;
-  /** When that was last changed, in unix milliseconds. */
+  /** When the settings were last changed, in unix milliseconds, or 0 if no store is configured. */
   since: number;
   /** When the retention pattern was last changed, in unix milliseconds. */
   keepChanged?: number | undefined;
-  /** By app. */
+  /** The most recent backups, by app. */
   last: ReadonlyMap<string, LastBackups>;
   proofs: ReadonlyMap<string, Proofs>;
   /** Results of the repository's check and prune; undefined if none ran, or no store is set. */
   upkeep?: UpkeepState | undefined;
 }
 
-/** All keys of backups begin so. */
+/** The common prefix of all Consul keys that concern backups. */
 export const BACKUPS = 'covey/backup';
 
-/** Of what a watch of `BACKUPS` gives. A key that can't be read is as if it was not there. */
+/** Parses the entries under `BACKUP_KEYS_PREFIX`. An unreadable key is treated as missing. */
 export function knownBackups(entries: readonly KvEntry[]): KnownBackups {
-  let [every, prove, since] = [0, 0, 0];
+  let [intervalMs, verifyIntervalMs, since] = [0, 0, 0];
   let hours: Hours | undefined;
   let keepChanged: number | undefined;
   let upkeep: UpkeepState | undefined;
   const last = new Map<string, LastBackups>();
-  const proofs = new Map<string, Proofs>();
+  const verifications = new Map<string, Proofs>();
   for (const { key, value } of entries) {
     const task = UPKEEP_TASKS.find((each) => key === upkeepKey(each));
     if (task) upkeep = { ...upkeep, [task]: parseUpkeepTask(value) };
     try {
       if (key === BACKUP_STORE_KEY) {
         const settings = parseSettings(value);
-        [every, since] = [parseInterval(settings.every), settings.changed];
+        [intervalMs, since] = [parseInterval(settings.every), settings.changed];
         hours = settings.hours ?? undefined;
         keepChanged = settings.keepChanged;
-        prove = parseInterval(settings.prove);
+        verifyIntervalMs = parseInterval(settings.prove);
       } else if (key.startsWith(BACKUP_PREFIX))
         last.set(key.slice(BACKUP_PREFIX.length), parseLast(key, value));
       else if (key.startsWith(PROOF_PREFIX)) {
         const app = key.slice(PROOF_PREFIX.length);
-        proofs.set(app, parseProofs(app, value));
+        verifications.set(app, parseProofs(app, value));
       }
-    } catch {} // the next backup or proof writes the key anew, and `covey backup-store` says what is wrong with it
+    } catch {} // the next backup or verification rewrites its key; `covey backup-store` reports bad settings
   }
-  return { every, prove, since, hours, keepChanged, last, proofs, upkeep: since === 0 ? undefined : upkeep };
+  return {
+    every: intervalMs,
+    prove: verifyIntervalMs,
+    since,
+    hours,
+    keepChanged,
+    last,
+    proofs: verifications,
+    upkeep: since === 0 ? undefined : upkeep,
+  };
 }
 
 const parseLast = (key: string, value: string): LastBackups =>
   readKey(key, value, lastSchema, `Run \`consul kv delete ${key}\`. The next backup recreates the key.`);
 
-/** Notes how a backup of the app went, or of Consul's data, whose name is `OWN`. */
+/** Records the outcome of a backup. For Consul's data, `app` is `CLUSTER_APP_NAME`. */
 export async function noteBackup(
   kv: Pick<Kv, 'get' | 'put'>,
   app: string,
@@ -95,28 +106,28 @@ export async function noteBackup(
     return;
   }
   const entry = await kv.get(key, { consistent: true });
-  const before = entry && asLast(key, entry.value);
+  const previous = entry && tryParseLast(key, entry.value);
   const failed = {
-    tries: (before?.failed?.tries ?? 0) + 1,
+    tries: (previous?.failed?.tries ?? 0) + 1,
     at: Date.now(),
     error: singleLine(outcome.error),
   };
-  await kv.put(key, JSON.stringify({ ...before, failed }));
+  await kv.put(key, JSON.stringify({ ...previous, failed }));
 }
 
 /** Records that the repository may contain data of an unfinished backup, until one succeeds. */
 export async function recordUploadStart(kv: Pick<Kv, 'get' | 'put'>, app: string): Promise<void> {
   const key = `${BACKUP_PREFIX}${app}`;
   const entry = await kv.get(key, { consistent: true });
-  const before = entry && asLast(key, entry.value);
-  if (!before?.uploadStarted) await kv.put(key, JSON.stringify({ ...before, uploadStarted: Date.now() }));
+  const previous = entry && tryParseLast(key, entry.value);
+  if (!previous?.uploadStarted) await kv.put(key, JSON.stringify({ ...previous, uploadStarted: Date.now() }));
 }
 
-function asLast(key: string, value: string): LastBackups | undefined {
+function tryParseLast(key: string, value: string): LastBackups | undefined {
   try {
     return parseLast(key, value);
   } catch (thrown) {
-    if (asCoveyError(thrown).code === 'invalid') return undefined; // written anew
+    if (asCoveyError(thrown).code === 'invalid') return undefined; // the caller overwrites it
     throw thrown;
   }
 }

@@ -1,15 +1,20 @@
 import { CoveyError } from '../lib/errors.ts';
 
-/** A repository of restic's, and what opens it. */
+/** A restic repository, with the secrets that open it. */
 export interface Repository {
-  /** As restic writes it, without a password. */
+  /** The URL in restic's format, without a password. */
   url: string;
   password: string;
-  /** Variables of `CREDENTIALS`, for the store that it is in. */
+  /**
+   * The credentials of the storage backend, by the variable names in `BACKUP_STORE_CREDENTIALS`.
+   */
   credentials: Readonly<Record<string, string>>;
 }
 
-/** Older versions take user and password of a REST server from the URL alone. */
+/**
+ * Returns the URL with the user and password of a REST server, because older restic versions read
+ * them only from the URL.
+ */
 export function withAccount({
   url,
   credentials,
@@ -27,7 +32,7 @@ const HOST = String.raw`(?:[\w][\w.-]*@)?[\w][\w.-]*`;
 const SFTP_URL = new RegExp(String.raw`^sftp://(${HOST})(?::(\d{1,5}))?/[^\s]+$`);
 const SFTP_PATH = new RegExp(String.raw`^sftp:(${HOST}):[^\s]+$`);
 
-/** Host and port for ssh. */
+/** Returns the ssh arguments for the host and port of an `sftp:` URL. */
 export function hostOf(url: string): string {
   const { host, port } = sftpTarget(url);
   return port === undefined ? host : `-p ${port} ${host}`;
@@ -40,7 +45,7 @@ export function sftpTarget(url: string): { host: string; port: string | undefine
   return { host, port, path: path.startsWith('/') ? path : `./${path}` };
 }
 
-const KINDS = [
+const URL_PATTERNS = [
   /^\/[^\s]+$/,
   SFTP_URL,
   SFTP_PATH,
@@ -48,9 +53,9 @@ const KINDS = [
   /^s3:[^\s@]+\/[^\s@]+$/,
 ];
 
-/** @throws CoveyError `invalid` for what is no place for backups */
+/** @throws CoveyError `invalid` if `url` is not a supported backup store URL */
 export function assertUrl(url: string): void {
-  if (KINDS.some((kind) => kind.test(url)) && !url.split('/').includes('..')) return;
+  if (URL_PATTERNS.some((pattern) => pattern.test(url)) && !url.split('/').includes('..')) return;
   throw new CoveyError(
     'invalid',
     `${JSON.stringify(url.replace(/:[^:/@]+@/, ':***@'))} is not a valid backup store URL.`,

@@ -4,21 +4,23 @@ import type { Kv } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';
 
-/** What a node says of a copy that has answered. */
+/** The result of a successful verification, as reported by the node that ran the copy. */
 export const answeredSchema = z.object({
   node: z.string(),
-  /** From the first byte to the answer, in milliseconds. */
+  /** The time from the start of the download until the copy responded, in milliseconds. */
   took: z.number(),
-  /** What was seen and compared, for people. */
+  /** A human-readable summary of what was checked and compared. */
   found: z.string(),
-  /** What whoever asked should know, though it answers. */
+  /** Warnings for the caller. The copy responded despite them. */
   warnings: z.array(z.string()),
   warningDetails: warningDetailsSchema,
 });
 
 export type Answered = z.output<typeof answeredSchema>;
 
-/** What is done one after the other; the last one only where all went well. */
+/**
+ * The phases of a verification, in order. The last one is reported only if the others succeeded.
+ */
 export const PARTS = {
   load: 'restore the backup into a copy',
   start: 'start the copy in isolation',
@@ -29,19 +31,25 @@ export const PARTS = {
 export type Part = keyof typeof PARTS;
 
 /**
- * Restores a backup on a node into a copy that nobody reaches and that reaches nobody, waits until
- * it answers, and removes it. One goes after the other. Errors: those of the driver; `refused`
- * where the node has no room, `not-found` where it gets no image, `failed` where the copy does not
- * come up.
+ * Verifies a backup on this node: restores it into a copy that is isolated from the network, waits
+ * until the copy responds, and removes it. Verifications run one at a time.
+ * Errors: those of `Restic`; `refused` if the node has too little free space, `not-found` if an
+ * image is unavailable, `failed` if the copy does not become ready.
  */
 export type TryBackup = (
-  what: { app: string; id: string },
-  options: { signal: AbortSignal; report: (part: Part, detail: string) => void },
+  backup: { app: string; id: string },
+  options: { signal: AbortSignal; report: (phase: Part, detail: string) => void },
 ) => Promise<Answered>;
 
-/** The value of `covey/backup-proofs/APP`: how the app's backups were proven. Times: unix ms. */
-const proofsSchema = z.looseObject({
-  /** The last that came back and answered: `at` of its data, `when` that was seen. */
+/**
+ * The value of `covey/backup-proofs/APP`: the outcome of the app's most recent verifications. Times
+ * are unix milliseconds.
+ */
+const verificationStateSchema = z.looseObject({
+  /**
+   * The last successful one. `at` is the time of the backup's data, `when` that of the
+   * verification.
+   */
   good: z
     .looseObject({
       at: z.number(),
@@ -51,24 +59,24 @@ const proofsSchema = z.looseObject({
       found: z.string(),
     })
     .nullish(),
-  /** Tries that have failed since: how many, when the last one did, and why. */
+  /** The failed attempts since then: their number, and the time and error of the last one. */
   failed: z.looseObject({ tries: z.number(), when: z.number(), error: z.string() }).nullish(),
 });
 
-export type Proofs = z.output<typeof proofsSchema>;
+export type Proofs = z.output<typeof verificationStateSchema>;
 
 /** @throws CoveyError `invalid` */
 export const parseProofs = (app: string, value: string): Proofs =>
   readKey(
     `${PROOF_PREFIX}${app}`,
     value,
-    proofsSchema,
+    verificationStateSchema,
     `Run \`consul kv delete ${PROOF_PREFIX}${app}\`, then \`covey verify ${app}\`.`,
   );
 
 /**
- * When the data was made that the app's newest proven backup has, in unix milliseconds; undefined:
- * none is proven. Errors: `invalid`, as long as nobody knows which one it is.
+ * Returns the time of the data in the app's last verified backup, in unix milliseconds, or
+ * undefined if none is verified. Errors: `invalid` if the key is unreadable.
  */
 export async function provenAt(
   kv: Pick<Kv, 'get'>,
@@ -79,7 +87,7 @@ export async function provenAt(
   return entry && parseProofs(app, entry.value).good?.at;
 }
 
-/** Notes how it went to prove a backup of the app. */
+/** Records the outcome of verifying a backup of the app. */
 export async function noteProof(
   kv: Pick<Kv, 'get' | 'put'>,
   app: string,
@@ -93,16 +101,16 @@ export async function noteProof(
     return;
   }
   const entry = await kv.get(key, { consistent: true });
-  const before = entry && readable(app, entry.value);
-  const failed = { tries: (before?.failed?.tries ?? 0) + 1, when, error: outcome.error };
-  await kv.put(key, JSON.stringify({ ...before, failed }));
+  const previous = entry && tryParseState(app, entry.value);
+  const failed = { tries: (previous?.failed?.tries ?? 0) + 1, when, error: outcome.error };
+  await kv.put(key, JSON.stringify({ ...previous, failed }));
 }
 
-function readable(app: string, value: string): Proofs | undefined {
+function tryParseState(app: string, value: string): Proofs | undefined {
   try {
     return parseProofs(app, value);
   } catch (thrown) {
-    if (asCoveyError(thrown).code === 'invalid') return undefined; // written anew
+    if (asCoveyError(thrown).code === 'invalid') return undefined; // the caller overwrites it
     throw thrown;
   }
 }

@@ -95,7 +95,7 @@ export function redactSecrets({ password, credentials }: Repository, message: st
  * removes the locks of others only when they are 30 minutes old, and so does theirs.
  */
 export function createResticProcess(deps: { place: string; ssh: () => Promise<string> }): ResticProcess {
-  const { place, ssh } = deps;
+  const { place: workDir, ssh } = deps;
   const lockHost = `covey-${randomBytes(8).toString('hex')}-${hostname()
     .replace(/[^a-z0-9]/gi, '')
     .slice(0, 40)}`.replace(/-$/, '');
@@ -108,7 +108,7 @@ export function createResticProcess(deps: { place: string; ssh: () => Promise<st
   ) {
     const { signal, timeoutMs, cwd, accept = [], maxRetries, failOnLockError } = options;
     const { url, password, credentials } = repository;
-    const [cache, temporary] = [join(place, 'cache'), join(place, 'tmp')];
+    const [cache, temporary] = [join(workDir, 'cache'), join(workDir, 'tmp')];
     for (const directory of [cache, temporary]) await mkdir(directory, { recursive: true, mode: 0o700 });
     const sftp = url.startsWith('sftp:') ? ['-o', `sftp.command=${await ssh()} ${hostOf(url)} -s sftp`] : [];
     if (signal.aborted) throw abortError(signal, `restic ${verb}`);
@@ -161,7 +161,7 @@ export function createResticProcess(deps: { place: string; ssh: () => Promise<st
       else if (code === undefined || messages.size === 0)
         messages.add(`restic ${verb} exited with ${code ?? result.signal ?? result.code}`);
       const redact = (message: string) => redactSecrets(repository, message);
-      const outcome = { url, scratch: place, exitCode: code, timedOut, lines: [...messages], redact };
+      const outcome = { url, scratch: workDir, exitCode: code, timedOut, lines: [...messages], redact };
       throw resticError(classifyFailure(outcome), url);
     }
 

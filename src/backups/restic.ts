@@ -12,7 +12,9 @@ import { createStoreFiles } from './store-files.ts';
 
 export type { Repository };
 
-/** What stores ask for besides the repository's own password, by restic's names. */
+/**
+ * The environment variables that storage backends need in addition to the repository's password.
+ */
 export const CREDENTIALS = [
   'AWS_ACCESS_KEY_ID',
   'AWS_SECRET_ACCESS_KEY',
@@ -23,15 +25,15 @@ export const CREDENTIALS = [
   'RESTIC_CACERT',
 ] as const;
 
-/** One of restic's snapshots. */
+/** A snapshot in a restic repository. */
 export interface Kept {
   id: string;
-  /** Of what is in it, in unix milliseconds, to the second. */
+  /** The time of its data, in unix milliseconds, with a precision of one second. */
   at: number;
   host: string;
   tags: string[];
   paths: string[];
-  /** Of all files in it; undefined where this restic did not note it. */
+  /** The total size of its files, or undefined if the restic that created it did not record one. */
   bytes?: number | undefined;
 }
 
@@ -41,55 +43,55 @@ export interface ResticOptions {
 }
 
 export interface Restic {
-  /** Whether there is a repository that the password opens. Errors: as `resticError`. */
+  /** Whether a repository exists that the password opens. Errors: those of `resticError`. */
   exists(repository: Repository, signal: AbortSignal): Promise<boolean>;
   create(repository: Repository, signal: AbortSignal): Promise<void>;
-  /** Those with a tag, or all, oldest first. */
+  /** Returns the snapshots that have `tag`, or all snapshots, oldest first. */
   list(repository: Repository, signal: AbortSignal, tag?: string): Promise<Kept[]>;
   /**
-   * Sends `paths` of `folder`. What an earlier try has sent is not sent again. Errors: also
-   * `failed` where a file could not be read; then nothing is kept. Waits up to two hours for a
-   * prune, unless `lockWaitMs` is set.
+   * Uploads the `paths` in the directory `folder`. Data from an earlier attempt is not uploaded
+   * again. Waits up to two hours for a prune, unless `lockWaitMs` is set.
+   * Errors: also `failed` if a file could not be read. The snapshot is then discarded.
    */
   save(
     repository: Repository,
-    what: {
+    input: {
       folder: string;
       paths: readonly string[];
       host: string;
       tags: readonly string[];
       /** In unix milliseconds. */
       at: number;
-      /** Whole paths that are left out, in which `*`, `?` and `**` stand for others. */
+      /** Full paths to exclude. They may contain the wildcards `*`, `?` and `**`. */
       exclude?: readonly string[];
-      /** The snapshot by which unchanged files are told. */
+      /** The snapshot that restic compares with to detect unchanged files. */
       parent?: string | undefined;
-      /** KiB a second; 0: as fast as it goes. */
+      /** The maximum upload rate in KiB per second, or 0 for no limit. */
       limit: number;
     },
     options: LockOptions & {
-      /** A user waits for it: backend errors are retried for a few seconds only. */
+      /** Set if a user is waiting: backend errors are then retried for only a few seconds. */
       isProbe?: boolean;
     },
   ): Promise<{ id: string; bytes: number; sent: number }>;
-  /** What all of its files take when they are back, in bytes. */
+  /** Returns the size of all files in the snapshot once they are restored, in bytes. */
   size(repository: Repository, id: string, signal: AbortSignal): Promise<number>;
   /**
-   * Puts what lies below `include` in the snapshot into the same place below `into`. Also works if
-   * the store is full, read-only or locked.
+   * Restores the `include` paths of a snapshot to the same paths under `into`. Also works if the
+   * store is full, read-only or locked.
    */
   load(
     repository: Repository,
-    what: { id: string; include: readonly string[]; into: string },
+    input: { id: string; include: readonly string[]; into: string },
     options: ResticOptions,
   ): Promise<void>;
   /**
-   * What is at a path of a snapshot: of a folder its entries, of a file its bytes. Errors:
-   * `not-found`, and `refused` for what is neither.
+   * Yields the entries of a directory, or the bytes of a file, in a snapshot. Errors: `not-found`,
+   * and `refused` for any other file type.
    */
   look(
     repository: Repository,
-    what: { id: string; path: string },
+    input: { id: string; path: string },
     signal: AbortSignal,
   ): AsyncIterable<Entry | Buffer>;
   /**
@@ -106,7 +108,7 @@ export interface Restic {
    * Deletes the data that no snapshot uses, including that of interrupted backups. `limit` is the
    * upload rate for repacked data, as in `save`. Errors: also `locked`.
    */
-  prune(repository: Repository, what: { limit: number }, options: LockOptions): Promise<void>;
+  prune(repository: Repository, input: { limit: number }, options: LockOptions): Promise<void>;
   /**
    * Verifies the structure of the repository and a random sample of its data. It takes no lock, so
    * backups continue. Errors: also `failed` if the repository is damaged.
@@ -116,7 +118,7 @@ export interface Restic {
 
 const QUERY_TIMEOUT_MS = 60_000;
 
-/** For a command that may go through all of the repository. */
+/** For a command that may read the entire repository. */
 const SCAN_TIMEOUT_MS = 24 * 3_600_000;
 
 const TRANSFER_TIMEOUT_MS = 7 * SCAN_TIMEOUT_MS;
@@ -132,7 +134,7 @@ const CHECK_SAMPLE = '500M';
 /** On a full store, each prune frees the space that the next one needs for repacking. */
 const REPACK_STEPS = ['20M', '200M', '2G'];
 
-const listed = z.array(
+const snapshotsSchema = z.array(
   z.object({
     id: z.string(),
     time: z.string(),
@@ -143,11 +145,11 @@ const listed = z.array(
   }),
 );
 
-const sized = z.object({ total_size: z.number() });
+const statsSchema = z.object({ total_size: z.number() });
 
-const TYPES: Readonly<Record<string, Entry['kind']>> = { file: 'file', dir: 'folder', symlink: 'link' };
+const ENTRY_KINDS: Readonly<Record<string, Entry['kind']>> = { file: 'file', dir: 'folder', symlink: 'link' };
 
-const node = z.object({
+const nodeSchema = z.object({
   name: z.string(),
   type: z.string(),
   path: z.string(),
@@ -155,14 +157,14 @@ const node = z.object({
   mtime: z.string(),
 });
 
-const progress = z.object({
+const progressSchema = z.object({
   message_type: z.literal('status'),
   percent_done: z.number(),
   total_bytes: z.number().default(0),
   bytes_done: z.number().default(0),
 });
 
-const summary = z.object({
+const summarySchema = z.object({
   message_type: z.literal('summary'),
   snapshot_id: z.string(),
   total_bytes_processed: z.number(),
@@ -170,13 +172,13 @@ const summary = z.object({
 });
 
 /**
- * Restic 0.18, as in Debian 13. Nothing secret is in its arguments.
- * @param place for its cache and what it is about to send: a folder on a disk with room
- * @param ssh how ssh is called for `sftp:`, without the host
+ * Creates the driver for restic 0.18, the version in Debian 13. No secret is passed as an argument.
+ * @param workDir holds restic's cache and temporary files, so its disk needs free space
+ * @param ssh returns the ssh command for `sftp:` URLs, without the host
  * @param isClockWrong while it returns true, no lock is removed
  */
 export function createRestic({
-  place,
+  place: workDir,
   ssh,
   isClockWrong = () => false,
 }: {
@@ -184,14 +186,14 @@ export function createRestic({
   ssh: () => Promise<string>;
   isClockWrong?: () => boolean;
 }): Restic {
-  const restic = createResticProcess({ place, ssh });
-  const files = createStoreFiles({ place, ssh });
+  const restic = createResticProcess({ place: workDir, ssh });
+  const files = createStoreFiles({ place: workDir, ssh });
   const withLock = createLockWaiter(restic, isClockWrong);
 
   const read = (repository: Repository, args: readonly string[], signal: AbortSignal, timeoutMs: number) =>
     retryRead(() => restic.run(repository, [...args, '--no-lock'], { signal, timeoutMs }));
 
-  /** The bytes of a file, as they come. A retry skips those that were already yielded. */
+  /** Streams the bytes of a file. A retry skips those that were already yielded. */
   async function* dump(
     repository: Repository,
     { id, path: file }: { id: string; path: string },
@@ -225,8 +227,8 @@ export function createRestic({
       if (!isStoreFull(thrown) || !(await files.removeSnapshots(repository, ids, signal))) throw thrown;
     }
     // Restic exits with 0 even if the store rejected every deletion.
-    const left = await read(repository, ['list', 'snapshots'], signal, 4 * QUERY_TIMEOUT_MS);
-    if (!ids.some((id) => left.includes(id))) return;
+    const remaining = await read(repository, ['list', 'snapshots'], signal, 4 * QUERY_TIMEOUT_MS);
+    if (!ids.some((id) => remaining.includes(id))) return;
     throw new CoveyError('denied', `The backup store ${repository.url} does not allow deleting backups.`, {
       hint: 'If the store is append-only, turn retention off with `covey backup-store --keep off`.',
     });
@@ -258,7 +260,7 @@ export function createRestic({
     await files.reserve(repository, signal);
   };
 
-  /** The lock keeps a prune away. If it cannot be had, the restore is more important. */
+  /** Restores with a lock, which prevents a concurrent prune, or without one if locking fails. */
   async function restore(repository: Repository, args: readonly string[], signal: AbortSignal) {
     try {
       await restic.run(repository, args, { signal, timeoutMs: TRANSFER_TIMEOUT_MS, failOnLockError: true });
@@ -287,8 +289,8 @@ export function createRestic({
     list: async (repository, signal, tag) => {
       const args = ['snapshots', '--json', ...(tag === undefined ? [] : ['--tag', tag])];
       const stdout = await read(repository, args, signal, 4 * QUERY_TIMEOUT_MS);
-      const found = listed.parse(JSON.parse(stdout) ?? []);
-      return found
+      const snapshots = snapshotsSchema.parse(JSON.parse(stdout) ?? []);
+      return snapshots
         .map(({ id, time, hostname: host, tags, paths, summary }) => ({
           id,
           at: Date.parse(time),
@@ -300,28 +302,29 @@ export function createRestic({
         .toSorted((a, b) => a.at - b.at);
     },
 
-    save: async (repository, what, options) => {
+    save: async (repository, input, options) => {
       const { signal, report, lockWaitMs = BACKUP_LOCK_WAIT_MS } = options;
-      const { folder, paths, exclude = [], host, tags, at, parent, limit } = what;
-      // Restic passes over what is not there.
-      for (const each of paths) await access(path.join(folder, each));
-      let done: z.output<typeof summary> | undefined;
+      const { folder: directory, paths, exclude = [], host, tags, at, parent, limit } = input;
+      // Restic would skip a missing path instead of failing.
+      for (const each of paths) await access(path.join(directory, each));
+      let done: z.output<typeof summarySchema> | undefined;
       const onLine = (line: string) => {
-        done ??= readJson(line, summary);
-        const data = readJson(line, progress);
-        if (data) report?.(Math.floor(data.percent_done * 100), `${mega(data.bytes_done)} MB read`);
+        done ??= readJson(line, summarySchema);
+        const data = readJson(line, progressSchema);
+        if (data)
+          report?.(Math.floor(data.percent_done * 100), `${formatMegabytes(data.bytes_done)} MB read`);
       };
       const args = [
-        ...['--json', '--host', host, '--time', dateOf(at)],
+        ...['--json', '--host', host, '--time', formatResticTime(at)],
         ...tags.flatMap((tag) => ['--tag', tag]),
         ...exclude.flatMap((path) => ['--exclude', path]),
         ...(parent === undefined ? [] : ['--parent', parent]),
         ...uploadLimit(limit),
         ...['--', ...paths],
       ];
-      // 3: it has kept what it could read.
+      // Exit code 3 means that restic saved a snapshot without the files that it could not read.
       const limits = options.isProbe ? PROBE : { timeoutMs: TRANSFER_TIMEOUT_MS };
-      const settings = { ...limits, cwd: folder, signal, onLine, accept: [3] };
+      const settings = { ...limits, cwd: directory, signal, onLine, accept: [3] };
       const exitCode = await withLock(repository, { ...options, lockWaitMs }, (flags) =>
         restic.follow(repository, ['backup', ...flags, ...args], settings),
       );
@@ -341,12 +344,12 @@ export function createRestic({
     size: async (repository, id, signal) => {
       const args = ['stats', '--json', '--mode', 'restore-size', id];
       const stdout = await read(repository, args, signal, SCAN_TIMEOUT_MS);
-      return sized.parse(JSON.parse(stdout)).total_size;
+      return statsSchema.parse(JSON.parse(stdout)).total_size;
     },
 
     load: async (repository, { id, include, into }, { signal }) => {
-      const only = include.flatMap((each) => ['--include', each]);
-      const args = ['restore', id, '--quiet', '--sparse', '--target', into, ...only];
+      const includeFlags = include.flatMap((each) => ['--include', each]);
+      const args = ['restore', id, '--quiet', '--sparse', '--target', into, ...includeFlags];
       await restore(repository, args, signal).catch((thrown) => {
         // Apart from the lock, a restore only writes to this node.
         const kind = resticFailureOf(thrown)?.kind;
@@ -358,24 +361,24 @@ export function createRestic({
       });
     },
 
-    async *look(repository, what, signal) {
-      const args = ['ls', '--json', what.id, what.path];
+    async *look(repository, input, signal) {
+      const args = ['ls', '--json', input.id, input.path];
       const stdout = await read(repository, args, signal, 4 * QUERY_TIMEOUT_MS);
-      const all = stdout.split('\n').flatMap((line) => readJson(line, node) ?? []);
-      const own = all.find((each) => each.path === what.path);
-      if (own === undefined)
-        throw new CoveyError('not-found', `The backup does not contain ${what.path}.`, {
+      const nodes = stdout.split('\n').flatMap((line) => readJson(line, nodeSchema) ?? []);
+      const target = nodes.find((each) => each.path === input.path);
+      if (target === undefined)
+        throw new CoveyError('not-found', `The backup does not contain ${input.path}.`, {
           hint: 'List the parent directory to check the name.',
         });
-      if (own.type === 'file') return yield* orNone(dump(repository, what, signal));
-      if (own.type !== 'dir')
-        throw new CoveyError('refused', `${what.path} is neither a file nor a directory.`, {
+      if (target.type === 'file') return yield* orNone(dump(repository, input, signal));
+      if (target.type !== 'dir')
+        throw new CoveyError('refused', `${input.path} is neither a file nor a directory.`, {
           hint: 'Symbolic links are not followed. Use the path of the target instead.',
         });
-      for (const each of all) {
-        if (path.posix.dirname(each.path) !== what.path || each === own) continue;
+      for (const each of nodes) {
+        if (path.posix.dirname(each.path) !== input.path || each === target) continue;
         const { name, type, size, mtime } = each;
-        yield { name, kind: TYPES[type] ?? 'other', size, modifiedAt: Date.parse(mtime) };
+        yield { name, kind: ENTRY_KINDS[type] ?? 'other', size, modifiedAt: Date.parse(mtime) };
       }
     },
 
@@ -389,8 +392,8 @@ export function createRestic({
   };
 }
 
-const mega = (bytes: number): string => (bytes / 1_000_000).toFixed(0);
+const formatMegabytes = (bytes: number): string => (bytes / 1_000_000).toFixed(0);
 
-const dateOf = (at: number): string => new Date(at).toISOString().slice(0, 19).replace('T', ' ');
+const formatResticTime = (at: number): string => new Date(at).toISOString().slice(0, 19).replace('T', ' ');
 
 const uploadLimit = (limit: number): string[] => (limit > 0 ? ['--limit-upload', `${limit}`] : []);

@@ -14,9 +14,9 @@ import { isStoreFull } from './restic-errors.ts';
 import { type BackupStore, consulDataTag, OWN, type StoreSettings } from './store.ts';
 
 /**
- * Applies the retention patterns. It never removes the newest backup of an app, the last one that
- * passed a test restore, or any backup of an app that no longer exists. In a list of apps, `OWN`
- * stands for Consul's data.
+ * Applies the retention patterns. It never removes the newest backup of an app, the last verified
+ * one, or any backup of an app that no longer exists. In a list of apps, `CLUSTER_APP_NAME` stands
+ * for Consul's data.
  */
 export interface Retention {
   /** Forgets the expired backups of an app after its backup. Returns a failure as a warning. */
@@ -48,7 +48,7 @@ export function createRetention(deps: {
   where: Pick<BackupStore, 'open'>;
   doubt: Doubt;
 }): Retention {
-  const { kv, restic, where, doubt } = deps;
+  const { kv, restic, where: backupStore, doubt } = deps;
   /** By app, when a full store was last pruned for it, on the monotonic clock. */
   const prunedFor = new Map<string, number>();
 
@@ -57,22 +57,25 @@ export function createRetention(deps: {
     { snapshots, settings }: { snapshots: readonly Kept[]; settings: StoreSettings },
     signal: AbortSignal,
   ): Promise<Expired> {
-    const under = (keep: string, ids: string[]) => ({ ids, hasPattern: parseRetention(keep).length > 0 });
+    const toExpired = (keep: string, ids: string[]) => ({ ids, hasPattern: parseRetention(keep).length > 0 });
     if (app === OWN) {
       const backups = snapshots.filter(({ tags }) => tags.includes(consulDataTag(settings)));
-      return under(settings.keep, tooOld(backups, { keep: settings.keep, doubt: doubt([]) }));
+      return toExpired(settings.keep, tooOld(backups, { keep: settings.keep, doubt: doubt([]) }));
     }
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined) return { ids: [], hasPattern: false };
     const keep = parseRecord(app, entry.value).backup?.keep ?? settings.keep;
     const backups = backupsOf(snapshots, settings).filter((backup) => backup.app === app);
-    const proven = await provenAt(kv, app, signal);
-    return under(keep, tooOld(backups, { keep, proven, doubt: doubt(backups.at(-1)?.volumes ?? []) }));
+    const verifiedAt = await provenAt(kv, app, signal);
+    return toExpired(
+      keep,
+      tooOld(backups, { keep, proven: verifiedAt, doubt: doubt(backups.at(-1)?.volumes ?? []) }),
+    );
   }
 
   /** An error about one app is returned in `skipped`, and does not block the others. */
   async function forget(apps: readonly string[] | 'all', lockWaitMs: number, signal: AbortSignal) {
-    const { settings, repository } = await where.open(signal);
+    const { settings, repository } = await backupStore.open(signal);
     const snapshots = await restic.list(repository, signal);
     const names = apps === 'all' ? [OWN, ...backupsOf(snapshots, settings).map(({ app }) => app)] : apps;
     const expired: Expired[] = [];

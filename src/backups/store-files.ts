@@ -38,7 +38,13 @@ function* randomMebibytes(bytes: number): Generator<Buffer> {
   for (let written = 0; written < bytes; written += MIB) yield randomBytes(MIB);
 }
 
-export function createStoreFiles({ place, ssh }: { place: string; ssh: () => Promise<string> }): StoreFiles {
+export function createStoreFiles({
+  place: workDir,
+  ssh,
+}: {
+  place: string;
+  ssh: () => Promise<string>;
+}): StoreFiles {
   /** Runs sftp commands in the repository. A command that starts with `-` may fail. */
   async function sftp({ url }: Repository, commands: readonly string[], signal: AbortSignal) {
     const { host, port, path } = sftpTarget(url);
@@ -76,8 +82,8 @@ export function createStoreFiles({ place, ssh }: { place: string; ssh: () => Pro
   /** A prune may rewrite the complete index, of which restic's cache has a copy. */
   async function reserveBytes(): Promise<number> {
     let indexBytes = 0;
-    for await (const file of glob('cache/*/index/*/*', { cwd: place }))
-      indexBytes += (await ifThere(stat(join(place, file))))?.size ?? 0;
+    for await (const file of glob('cache/*/index/*/*', { cwd: workDir }))
+      indexBytes += (await ifThere(stat(join(workDir, file))))?.size ?? 0;
     // A power of two, so that a growing index rarely causes another upload.
     return MIB * 2 ** Math.ceil(Math.log2(Math.max(1, (2 * indexBytes) / MIB)));
   }
@@ -86,7 +92,7 @@ export function createStoreFiles({ place, ssh }: { place: string; ssh: () => Pro
     const listing = await sftp(repository, [`-ls -ln ${RESERVE_FILE}`], signal);
     const [, present = 0] = /^-\S+\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(listing) ?? [];
     if (Number(present) >= bytes) return;
-    const directory = await mkdtemp(join(place, 'tmp', 'reserve-'));
+    const directory = await mkdtemp(join(workDir, 'tmp', 'reserve-'));
     try {
       const file = join(directory, RESERVE_FILE);
       await writeFile(file, randomMebibytes(bytes), { signal });

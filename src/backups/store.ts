@@ -12,26 +12,26 @@ import { assertUrl } from './place.ts';
 import { CREDENTIALS, type Repository, type Restic } from './restic.ts';
 import { resticFailureOf } from './restic-errors.ts';
 
-/** The value of `covey/backup-store`: where backups go, but for what is secret of it. */
+/** The value of `covey/backup-store`: the settings of the backup store, without its secrets. */
 const settingsSchema = z.looseObject({
   url: z.string(),
-  /** What this cluster calls itself there, so that no other one takes its backups for its own. */
+  /** This cluster's ID in the repository. It keeps other clusters from claiming these backups. */
   cluster: z.string(),
-  /** Name of the secret with the password and the store's credentials. */
+  /** The name of the secret that contains the password and the store's credentials. */
   secret: z.string(),
-  /** Between two backups of an app, as an interval; `off`: only by hand. */
+  /** The interval between two backups of an app, or `off` for manual backups only. */
   every: z.string(),
-  /** How often the newest backup of each app is to come back and answer; `off`: only by hand. */
+  /** The interval at which each app's newest backup is verified, or `off` for manual runs only. */
   prove: z.string().default('off'),
-  /** Which backups stay, as a pattern like that of snapshots. */
+  /** The retention pattern, in the same format as for snapshots. */
   keep: z.string(),
   /** When `keep` was last changed, in unix milliseconds. A change triggers a prune. */
   keepChanged: z.number().optional(),
-  /** KiB a second that one node sends at most; 0: as fast as it goes. */
+  /** The maximum upload rate of a node in KiB per second, or 0 for no limit. */
   limit: z.number(),
-  /** When backups begin by the clock; without them at any time. */
+  /** The hours in which scheduled backups may start. If unset, they start at any time. */
   hours: hoursSchema.nullish(),
-  /** When, in unix milliseconds, and by whom it was last changed. */
+  /** When the settings were last changed, in unix milliseconds, and by whom. */
   changed: z.number(),
   by: z.string(),
 });
@@ -40,47 +40,54 @@ export type StoreSettings = z.output<typeof settingsSchema>;
 
 const secretSchema = z.object({ password: z.string(), credentials: z.record(z.string(), z.string()) });
 
-/** Before anybody says otherwise: by hand, and for a year. */
-const FIRST = { every: 'off', prove: 'off', keep: '1d:1w:4w:1y', limit: 0 };
+/** By default, backups are manual and are retained for a year. */
+const DEFAULT_SETTINGS = { every: 'off', prove: 'off', keep: '1d:1w:4w:1y', limit: 0 };
 
-/** Holds the secrets of the cluster itself: no app has a name without a dot. */
+/**
+ * The app name under which the cluster stores its own secrets and backups. It cannot collide with
+ * an app, because every app name contains a dot.
+ */
 export const OWN = 'covey';
 
-/** The beginning of the tag by which a cluster's backups are told from those of others. */
-const TAG = 'cluster:';
+/** Starts the tag that distinguishes a cluster's backups from those of other clusters. */
+const CLUSTER_TAG_PREFIX = 'cluster:';
 
-export const clusterTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `${TAG}${cluster}`;
+export const clusterTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string =>
+  `${CLUSTER_TAG_PREFIX}${cluster}`;
 
 /** Tags the backups of Consul's data. Not `clusterTag`, which identifies the backups of apps. */
 export const consulDataTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `settings:${cluster}`;
 
 export interface StoreChange {
-  /** Empty: stays as it is, and so do password and credentials. */
+  /** If empty, the URL, the password and the credentials are unchanged. */
   url: string;
   password: string;
   credentials: Readonly<Record<string, string>>;
-  /** Empty: as it is. */
+  /** If `every`, `prove` or `keep` is empty, that setting is unchanged. */
   every: string;
   prove: string;
   keep: string;
-  /** Undefined: as it is. */
+  /** If undefined, the limit is unchanged. */
   limit: number | undefined;
-  /** Undefined: as they are; null: none any more. */
+  /** If undefined, the hours are unchanged. Null removes them. */
   hours?: Hours | null | undefined;
-  /** Goes on with the backups of another cluster as its own. */
+  /** Takes over the backups of another cluster as this cluster's own. */
   adopt: boolean;
 }
 
-/** Where the cluster's backups go. */
+/** Reads and changes the configuration of the cluster's backup store. */
 export interface BackupStore {
   find(signal: AbortSignal): Promise<StoreSettings | undefined>;
-  /** With what opens it. Errors: `refused` where none is set. */
+  /**
+   * Returns the settings and the repository with its secrets. Errors: `refused` if no store is set.
+   */
   open(signal: AbortSignal): Promise<{ settings: StoreSettings; repository: Repository }>;
   /**
-   * Tries a place, and makes a repository where there is none, before it counts. Errors: those of
-   * the driver; `refused` for the repository of another cluster, `conflict` where somebody else has
-   * changed it meanwhile. A store that has this cluster's backups is accepted with a warning if it
+   * Changes the settings. A new URL takes effect only after a test write, and its repository is
+   * created if necessary. A store that has this cluster's backups is accepted with a warning if it
    * is full or locked, and with `adopt` if it rejects writes for any reason.
+   * Errors: those of `Restic`; `refused` for the repository of another cluster, `conflict` if the
+   * settings were changed concurrently.
    */
   set(change: StoreChange, by: string, signal: AbortSignal): Promise<StoreSettings & { warnings: string[] }>;
 }
@@ -99,7 +106,7 @@ export const noBackupStore = (): CoveyError =>
     hint: 'Run `covey backup-store URL` to configure one.',
   });
 
-/** @param place a folder for what is sent to try it */
+/** @param workDir the directory for the file that the test write uploads */
 export function createBackupStore(deps: {
   node: string;
   kv: Pick<Kv, 'get' | 'cas'>;
@@ -107,19 +114,19 @@ export function createBackupStore(deps: {
   restic: Restic;
   place: string;
 }): BackupStore {
-  const { node, kv, vault, restic, place } = deps;
+  const { node, kv, vault, restic, place: workDir } = deps;
 
   async function read(signal: AbortSignal) {
     const entry = await kv.get(BACKUP_STORE_KEY, { signal, consistent: true });
     return { index: entry?.modifyIndex ?? 0, settings: entry && parseSettings(entry.value) };
   }
 
-  async function openAs(settings: StoreSettings, signal: AbortSignal): Promise<Repository> {
-    const at = { app: OWN, name: settings.secret };
+  async function repositoryFor(settings: StoreSettings, signal: AbortSignal): Promise<Repository> {
+    const secretId = { app: OWN, name: settings.secret };
     try {
-      const kept = await vault.find(at, signal);
-      if (kept === undefined) throw new CoveyError('not-found', 'The secret is missing.');
-      const value = await vault.open(at, kept, signal);
+      const stored = await vault.find(secretId, signal);
+      if (stored === undefined) throw new CoveyError('not-found', 'The secret is missing.');
+      const value = await vault.open(secretId, stored, signal);
       return { url: settings.url, ...secretSchema.parse(JSON.parse(value.toString())) };
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
@@ -132,34 +139,35 @@ export function createBackupStore(deps: {
 
   /** Writes a small snapshot, which tests write access and tags the repository with the cluster. */
   async function testWrite(repository: Repository, cluster: string, signal: AbortSignal): Promise<void> {
-    await mkdir(place, { recursive: true, mode: 0o700 });
-    const folder = await mkdtemp(join(place, 'try-'));
+    await mkdir(workDir, { recursive: true, mode: 0o700 });
+    const directory = await mkdtemp(join(workDir, 'try-'));
     try {
-      await writeFile(join(folder, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
-      const what = { folder, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
+      await writeFile(join(directory, 'covey.json'), `${JSON.stringify({ cluster })}\n`);
+      const source = { folder: directory, paths: ['covey.json'], host: node, at: Date.now(), limit: 0 };
       const options = { signal, lockWaitMs: 0, isProbe: true };
-      await restic.save(repository, { ...what, tags: [`${TAG}${cluster}`] }, options);
+      await restic.save(repository, { ...source, tags: [`${CLUSTER_TAG_PREFIX}${cluster}`] }, options);
     } finally {
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     }
   }
 
   /** Opens or creates the repository, and returns the ID that the cluster has in it. */
-  async function attempt(
+  async function prepareRepository(
     repository: Repository,
-    { own, adopt }: { own: string | undefined; adopt: boolean },
+    { own: ownId, adopt }: { own: string | undefined; adopt: boolean },
     signal: AbortSignal,
   ): Promise<{ cluster: string; warnings: string[] }> {
-    // Restic would make one, which may be on no disk that lasts: the peer runs in a container.
-    if (repository.url.startsWith('/') && !(await isFolder(repository.url)))
+    // Restic would create the directory, possibly inside the peer's container, where it would not
+    // last.
+    if (repository.url.startsWith('/') && !(await isDirectory(repository.url)))
       throw new CoveyError('not-found', `The peer on ${node} cannot find the directory ${repository.url}.`, {
         hint: `Create it and mount it into the peer's container on every node. See docs/guides/backups.md, "Store types and credentials".`,
       });
-    const isThere = await restic.exists(repository, signal);
-    if (!isThere) await restic.create(repository, signal);
-    const kept = isThere ? await restic.list(repository, signal) : [];
-    const others = kept.filter(({ tags }) =>
-      tags.some((tag) => tag.startsWith(TAG) && tag !== `${TAG}${own}`),
+    const exists = await restic.exists(repository, signal);
+    if (!exists) await restic.create(repository, signal);
+    const snapshots = exists ? await restic.list(repository, signal) : [];
+    const others = snapshots.filter(({ tags }) =>
+      tags.some((tag) => tag.startsWith(CLUSTER_TAG_PREFIX) && tag !== `${CLUSTER_TAG_PREFIX}${ownId}`),
     );
     const last = others.at(-1);
     if (last && !adopt) {
@@ -172,13 +180,16 @@ export function createBackupStore(deps: {
         },
       );
     }
-    const cluster = last?.tags.find((tag) => tag.startsWith(TAG))?.slice(TAG.length) ?? own ?? randomUUID();
+    const cluster =
+      last?.tags.find((tag) => tag.startsWith(CLUSTER_TAG_PREFIX))?.slice(CLUSTER_TAG_PREFIX.length) ??
+      ownId ??
+      randomUUID();
     try {
       await testWrite(repository, cluster, signal);
       return { cluster, warnings: [] };
     } catch (thrown) {
       const kind = resticFailureOf(thrown)?.kind;
-      const hasBackups = kept.some(({ tags }) => tags.includes(`${TAG}${cluster}`));
+      const hasBackups = snapshots.some(({ tags }) => tags.includes(`${CLUSTER_TAG_PREFIX}${cluster}`));
       if (!hasBackups || kind === undefined || !(adopt || kind === 'full' || kind === 'locked')) throw thrown;
       const { message } = asCoveyError(thrown);
       return { cluster, warnings: [`Backups can be restored, but a test write failed: ${message}`] };
@@ -190,37 +201,42 @@ export function createBackupStore(deps: {
 
     open: async (signal) => {
       const { settings } = await read(signal);
-      if (settings) return { settings, repository: await openAs(settings, signal) };
+      if (settings) return { settings, repository: await repositoryFor(settings, signal) };
       throw noBackupStore();
     },
 
     set: async (change, by, signal) => {
-      const { url, password, credentials, every, prove, keep, limit, hours, adopt } = change;
-      for (const interval of [every, prove]) if (interval !== '') parseInterval(interval);
+      const { url, password, credentials, every, prove: verifyInterval, keep, limit, hours, adopt } = change;
+      for (const interval of [every, verifyInterval]) if (interval !== '') parseInterval(interval);
       if (keep !== '') parseRetention(keep);
       const { settings: old, index } = await read(signal);
       if (url === '' && old === undefined) throw noBackupStore();
       const warnings: string[] = [];
-      let place = old && { url: old.url, cluster: old.cluster, secret: old.secret };
+      let location = old && { url: old.url, cluster: old.cluster, secret: old.secret };
       if (url !== '') {
         assertUrl(url);
         assertCredentials(password, credentials);
-        const tried = await attempt({ url, password, credentials }, { own: old?.cluster, adopt }, signal);
-        warnings.push(...tried.warnings);
-        // Under a name of its own: what is in use stays until the settings name this one.
+        const prepared = await prepareRepository(
+          { url, password, credentials },
+          { own: old?.cluster, adopt },
+          signal,
+        );
+        warnings.push(...prepared.warnings);
+        // The secret gets a new name, so the current one stays valid until the settings refer to
+        // this one.
         const secret = `backups-${randomUUID()}`;
         const value = Buffer.from(JSON.stringify({ password, credentials }));
         await vault.set({ app: OWN, name: secret }, value, by, signal);
-        place = { url, cluster: tried.cluster, secret };
+        location = { url, cluster: prepared.cluster, secret };
       }
       const next = settingsSchema.parse({
-        ...FIRST,
+        ...DEFAULT_SETTINGS,
         ...old,
-        ...place,
+        ...location,
         changed: Date.now(),
         by,
         ...(every !== '' && { every }),
-        ...(prove !== '' && { prove }),
+        ...(verifyInterval !== '' && { prove: verifyInterval }),
         ...(keep !== '' && { keep }),
         ...(keep !== '' && old && keep !== old.keep && { keepChanged: Date.now() }),
         ...(limit !== undefined && { limit }),
@@ -237,10 +253,10 @@ export function createBackupStore(deps: {
   };
 }
 
-const isFolder = (path: string): Promise<boolean> =>
+const isDirectory = (path: string): Promise<boolean> =>
   stat(path).then(
-    (found) => found.isDirectory(),
-    () => false, // whatever is in the way, no backup can go there
+    (stats) => stats.isDirectory(),
+    () => false, // a path that is inaccessible for any reason cannot store backups
   );
 
 /** @throws CoveyError `invalid` */

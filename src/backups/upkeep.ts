@@ -40,19 +40,19 @@ function recentlyBackedUp({ last, upkeep }: KnownBackups, now: number): string[]
 }
 
 /** Returns when a task is due, in unix milliseconds, or infinity if it has nothing to do. */
-export function upkeepDue(task: UpkeepTask, known: KnownBackups, now: number): number {
-  const { good, failed } = known.upkeep?.[task] ?? {};
-  const backups = [...known.last.values()];
-  const retry = failed ? retryAt(failed, known.since, now) : undefined;
+export function upkeepDue(task: UpkeepTask, state: KnownBackups, now: number): number {
+  const { good, failed } = state.upkeep?.[task] ?? {};
+  const backups = [...state.last.values()];
+  const retry = failed ? retryAt(failed, state.since, now) : undefined;
   const after = (at: number) => plausible(at, now) + INTERVAL_MS[task];
-  if (known.since === 0) return NEVER; // no store is configured
+  if (state.since === 0) return NEVER; // no store is configured
   if (task === 'check') return retry ?? (backups.some((each) => each.good) ? after(good?.at ?? 0) : NEVER);
-  if (isRetentionPending(known)) return retry ?? 0;
-  if (!failed && recentlyBackedUp(known, now).length === 0) return NEVER;
+  if (isRetentionPending(state)) return retry ?? 0;
+  if (!failed && recentlyBackedUp(state, now).length === 0) return NEVER;
   const resumable = backups.flatMap(({ uploadStarted }) =>
     uploadStarted ? [plausible(uploadStarted, now) + RESUME_WINDOW_MS] : [],
   );
-  return Math.max(retry ?? after(good?.at ?? known.since), ...resumable);
+  return Math.max(retry ?? after(good?.at ?? state.since), ...resumable);
 }
 
 /**
@@ -68,21 +68,21 @@ export function createUpkeep(deps: {
   retention: Pick<Retention, 'prune'>;
   where: Pick<BackupStore, 'open'>;
 }): RunUpkeep {
-  const { node, kv, restic, retention, where } = deps;
+  const { node, kv, restic, retention, where: backupStore } = deps;
 
   async function runIfDue(task: UpkeepTask, signal: AbortSignal): Promise<boolean> {
     // Another node may have finished the task a moment ago.
-    const known = knownBackups(await kv.list(BACKUPS, { signal, consistent: true }));
+    const state = knownBackups(await kv.list(BACKUPS, { signal, consistent: true }));
     const at = Date.now();
-    if (upkeepDue(task, known, at) > at) return false;
+    if (upkeepDue(task, state, at) > at) return false;
     try {
-      if (task === 'check') await restic.check((await where.open(signal)).repository, signal);
-      else await retention.prune(isRetentionPending(known) ? 'all' : recentlyBackedUp(known, at), signal);
+      if (task === 'check') await restic.check((await backupStore.open(signal)).repository, signal);
+      else await retention.prune(isRetentionPending(state) ? 'all' : recentlyBackedUp(state, at), signal);
     } catch (thrown) {
       if (!signal.aborted) await recordUpkeep(kv, task, { error: singleLine(asCoveyError(thrown).message) });
       throw thrown;
     }
-    await recordUpkeep(kv, task, { at, node, ...(task === 'prune' && { keepChanged: known.keepChanged }) });
+    await recordUpkeep(kv, task, { at, node, ...(task === 'prune' && { keepChanged: state.keepChanged }) });
     return true;
   }
 

@@ -15,19 +15,19 @@ import { aWarning } from '../../support/warnings.ts';
 
 const options = { signal: new AbortController().signal, report: () => undefined };
 const APP = 'shop_master.ddb14';
-const keptAs = (id: string) => `covey-kept/shopmasterddb14:${id.replace('sha256:', '')}`;
+const retainedName = (id: string) => `covey-kept/shopmasterddb14:${id.replace('sha256:', '')}`;
 const digestOf = (bytes: Buffer) => `sha256:${createHash('sha256').update(bytes).digest('hex')}`;
-let folder: string;
+let directory: string;
 
 beforeAll(async () => {
   await installRestic();
-  folder = await mkdtemp(join(tmpdir(), 'covey-images-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-images-'));
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
-/** A Docker whose images are where containerd has them. It takes what it is given to load. */
-function docker(name: string) {
-  const root = join(folder, name);
+/** A fake Docker engine that stores its images in containerd's layout and loads any archive. */
+function fakeDocker(name: string) {
+  const root = join(directory, name);
   const blobs = join(root, 'containerd/daemon/io.containerd.content.v1.content/blobs/sha256');
   const images = new Map<string, ImageLayers>();
   const loaded = new Map<string, Buffer>();
@@ -47,9 +47,9 @@ function docker(name: string) {
       const files = new Map<string, Buffer>();
       const entries = extract();
       entries.on('entry', (header, content, next) => {
-        const pieces: Buffer[] = [];
-        content.on('data', (piece: Buffer) => pieces.push(piece));
-        content.on('end', () => next(void files.set(header.name, Buffer.concat(pieces))));
+        const chunks: Buffer[] = [];
+        content.on('data', (chunk: Buffer) => chunks.push(chunk));
+        content.on('end', () => next(void files.set(header.name, Buffer.concat(chunks))));
       });
       await pipeline(archive, entries);
       const [item] = JSON.parse(`${files.get('manifest.json')}`);
@@ -62,36 +62,39 @@ function docker(name: string) {
     engine,
     images,
     loaded,
-    /** Puts other bytes in the place of a layer, as a disk that fails. */
+    /** Overwrites a layer with other bytes, like a failing disk. */
     damage: (layer: string, other: string) => {
       const name = digestOf(gzipSync(layer)).replace('sha256:', '');
       return writeFile(join(blobs, name), gzipSync(other));
     },
-    /** Of these layers, packed as builds leave them. */
+    /** Creates an image from these layers, compressed as they are after a build. */
     make: async (...layers: string[]) => {
       const type = 'application/vnd.oci.image.layer.v1.tar+gzip';
       const plain = layers.map((text) => Buffer.from(text));
-      const packed = [];
-      for (const layer of plain) packed.push(await put(gzipSync(layer), type));
+      const compressed = [];
+      for (const layer of plain) compressed.push(await put(gzipSync(layer), type));
       const diffIds = plain.map(digestOf);
-      const about = { architecture: 'amd64', rootfs: { type: 'layers', diff_ids: diffIds } };
-      const config = await put(Buffer.from(JSON.stringify(about)), 'config');
-      const { digest: id } = await put(Buffer.from(JSON.stringify({ config, layers: packed })), 'manifest');
-      images.set(keptAs(id), { id, layers: diffIds, architecture: 'amd64' });
+      const imageConfig = { architecture: 'amd64', rootfs: { type: 'layers', diff_ids: diffIds } };
+      const config = await put(Buffer.from(JSON.stringify(imageConfig)), 'config');
+      const { digest: id } = await put(
+        Buffer.from(JSON.stringify({ config, layers: compressed })),
+        'manifest',
+      );
+      images.set(retainedName(id), { id, layers: diffIds, architecture: 'amd64' });
       return id;
     },
   };
 }
 
-async function world({ has = '' } = {}) {
-  const url = await mkdtemp(join(folder, 'repository-'));
-  const restic = createRestic({ place: join(folder, 'own'), ssh: async () => 'ssh' });
+async function setUp({ has = '' } = {}) {
+  const url = await mkdtemp(join(directory, 'repository-'));
+  const restic = createRestic({ place: join(directory, 'own'), ssh: async () => 'ssh' });
   const repository = { url, password: 'correct horse', credentials: {} };
   await restic.create(repository, options.signal);
-  const place = join(folder, 'place');
+  const workDir = join(directory, 'place');
   const onDisk = async <T>(name: string, work: (at: string) => Promise<T>) => {
-    await mkdir(join(place, name), { recursive: true });
-    return work(join(place, name)).finally(() => rm(join(place, name), { recursive: true }));
+    await mkdir(join(workDir, name), { recursive: true });
+    return work(join(workDir, name)).finally(() => rm(join(workDir, name), { recursive: true }));
   };
   const settings = { cluster: 'c', limit: 0 } as Parameters<typeof images.save>[0]['settings'];
   const pulled: string[] = [];
@@ -102,52 +105,52 @@ async function world({ has = '' } = {}) {
       pulled.push(name);
     },
   };
-  const on = ({ engine }: ReturnType<typeof docker>, node: string) =>
+  const on = ({ engine }: ReturnType<typeof fakeDocker>, node: string) =>
     createBackupImages({ node, engine, restic, registry, onDisk });
-  const images = on(docker('nobody'), 'n0');
+  const images = on(fakeDocker('nobody'), 'n0');
   const list = () => restic.list(repository, options.signal);
-  return { on, list, pulled, store: { repository, settings }, left: () => readdir(place) };
+  return { on, list, pulled, store: { repository, settings }, left: () => readdir(workDir) };
 }
 
-it('an image that no registry has goes once, and comes back layer by layer', async () => {
-  const { on, list, store, left } = await world();
-  const [old, fresh] = [docker('old'), docker('fresh')];
+it('uploads an image that no registry has only once, and restores all of its layers', async () => {
+  const { on, list, store, left } = await setUp();
+  const [old, fresh] = [fakeDocker('old'), fakeDocker('fresh')];
   const id = await old.make('base', 'app', 'app');
-  const what = {
+  const saveRequest = {
     app: APP,
     owner: undefined,
     images: { node: 'n1', ids: { 'shop-web': id }, services: { web: id }, architecture: 'amd64' },
     pulled: {},
   };
-  const saved = await on(old, 'n1').save(store, what, options);
+  const saved = await on(old, 'n1').save(store, saveRequest, options);
   expect(saved).toEqual({
     images: { ids: { 'shop-web': id }, services: { web: id }, architecture: 'amd64', pulled: {} },
     tags: [`image:${id.replace('sha256:', '')}`],
     warnings: [],
   });
-  expect(await on(old, 'n1').save(store, what, options)).toEqual(saved);
+  expect(await on(old, 'n1').save(store, saveRequest, options)).toEqual(saved);
   expect(await list()).toHaveLength(1);
 
-  const come = { app: APP, owner: undefined, images: saved.images };
-  expect(await on(fresh, 'n2').load(store, come, options)).toEqual({ warnings: [] });
-  expect(fresh.images.get(keptAs(id))?.layers).toEqual(
+  const loadRequest = { app: APP, owner: undefined, images: saved.images };
+  expect(await on(fresh, 'n2').load(store, loadRequest, options)).toEqual({ warnings: [] });
+  expect(fresh.images.get(retainedName(id))?.layers).toEqual(
     ['base', 'app', 'app'].map((text) => digestOf(Buffer.from(text))),
   );
   expect([...fresh.loaded.values()].map(String)).toEqual(['base', 'app']);
   expect(await left()).toEqual([]);
 });
 
-it('what is gone from the node is told of, in a backup and in a restore', async () => {
-  const { on, list, store } = await world();
+it('warns in both the backup and the restore about an image that is missing from the node', async () => {
+  const { on, list, store } = await setUp();
   const id = `sha256:${'a'.repeat(64)}`;
   const images = { node: 'n1', ids: { 'shop-web': id } };
-  const saved = await on(docker('none'), 'n1').save(
+  const saved = await on(fakeDocker('none'), 'n1').save(
     store,
     { app: APP, owner: undefined, images, pulled: {} },
     options,
   );
   expect(saved.warnings).toEqual([aWarning('backup-lacks-image', { subject: id })]);
-  const { warnings } = await on(docker('other'), 'n2').load(
+  const { warnings } = await on(fakeDocker('other'), 'n2').load(
     store,
     { app: APP, owner: undefined, images: saved.images },
     options,
@@ -158,9 +161,9 @@ it('what is gone from the node is told of, in a backup and in a restore', async 
   expect(await list()).toEqual([]);
 });
 
-it('goes when no backup needs it, but not while its app may be on its way', async () => {
-  const { on, list, store } = await world();
-  const node = docker('node');
+it('reports an image backup as unused only if no backup needs it and its grace period has passed', async () => {
+  const { on, list, store } = await setUp();
+  const node = fakeDocker('node');
   const id = await node.make('base');
   const images = on(node, 'n1');
   const { tags } = await images.save(
@@ -182,47 +185,49 @@ it('goes when no backup needs it, but not while its app may be on its way', asyn
   }
 });
 
-it('what a registry has by its digest comes from there, and else goes with the backup', async () => {
+it('restores an image from the registry that has its digest, and backs up the other images', async () => {
   const has = `postgres@sha256:${'b'.repeat(64)}`;
-  const { on, list, pulled, store } = await world({ has });
-  const node = docker('pulling');
+  const { on, list, pulled, store } = await setUp({ has });
+  const node = fakeDocker('pulling');
   const [one, other] = [await node.make('postgres'), await node.make('private')];
   const images = { node: 'n1', ids: { 'postgres:17': one, 'r.lab/private': other } };
   const from = { [one]: has, [other]: `r.lab/private@sha256:${'c'.repeat(64)}` };
-  const what = { app: APP, owner: undefined, images, pulled: from };
-  const saved = await on(node, 'n1').save(store, what, options);
+  const saveRequest = { app: APP, owner: undefined, images, pulled: from };
+  const saved = await on(node, 'n1').save(store, saveRequest, options);
   expect(saved.images.pulled).toEqual({ [one]: has });
   expect(await list()).toHaveLength(1);
-  const fresh = docker('pulled');
-  const come = { app: APP, owner: undefined, images: saved.images };
-  expect(await on(fresh, 'n2').load(store, come, options)).toEqual({ warnings: [] });
+  const fresh = fakeDocker('pulled');
+  const loadRequest = { app: APP, owner: undefined, images: saved.images };
+  expect(await on(fresh, 'n2').load(store, loadRequest, options)).toEqual({ warnings: [] });
   expect([pulled, [...fresh.images.keys()].toSorted()]).toEqual([
     [has],
-    [keptAs(one), keptAs(other)].toSorted(),
+    [retainedName(one), retainedName(other)].toSorted(),
   ]);
 });
 
-it('is neither sent nor taken where it is not what it was', async () => {
-  const { on, list, store } = await world();
-  const node = docker('failing');
+it('rejects a damaged layer in a backup, and discards a loaded image whose layers do not match', async () => {
+  const { on, list, store } = await setUp();
+  const node = fakeDocker('failing');
   const id = await node.make('base');
-  const what = { app: APP, owner: undefined, images: { node: 'n1', ids: { a: id } }, pulled: {} };
+  const saveRequest = { app: APP, owner: undefined, images: { node: 'n1', ids: { a: id } }, pulled: {} };
   await node.damage('base', 'bass');
-  await expect(on(node, 'n1').save(store, what, options)).rejects.toThrow("is damaged on this node's disk.");
+  await expect(on(node, 'n1').save(store, saveRequest, options)).rejects.toThrow(
+    "is damaged on this node's disk.",
+  );
   expect(await list()).toEqual([]);
   await node.damage('base', 'base');
-  const { images } = await on(node, 'n1').save(store, what, options);
-  const other = docker('forgetful');
+  const { images } = await on(node, 'n1').save(store, saveRequest, options);
+  const other = fakeDocker('forgetful');
   other.engine.loadImages = async (archive) => {
-    await pipeline(archive, async (pieces) => {
-      for await (const _ of pieces);
+    await pipeline(archive, async (chunks) => {
+      for await (const _ of chunks);
     });
-    other.images.set(keptAs(id), { id, layers: [], architecture: 'amd64' });
+    other.images.set(retainedName(id), { id, layers: [], architecture: 'amd64' });
   };
   const { warnings } = await on(other, 'n2').load(store, { app: APP, owner: undefined, images }, options);
   expect(warnings).toEqual([
     aWarning('image-not-restored', {
-      message: expect.stringContaining(`${keptAs(id)}, but its layers do not match the backup.`),
+      message: expect.stringContaining(`${retainedName(id)}, but its layers do not match the backup.`),
     }),
   ]);
   expect(other.images.size).toBe(0);

@@ -14,32 +14,32 @@ import { type Sshd, startSshd } from '../../support/sshd.ts';
 
 const { signal } = new AbortController();
 const AT = Date.parse('2026-03-01T09:00:00Z');
-let folder: string;
+let directory: string;
 let sshd: Sshd | undefined;
 let count = 0;
 
 beforeAll(async () => {
   await installRestic();
   await aptInstall(['openssh-server']);
-  folder = await mkdtemp(join(tmpdir(), 'covey-restic-'));
-  sshd = await startSshd(folder);
+  directory = await mkdtemp(join(tmpdir(), 'covey-restic-'));
+  sshd = await startSshd(directory);
 });
 
 afterAll(async () => {
   await sshd?.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 const restic = () =>
-  createRestic({ place: join(folder, 'own'), ssh: async () => `ssh -F ${sshd?.config ?? ''}` });
-const at = (url: string, more: Partial<Repository> = {}): Repository => ({
+  createRestic({ place: join(directory, 'own'), ssh: async () => `ssh -F ${sshd?.config ?? ''}` });
+const repositoryAt = (url: string, more: Partial<Repository> = {}): Repository => ({
   url,
   password: 'correct horse',
   credentials: {},
   ...more,
 });
-const what = () => ({
-  folder: join(folder, 'data'),
+const saveInput = () => ({
+  folder: join(directory, 'data'),
   paths: ['volumes/shop_db'],
   host: 'n1',
   tags: ['shop.ddb14'],
@@ -49,38 +49,42 @@ const what = () => ({
 
 beforeEach(async () => {
   count += 1;
-  await mkdir(join(folder, 'data/volumes/shop_db'), { recursive: true });
-  await writeFile(join(folder, 'data/volumes/shop_db/row'), 'first');
+  await mkdir(join(directory, 'data/volumes/shop_db'), { recursive: true });
+  await writeFile(join(directory, 'data/volumes/shop_db/row'), 'first');
 });
 
-/** Makes a repository, backs up, changes what was there, and has it back as it was. */
-async function goAndComeBack(repository: Repository): Promise<void> {
+/** Creates a repository, backs up a file, changes the file, and expects to restore the original. */
+async function expectRoundTrip(repository: Repository): Promise<void> {
   const driver = restic();
   expect(await driver.exists(repository, signal)).toBe(false);
   await driver.create(repository, signal);
   expect(await driver.exists(repository, signal)).toBe(true);
-  const saved = await driver.save(repository, what(), { signal });
-  await writeFile(join(folder, 'data/volumes/shop_db/row'), 'second');
-  const [kept] = await driver.list(repository, signal, 'shop.ddb14');
-  expect(kept).toMatchObject({ at: AT, host: 'n1', tags: ['shop.ddb14'] });
-  expect(kept?.id.startsWith(saved.id)).toBe(true);
-  const into = join(folder, `back${count}`);
+  const saved = await driver.save(repository, saveInput(), { signal });
+  await writeFile(join(directory, 'data/volumes/shop_db/row'), 'second');
+  const [snapshot] = await driver.list(repository, signal, 'shop.ddb14');
+  expect(snapshot).toMatchObject({ at: AT, host: 'n1', tags: ['shop.ddb14'] });
+  expect(snapshot?.id.startsWith(saved.id)).toBe(true);
+  const into = join(directory, `back${count}`);
   await driver.load(repository, { id: saved.id, include: ['/volumes/shop_db'], into }, { signal });
   expect(await readFile(join(into, 'volumes/shop_db/row'), 'utf8')).toBe('first');
 }
 
-describe('a backup goes and comes back', () => {
-  it('in a folder', () => goAndComeBack(at(join(folder, `repo${count}`))));
+describe('backup and restore', () => {
+  it('restores the original data from a directory', () =>
+    expectRoundTrip(repositoryAt(join(directory, `repo${count}`))));
 
-  it('by SFTP', () => goAndComeBack(at(`sftp:root@bench:${folder}/by-sftp`)));
+  it('restores the original data over SFTP', () =>
+    expectRoundTrip(repositoryAt(`sftp:root@bench:${directory}/by-sftp`)));
 
-  it('in an S3-compatible store', async () => {
-    const s3 = await startS3(folder);
+  it('restores the original data from an S3-compatible store, which denies a wrong key', async () => {
+    const s3 = await startS3(directory);
     try {
       const credentials = { ...s3.credentials, RESTIC_CACERT: s3.certificate };
-      await goAndComeBack(at(s3.url, { credentials }));
+      await expectRoundTrip(repositoryAt(s3.url, { credentials }));
       const wrong = { ...credentials, AWS_ACCESS_KEY_ID: 'nobody' };
-      await expect(restic().exists(at(s3.url, { credentials: wrong }), signal)).rejects.toMatchObject({
+      await expect(
+        restic().exists(repositoryAt(s3.url, { credentials: wrong }), signal),
+      ).rejects.toMatchObject({
         code: 'denied',
         message: expect.stringContaining(`The backup store ${s3.url} denied access to this node.\n    `),
       });
@@ -90,18 +94,18 @@ describe('a backup goes and comes back', () => {
   });
 });
 
-it('what is in a backup can be looked at, and a file be taken', async () => {
-  const repository = at(join(folder, `repo${count}`));
+it('lists directories and reads files in a backup, and rejects links and missing paths', async () => {
+  const repository = repositoryAt(join(directory, `repo${count}`));
   await restic().create(repository, signal);
-  const place = join(folder, 'data/volumes/shop_db');
-  await mkdir(join(place, 'empty'));
+  const targetDir = join(directory, 'data/volumes/shop_db');
+  await mkdir(join(targetDir, 'empty'));
   const bytes = Buffer.alloc(3_000_000, 'row\0');
-  await writeFile(join(place, 'a file'), bytes);
-  await writeFile(join(place, 'no bytes'), '');
-  await symlink('/etc/passwd', join(place, 'link'));
-  const { id } = await restic().save(repository, what(), { signal });
-  const look = (path: string) => Array.fromAsync(restic().look(repository, { id, path }, signal));
-  const all = (await look('/volumes/shop_db')) as { name: string; kind: string; size: number }[];
+  await writeFile(join(targetDir, 'a file'), bytes);
+  await writeFile(join(targetDir, 'no bytes'), '');
+  await symlink('/etc/passwd', join(targetDir, 'link'));
+  const { id } = await restic().save(repository, saveInput(), { signal });
+  const readPath = (path: string) => Array.fromAsync(restic().look(repository, { id, path }, signal));
+  const all = (await readPath('/volumes/shop_db')) as { name: string; kind: string; size: number }[];
   expect(all.map(({ name, kind, size }) => [name, kind, size]).toSorted()).toEqual([
     ['a file', 'file', bytes.length],
     ['empty', 'folder', 0],
@@ -109,19 +113,19 @@ it('what is in a backup can be looked at, and a file be taken', async () => {
     ['no bytes', 'file', 0],
     ['row', 'file', 5],
   ]);
-  expect(await look('/volumes/shop_db/empty')).toEqual([]);
-  expect(await look('/volumes/shop_db/no bytes')).toEqual([Buffer.alloc(0)]);
-  expect(Buffer.concat((await look('/volumes/shop_db/a file')) as Buffer[]).equals(bytes)).toBe(true);
-  await expect(look('/volumes/shop_db/link')).rejects.toThrow('is neither a file nor a directory.');
-  await expect(look('/volumes/shop_db/gone')).rejects.toThrow(
+  expect(await readPath('/volumes/shop_db/empty')).toEqual([]);
+  expect(await readPath('/volumes/shop_db/no bytes')).toEqual([Buffer.alloc(0)]);
+  expect(Buffer.concat((await readPath('/volumes/shop_db/a file')) as Buffer[]).equals(bytes)).toBe(true);
+  await expect(readPath('/volumes/shop_db/link')).rejects.toThrow('is neither a file nor a directory.');
+  await expect(readPath('/volumes/shop_db/gone')).rejects.toThrow(
     'The backup does not contain /volumes/shop_db/gone.',
   );
-  await rm(join(folder, 'data'), { recursive: true });
+  await rm(join(directory, 'data'), { recursive: true });
 });
 
-describe('what goes wrong is told', () => {
-  it('with a wrong password', async () => {
-    const repository = at(join(folder, `repo${count}`));
+describe('restic errors', () => {
+  it('reports a wrong password as refused', async () => {
+    const repository = repositoryAt(join(directory, `repo${count}`));
     await restic().create(repository, signal);
     const wrong = restic().exists({ ...repository, password: 'battery' }, signal);
     await expect(wrong).rejects.toMatchObject({
@@ -130,11 +134,11 @@ describe('what goes wrong is told', () => {
     });
   });
 
-  it('where nobody answers, without a password in it', async () => {
+  it('reports an unreachable store without revealing its password', async () => {
     const url = `rest:http://127.0.0.1:${await freePort()}/`;
     const credentials = { RESTIC_REST_USERNAME: 'anna', RESTIC_REST_PASSWORD: 'very secret' };
     const error = await restic()
-      .exists(at(url, { credentials }), signal)
+      .exists(repositoryAt(url, { credentials }), signal)
       .catch((thrown) => thrown);
     expect(error).toMatchObject({ code: 'unavailable' });
     expect(error.message).toContain(`The backup store ${url} is unreachable.\n    `);
@@ -142,8 +146,8 @@ describe('what goes wrong is told', () => {
     expect(`${error.message} ${error.cause}`).not.toMatch(/very(%20| )secret/);
   });
 
-  it('where a repository is damaged', async () => {
-    const repository = at(join(folder, `repo${count}`));
+  it('reports a damaged repository as a restic failure', async () => {
+    const repository = repositoryAt(join(directory, `repo${count}`));
     await restic().create(repository, signal);
     await chmod(join(repository.url, 'config'), 0o600);
     await writeFile(join(repository.url, 'config'), 'x'.repeat(200));
@@ -152,10 +156,10 @@ describe('what goes wrong is told', () => {
     );
   });
 
-  it('where somebody else is at work', async () => {
-    const repository = at(join(folder, `repo${count}`));
+  it('reports a repository as locked while another restic process uses it', async () => {
+    const repository = repositoryAt(join(directory, `repo${count}`));
     await restic().create(repository, signal);
-    const { id } = await restic().save(repository, what(), { signal });
+    const { id } = await restic().save(repository, saveInput(), { signal });
     const env = { ...process.env, RESTIC_PASSWORD: repository.password };
     const args = ['backup', '--stdin', '-r', repository.url, '--no-cache'];
     const other = spawn('restic', args, { env, stdio: ['pipe', 'ignore', 'inherit'] });
@@ -170,50 +174,56 @@ describe('what goes wrong is told', () => {
     await restic().forget(repository, [id], signal);
   });
 
-  it('where there is no room', async () => {
-    const place = join(folder, `small${count}`);
-    await mkdir(place);
-    await run('mount', ['-t', 'tmpfs', '-o', 'size=2M', 'tmpfs', place]);
+  it('reports a full store in a backup, and a full target in a restore', async () => {
+    const targetDir = join(directory, `small${count}`);
+    await mkdir(targetDir);
+    await run('mount', ['-t', 'tmpfs', '-o', 'size=2M', 'tmpfs', targetDir]);
     try {
-      const repository = at(join(place, 'repo'));
+      const repository = repositoryAt(join(targetDir, 'repo'));
       await restic().create(repository, signal);
-      const big = join(folder, 'data/volumes/shop_db/big');
+      const big = join(directory, 'data/volumes/shop_db/big');
       await run('dd', ['if=/dev/urandom', `of=${big}`, 'bs=1M', 'count=24', 'status=none']);
-      const saved = restic().save(repository, what(), { signal: AbortSignal.timeout(100_000) });
+      const saved = restic().save(repository, saveInput(), { signal: AbortSignal.timeout(100_000) });
       await expect(saved).rejects.toMatchObject({
         code: 'unavailable',
         message: expect.stringContaining(`The backup store ${repository.url} is full.\n    `),
       });
-      const other = at(join(folder, `repo${count}`));
+      const other = repositoryAt(join(directory, `repo${count}`));
       await restic().create(other, signal);
-      const { id } = await restic().save(other, what(), { signal });
-      const back = restic().load(other, { id, include: ['/volumes'], into: place }, { signal });
-      await expect(back).rejects.toThrow(`There is not enough free space in ${place} to restore the backup.`);
+      const { id } = await restic().save(other, saveInput(), { signal });
+      const back = restic().load(other, { id, include: ['/volumes'], into: targetDir }, { signal });
+      await expect(back).rejects.toThrow(
+        `There is not enough free space in ${targetDir} to restore the backup.`,
+      );
       await truncate(big);
       expect(await restic().list(repository, signal)).toEqual([]);
     } finally {
-      await run('umount', [place]);
+      await run('umount', [targetDir]);
     }
   });
 });
 
-it('keeps nothing where a file could not be read', async () => {
-  const repository = at(join(folder, `repo${count}`));
+it('discards the backup if a file could not be read', async () => {
+  const repository = repositoryAt(join(directory, `repo${count}`));
   await restic().create(repository, signal);
-  const broken = join(folder, `broken${count}`);
+  const broken = join(directory, `broken${count}`);
   await mkdir(broken);
-  // Nobody can read a process's memory from its beginning.
+  // Reading a process's memory from offset 0 fails, even for root.
   await symlink('/proc/self', join(broken, 'volumes'));
-  const saved = restic().save(repository, { ...what(), folder: broken, paths: ['volumes/mem'] }, { signal });
+  const saved = restic().save(
+    repository,
+    { ...saveInput(), folder: broken, paths: ['volumes/mem'] },
+    { signal },
+  );
   await expect(saved).rejects.toThrow('Some files could not be read, so the backup was discarded.');
   expect(await restic().list(repository, signal)).toEqual([]);
 });
 
-it('forgets what it is told to, and nothing else', async () => {
-  const repository = at(join(folder, `repo${count}`));
+it('forgets only the given snapshots', async () => {
+  const repository = repositoryAt(join(directory, `repo${count}`));
   await restic().create(repository, signal);
-  const first = await restic().save(repository, what(), { signal });
-  await restic().save(repository, { ...what(), at: AT + 60_000, parent: first.id }, { signal });
+  const first = await restic().save(repository, saveInput(), { signal });
+  await restic().save(repository, { ...saveInput(), at: AT + 60_000, parent: first.id }, { signal });
   await restic().forget(repository, [first.id], signal);
-  expect((await restic().list(repository, signal)).map((kept) => kept.at)).toEqual([AT + 60_000]);
+  expect((await restic().list(repository, signal)).map((snapshot) => snapshot.at)).toEqual([AT + 60_000]);
 });

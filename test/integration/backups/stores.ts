@@ -52,16 +52,16 @@ export async function resticFixture(options: Partial<Parameters<typeof createRes
   const root = await mkdtemp(join(tmpdir(), 'covey-stores-'));
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   const restic = createRestic({ place: join(root, 'own'), ssh: async () => 'ssh', ...options });
-  const folder = join(root, 'source');
-  await mkdir(join(folder, 'data'), { recursive: true });
-  const source = { folder, paths: ['data'], host: 'n1', tags: ['shop'], at: Date.now(), limit: 0 };
+  const sourceDir = join(root, 'source');
+  await mkdir(join(sourceDir, 'data'), { recursive: true });
+  const source = { folder: sourceDir, paths: ['data'], host: 'n1', tags: ['shop'], at: Date.now(), limit: 0 };
   return {
     root,
     restic,
     source,
     async backUp(repository: Repository, bytes = 1_000) {
       const content = randomBytes(bytes);
-      await writeFile(join(folder, 'data/file'), content);
+      await writeFile(join(sourceDir, 'data/file'), content);
       return { ...(await restic.save(repository, source, { signal })), content };
     },
     async expectRestore(repository: Repository, { id, content }: { id: string; content: Buffer }) {

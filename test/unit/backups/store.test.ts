@@ -22,46 +22,46 @@ const CHANGE: StoreChange = {
   limit: undefined,
   adopt: false,
 };
-let place: string;
+let workDir: string;
 beforeAll(async () => {
-  place = await mkdtemp(join(tmpdir(), 'covey-store-'));
+  workDir = await mkdtemp(join(tmpdir(), 'covey-store-'));
 });
-afterAll(() => rm(place, { recursive: true }));
+afterAll(() => rm(workDir, { recursive: true }));
 
-/** A cluster, and the store that it shares with others. */
-function world(kept: Kept[] = []) {
+/** Sets up a cluster whose repository contains `snapshots`, which other clusters may share. */
+function setUp(snapshots: Kept[] = []) {
   const kv = plainKv();
   const key = newKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
-  let isThere = kept.length > 0;
+  let exists = snapshots.length > 0;
   const restic = {
-    exists: async () => isThere,
+    exists: async () => exists,
     create: async () => {
-      isThere = true;
+      exists = true;
     },
-    list: async () => kept,
+    list: async () => snapshots,
     save: async (_: Repository, { tags, at, host }: Parameters<Restic['save']>[1]) => {
-      kept.push({ id: `${kept.length}`, at, host, tags: [...tags], paths: [] });
+      snapshots.push({ id: `${snapshots.length}`, at, host, tags: [...tags], paths: [] });
       return { id: '', bytes: 0, sent: 0 };
     },
   } as unknown as Restic;
-  const store = createBackupStore({ node: 'n1', kv, vault, restic, place });
+  const store = createBackupStore({ node: 'n1', kv, vault, restic, place: workDir });
   return {
     kv,
-    kept,
+    kept: snapshots,
     store,
-    set: (more: Partial<StoreChange> = {}) => store.set({ ...CHANGE, ...more }, 'alice', signal),
+    set: (overrides: Partial<StoreChange> = {}) => store.set({ ...CHANGE, ...overrides }, 'alice', signal),
   };
 }
 
-describe('where backups go', () => {
-  let one: ReturnType<typeof world>;
+describe('backup store settings', () => {
+  let one: ReturnType<typeof setUp>;
   beforeEach(() => {
-    one = world();
+    one = setUp();
   });
 
-  it('is kept without what is secret of it, which opens it all the same', async () => {
+  it('store no plaintext secret in Consul, and still open the repository', async () => {
     await one.set({ credentials: { AWS_SECRET_ACCESS_KEY: 'very secret' }, every: '1d' });
     const all = JSON.stringify([...one.kv.entries.values()]);
     expect(all).not.toMatch(/correct horse|very secret/);
@@ -71,7 +71,7 @@ describe('where backups go', () => {
     expect(repository.credentials).toEqual({ AWS_SECRET_ACCESS_KEY: 'very secret' });
   });
 
-  it('stays where only the times change, and leaves no old password', async () => {
+  it('keep the repository if only the schedule changes, and keep no old password', async () => {
     await one.set();
     await one.set({ password: 'battery staple' });
     await one.set({ url: '', password: '', every: '6h', prove: '7d', limit: 100 });
@@ -81,19 +81,19 @@ describe('where backups go', () => {
     expect([...one.kv.entries.keys()].filter((key) => key.startsWith('covey/secrets/'))).toHaveLength(1);
   });
 
-  it('has hours in which backups begin, until they are lifted', async () => {
+  it('restrict backups to the given hours until the hours are removed', async () => {
     const hours = { from: '22:00', to: '06:00', zone: 'UTC' };
     await one.set({ hours });
     await one.set({ url: '', every: '1d' });
-    const known = () => knownBackups([...one.kv.entries.values()]);
-    expect([(await one.store.find(signal))?.hours, known().hours]).toEqual([hours, hours]);
+    const state = () => knownBackups([...one.kv.entries.values()]);
+    expect([(await one.store.find(signal))?.hours, state().hours]).toEqual([hours, hours]);
     await one.set({ url: '', hours: null });
-    expect(known().hours).toBeUndefined();
+    expect(state().hours).toBeUndefined();
   });
 
-  it('is not where another cluster has its backups, unless that is meant', async () => {
+  it('reject a repository with the backups of another cluster, unless adopt is set', async () => {
     await one.set();
-    const other = world(one.kept);
+    const other = setUp(one.kept);
     await expect(other.set()).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringContaining('contains backups of another cluster. The newest one was created on '),
@@ -110,7 +110,7 @@ describe('where backups go', () => {
       'The password of the backup store must have at least 8 characters.',
     ],
     [
-      'a credential nobody knows',
+      'an unsupported credential',
       { credentials: { LD_PRELOAD: 'x' } },
       '"LD_PRELOAD" is not a supported backup store credential.',
     ],
@@ -119,25 +119,25 @@ describe('where backups go', () => {
       { credentials: { RESTIC_CACERT: 'ca.pem' } },
       '`RESTIC_CACERT` must be the absolute path',
     ],
-    ['an interval that is none', { every: 'often' }, '"often" is not a valid interval'],
-    ['a proof at no interval', { prove: 'weekly' }, '"weekly" is not a valid interval'],
-    ['no place at all', { url: '' }, 'No backup store is configured.'],
+    ['an invalid backup interval', { every: 'often' }, '"often" is not a valid interval'],
+    ['an invalid verification interval', { prove: 'weekly' }, '"weekly" is not a valid interval'],
+    ['a missing URL', { url: '' }, 'No backup store is configured.'],
     [
-      'a folder that is not there',
+      'a directory that does not exist',
       { url: '/nowhere/backups' },
       'The peer on n1 cannot find the directory /nowhere/backups.',
     ],
-  ])('is not changed by %s', async (_, change, message) => {
+  ])('reject %s and store nothing', async (_, change, message) => {
     await expect(one.set(change)).rejects.toThrow(message);
     expect(one.kv.entries.has(BACKUP_STORE_KEY)).toBe(false);
   });
 
-  it('is kept as whoever was first has set it', async () => {
+  it('reject a concurrent change and keep the first one', async () => {
     const { kv, store } = one;
     const early = createBackupStore({
       node: 'n1',
       restic: {} as Restic,
-      place,
+      place: workDir,
       vault: {} as Parameters<typeof createBackupStore>[0]['vault'],
       kv: { get: kv.get, cas: async () => undefined },
     });
@@ -147,7 +147,7 @@ describe('where backups go', () => {
     expect((await store.find(signal))?.every).toBe('off');
   });
 
-  it('says how to mend a password that is gone', async () => {
+  it('explain how to fix a missing password', async () => {
     await one.set();
     for (const key of one.kv.entries.keys()) if (key.startsWith('covey/secrets/')) one.kv.entries.delete(key);
     await expect(one.store.open(signal)).rejects.toMatchObject({
@@ -169,21 +169,21 @@ it.each([
   ['/mnt/../etc', false],
   ['rclone:remote:path', false],
   ['backups', false],
-])('%s may be a place for backups: %s', (url, isGood) => {
-  if (isGood) expect(() => assertUrl(url)).not.toThrow();
+])('validates the backup store URL %s (valid: %s)', (url, isValid) => {
+  if (isValid) expect(() => assertUrl(url)).not.toThrow();
   else expect(() => assertUrl(url)).toThrow('is not a valid backup store URL.');
-  if (!isGood) expect(() => assertUrl(url)).not.toThrow('secret');
+  if (!isValid) expect(() => assertUrl(url)).not.toThrow('secret');
 });
 
-it('how backups went is noted, also over what can’t be read', async () => {
+it('records the outcome of backups, and overwrites an unreadable key', async () => {
   const kv = plainKv();
   kv.write('covey/backups/shop', 'broken');
   kv.write(BACKUP_STORE_KEY, 'broken');
-  const known = () => knownBackups([...kv.entries.values()]);
-  expect(known()).toEqual({ every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() });
+  const state = () => knownBackups([...kv.entries.values()]);
+  expect(state()).toEqual({ every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() });
   await noteBackup(kv, 'shop', { error: 'it is full' });
   await noteBackup(kv, 'shop', { error: 'it is full' });
-  expect(known().last.get('shop')?.failed).toMatchObject({ tries: 2, error: 'it is full' });
+  expect(state().last.get('shop')?.failed).toMatchObject({ tries: 2, error: 'it is full' });
   await noteBackup(kv, 'shop', { at: 1, node: 'n1' });
-  expect(known().last.get('shop')).toEqual({ good: { at: 1, node: 'n1' } });
+  expect(state().last.get('shop')).toEqual({ good: { at: 1, node: 'n1' } });
 });

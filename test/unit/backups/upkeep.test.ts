@@ -30,39 +30,39 @@ it.each<[UpkeepTask, string, Partial<KnownBackups>, number]>([
   ['prune', 'in a new store: after a day', { since: NOW }, 24],
   ['prune', 'with an interrupted upload: after 14 days', shop({ ...good(1), uploadStarted: NOW }), 336],
   ['prune', 'after a retention change: at once', { keepChanged: NOW, ...shop({ uploadStarted: NOW }) }, 0],
-])('schedules a %s %s', (task, _, known, hours) => {
-  expect(Math.max(0, upkeepDue(task, { ...BASE, ...known }, NOW) - NOW) / HOUR_MS).toBe(hours);
+])('schedules a %s %s', (task, _, state, hours) => {
+  expect(Math.max(0, upkeepDue(task, { ...BASE, ...state }, NOW) - NOW) / HOUR_MS).toBe(hours);
 });
 
 it('runs a task when a change in Consul makes it due', async () => {
-  const known = createWatched<KnownBackups | undefined>({ ...BASE, last: new Map() });
+  const state = createWatched<KnownBackups | undefined>({ ...BASE, last: new Map() });
   const started: string[] = [];
   const run = async (task: UpkeepTask) => {
     started.push(task);
     return false;
   };
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known, run })], {
+  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
   });
-  known.set({ ...BASE, last: new Map(), keepChanged: NOW });
+  state.set({ ...BASE, last: new Map(), keepChanged: NOW });
   await vi.waitFor(() => expect(started).toEqual(['prune']));
 });
 
 it('runs a task that becomes due again, although the last attempt used outdated state', async () => {
-  const known = createWatched<KnownBackups | undefined>(BASE);
+  const state = createWatched<KnownBackups | undefined>(BASE);
   // The check has finished, but the watch has not delivered its result: Consul says "not due".
   const run = vi.fn(async (_: UpkeepTask) => false);
   const checks = () => run.mock.calls.filter(([task]) => task === 'check').length;
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known, run })], {
+  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
   });
   await vi.waitFor(() => expect(checks()).toBe(1));
-  known.set({ ...BASE, upkeep: { check: { good: { at: Date.now(), node: 'n1' } } } });
-  known.set({ ...BASE });
+  state.set({ ...BASE, upkeep: { check: { good: { at: Date.now(), node: 'n1' } } } });
+  state.set({ ...BASE });
   await vi.waitFor(() => expect(checks()).toBe(2));
 });
 
