@@ -1,17 +1,17 @@
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto';
 import { CoveyError } from '../lib/errors.ts';
 
-const BYTES = 32;
+const KEY_BYTES = 32;
 const ALGORITHM = 'aes-256-gcm';
 
-/** A key of the cluster's secrets, which only nodes have. */
+/** A key that encrypts the cluster's secrets. Only the nodes have it. */
 export interface SecretKey {
-  /** SHA-256 of it, in hexadecimal: that may be told. */
+  /** The SHA-256 hash of the key, in hexadecimal. It is safe to disclose. */
   fingerprint: string;
   bytes: Buffer;
 }
 
-/** What is encrypted; all in base64 but for the key's fingerprint. */
+/** An encrypted value. `key` is the key's fingerprint, and the other fields are base64. */
 export interface Encrypted {
   key: string;
   iv: string;
@@ -19,32 +19,35 @@ export interface Encrypted {
   data: string;
 }
 
-/** Whoever else deploys an app of that name later has none of its secrets. */
+/**
+ * An app and its owner. Another owner who later uses the same app name gets none of its secrets.
+ */
 export interface Holder {
   app: string;
-  /** The tenant whose app it is; without one it is the operators'. */
+  /** The tenant who owns the app. If unset, the app belongs to the operators. */
   owner?: string | null | undefined;
 }
 
-/** Whose value it is: the same bytes in another place are not readable. */
+/** Identifies a secret. A value that was encrypted for one ID cannot be decrypted under another. */
 export interface Place extends Holder {
   name: string;
 }
 
-export const newKey = (): SecretKey => keyOf(randomBytes(BYTES));
+export const newKey = (): SecretKey => keyOf(randomBytes(KEY_BYTES));
 
-/** @throws CoveyError `invalid` for what is no key */
+/** @throws CoveyError `invalid` if `bytes` has the wrong length */
 export function keyOf(bytes: Buffer): SecretKey {
-  if (bytes.length === BYTES) return { fingerprint: createHash('sha256').update(bytes).digest('hex'), bytes };
+  if (bytes.length === KEY_BYTES)
+    return { fingerprint: createHash('sha256').update(bytes).digest('hex'), bytes };
   throw new CoveyError(
     'invalid',
-    `An encryption key for secrets must have ${BYTES} bytes, not ${bytes.length}.`,
+    `An encryption key for secrets must have ${KEY_BYTES} bytes, not ${bytes.length}.`,
   );
 }
 
-export function encrypt({ fingerprint, bytes }: SecretKey, place: Place, value: Buffer): Encrypted {
+export function encrypt({ fingerprint, bytes }: SecretKey, secretId: Place, value: Buffer): Encrypted {
   const iv = randomBytes(12);
-  const cipher = createCipheriv(ALGORITHM, bytes, iv).setAAD(placeBytes(place));
+  const cipher = createCipheriv(ALGORITHM, bytes, iv).setAAD(associatedData(secretId));
   const data = Buffer.concat([cipher.update(value), cipher.final()]);
   return {
     key: fingerprint,
@@ -54,15 +57,15 @@ export function encrypt({ fingerprint, bytes }: SecretKey, place: Place, value: 
   };
 }
 
-/** @throws CoveyError `invalid` where it was changed, or put in the place of another one */
-export function decrypt({ bytes }: SecretKey, place: Place, { iv, tag, data }: Encrypted): Buffer {
+/** @throws CoveyError `invalid` if the value was modified, or was encrypted for another secret */
+export function decrypt({ bytes }: SecretKey, secretId: Place, { iv, tag, data }: Encrypted): Buffer {
   try {
     const options = { authTagLength: 16 };
     const decipher = createDecipheriv(ALGORITHM, bytes, Buffer.from(iv, 'base64'), options);
-    decipher.setAAD(placeBytes(place)).setAuthTag(Buffer.from(tag, 'base64'));
+    decipher.setAAD(associatedData(secretId)).setAuthTag(Buffer.from(tag, 'base64'));
     return Buffer.concat([decipher.update(Buffer.from(data, 'base64')), decipher.final()]);
   } catch (cause) {
-    const { app, name } = place;
+    const { app, name } = secretId;
     throw new CoveyError(
       'invalid',
       `Cannot decrypt the secret ${name} of ${app}: its stored value was modified.`,
@@ -74,7 +77,10 @@ export function decrypt({ bytes }: SecretKey, place: Place, { iv, tag, data }: E
   }
 }
 
-const placeBytes = (place: Place): Buffer => Buffer.from(pathOf(place));
+const associatedData = (secretId: Place): Buffer => Buffer.from(pathOf(secretId));
 
-/** None of the three has a slash in it, and no user is called "-". */
+/**
+ * Returns `APP/OWNER/NAME`. This is unambiguous: no part contains a slash, and no user is named
+ * "-".
+ */
 export const pathOf = ({ app, owner, name }: Place): string => `${app}/${owner || '-'}/${name}`;

@@ -2,40 +2,47 @@ import { z } from 'zod';
 import { readKey, SECRET_KEY, SECRET_PREFIX } from '../app/keys.ts';
 import type { Place } from './cipher.ts';
 
-/** Names of secrets: as Docker's own, and good for a file and a key. */
+/**
+ * A valid secret name. It follows Docker's rule, and is safe as a file name and in a Consul key.
+ */
 export const SECRET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 const fingerprint = z.string().regex(/^[0-9a-f]{64}$/);
 
 /** The value of `covey/secrets/APP/OWNER/NAME` in Consul, where `-` stands for the operators. */
-const keptSchema = z.looseObject({
-  /** Fingerprint of the key that it is encrypted by. */
+const storedSecretSchema = z.looseObject({
+  /** The fingerprint of the key that encrypted the value. */
   key: fingerprint,
   iv: z.base64(),
   tag: z.base64(),
-  /** Base64, of a long one the beginning: Consul takes 512 KiB at once. */
+  /**
+   * The ciphertext in base64, or the start of a long one: Consul accepts at most 512 KiB at once.
+   */
   data: z.string(),
-  /** Consul's key with the rest of it. */
+  /** The Consul key that contains the rest of a long ciphertext. */
   rest: z.string().optional(),
-  /** When, in unix milliseconds, and by whom it was last changed. */
+  /** When the secret was last changed, in unix milliseconds, and by whom. */
   changed: z.number(),
   by: z.string(),
 });
 
-export type Kept = z.output<typeof keptSchema>;
+export type Kept = z.output<typeof storedSecretSchema>;
 
-/** The value of `covey/secret-key`: by which key secrets are encrypted. It is not in Consul. */
-const agreedSchema = z.looseObject({
+/**
+ * The value of `covey/secret-key`. It identifies the key that encrypts the secrets, but the key
+ * itself is not in Consul.
+ */
+const activeKeySchema = z.looseObject({
   fingerprint,
-  /** All are being encrypted anew by this one. */
+  /** During a rotation: the key with which all secrets are being re-encrypted. */
   next: fingerprint.optional(),
-  /** The node that made the last of them. */
+  /** The node that last wrote this value, normally the one that generated the newest key. */
   node: z.string(),
 });
 
-export type AgreedKey = z.output<typeof agreedSchema>;
+export type AgreedKey = z.output<typeof activeKeySchema>;
 
-/** Whose value a key in Consul has. */
+/** Returns the ID of the secret that is stored under a Consul key. */
 export function placeOf(key: string): Place {
   const [app = '', owner = '', name = ''] = key.slice(SECRET_PREFIX.length).split('/');
   return { app, owner: owner === '-' ? undefined : owner, name };
@@ -45,11 +52,11 @@ export function placeOf(key: string): Place {
 export function parseKept(key: string, value: string): Kept {
   const { app, name } = placeOf(key);
   const hint = `Set the secret again with \`covey secret set ${app} ${name}\`.`;
-  return readKey(key, value, keptSchema, hint);
+  return readKey(key, value, storedSecretSchema, hint);
 }
 
 /** @throws CoveyError `invalid` */
 export function parseAgreed(value: string): AgreedKey {
   const hint = `Run \`consul kv delete ${SECRET_KEY}\`. A node then creates a new encryption key.`;
-  return readKey(SECRET_KEY, value, agreedSchema, hint);
+  return readKey(SECRET_KEY, value, activeKeySchema, hint);
 }

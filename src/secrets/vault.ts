@@ -6,196 +6,224 @@ import { joinSentences } from '../lib/output-block.ts';
 import { decrypt, encrypt, type Holder, type Place, pathOf, type SecretKey } from './cipher.ts';
 import { type AgreedKey, type Kept, parseAgreed, parseKept, placeOf } from './kept.ts';
 
-/** As Docker's own secrets. */
+/** The same limit as for Docker's own secrets. */
 export const MOST_BYTES = 500 * 1024;
 
 /**
- * Characters in one key: Consul takes 512 KiB in a transaction, in which they are base64 once more.
+ * The maximum length of the ciphertext in one Consul key. A transaction is limited to 512 KiB, and
+ * encodes its values in base64 once more.
  */
-const PART = 350_000;
+const MAX_INLINE_CHARS = 350_000;
 
-/** The keys that secrets are encrypted by, of this node and of the others. */
+/** Access to the encryption keys, on this node and on the other nodes. */
 export interface Keys {
-  /** The key, from another node where this one lacks it. Errors: `unavailable` nobody gives it. */
+  /**
+   * Returns the key, and fetches it from another node if this node does not have it. Errors:
+   * `unavailable` if no node provides it.
+   */
   of(fingerprint: string, signal: AbortSignal): Promise<SecretKey>;
-  /** A new one, which this node has on its disk. */
+  /** Generates a key and stores it on this node's disk. */
   make(): Promise<SecretKey>;
-  /** Has each live node take one that this node has; names those that do not, and why. */
+  /**
+   * Makes every live node fetch a key that this node has. Returns a message for each node that
+   * failed.
+   */
   spread(fingerprint: string, signal: AbortSignal): Promise<string[]>;
 }
 
-/** The secrets of all apps: encrypted in Consul, by a key that only nodes have. */
+/**
+ * The secrets of all apps. They are stored in Consul, encrypted with a key that only the nodes
+ * have.
+ */
 export interface Vault {
-  /** What an app has, by name, without the values. */
+  /** Returns an app's secrets by name, without decrypting them. */
   list(holder: Holder, signal: AbortSignal): Promise<Map<string, Kept>>;
-  /** All that have secrets for an app of that name. */
+  /** Returns all owners that have secrets for an app with this name. */
   holders(app: string, signal: AbortSignal): Promise<Holder[]>;
-  /** What is kept, all of it; undefined: there is no such secret. */
-  find(place: Place, signal: AbortSignal): Promise<Kept | undefined>;
-  /** The value. Errors: `invalid`, `unavailable` where no node gives the key. */
-  open(place: Place, kept: Kept, signal: AbortSignal): Promise<Buffer>;
-  set(place: Place, value: Buffer, by: string, signal: AbortSignal): Promise<void>;
-  /** Whether there was one. */
-  remove(place: Place, signal: AbortSignal): Promise<boolean>;
+  /** Returns the stored secret with its complete ciphertext, or undefined if it does not exist. */
+  find(secretId: Place, signal: AbortSignal): Promise<Kept | undefined>;
   /**
-   * A secret of which nothing is kept: each node can make it anew of `purpose` and the cluster's
-   * key. @param fingerprint that of the key; undefined: the one in use, and `key` says which it is
+   * Returns the decrypted value. Errors: `invalid`, and `unavailable` if no node provides the key.
+   */
+  open(secretId: Place, stored: Kept, signal: AbortSignal): Promise<Buffer>;
+  set(secretId: Place, value: Buffer, by: string, signal: AbortSignal): Promise<void>;
+  /** Returns whether the secret existed. */
+  remove(secretId: Place, signal: AbortSignal): Promise<boolean>;
+  /**
+   * Derives a secret from `purpose` and the cluster's key. Nothing is stored, because every node
+   * can derive it again.
+   * @param fingerprint selects the key. If undefined, the current key is used and returned as
+   * `key`.
    */
   derive(
     purpose: string,
     fingerprint: string | undefined,
     signal: AbortSignal,
   ): Promise<{ key: string; secret: string }>;
-  /** Encrypts all by a new key. The same again finishes what broke off. */
+  /** Re-encrypts all secrets with a new key. Calling it again finishes an interrupted rotation. */
   rotate(signal: AbortSignal): Promise<{ secrets: number; fingerprint: string }>;
 }
 
-type Agreed = AgreedKey & { index: number };
+type ActiveKeyEntry = AgreedKey & { index: number };
 
 export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Keys }): Vault {
-  const keyOf = (place: Place) => `${SECRET_PREFIX}${pathOf(place)}`;
-  const restsOf = (place: Place) => `${SECRET_REST_PREFIX}${pathOf(place)}/`;
+  const keyOf = (secretId: Place) => `${SECRET_PREFIX}${pathOf(secretId)}`;
+  const overflowPrefixOf = (secretId: Place) => `${SECRET_REST_PREFIX}${pathOf(secretId)}/`;
   const read = ({ key, value }: KvEntry) => parseKept(key, value);
 
-  async function agreedKey(signal: AbortSignal): Promise<Agreed | undefined> {
+  async function readActiveKey(signal: AbortSignal): Promise<ActiveKeyEntry | undefined> {
     const entry = await kv.get(SECRET_KEY, { signal, consistent: true });
     return entry && { ...parseAgreed(entry.value), index: entry.modifyIndex };
   }
 
-  /** Writes which key is meant. False: somebody else has, since it was read. */
-  async function agree(next: Omit<AgreedKey, 'node'>, index: number, signal: AbortSignal): Promise<boolean> {
+  /**
+   * Publishes which key is active. Returns false if the entry has changed since `index` was read.
+   */
+  async function publishActiveKey(
+    next: Omit<AgreedKey, 'node'>,
+    index: number,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const value = JSON.stringify({ ...next, node }, null, 2);
     return (await kv.cas(SECRET_KEY, value, index, signal)) !== undefined;
   }
 
-  /** The key to write by. The first node that needs one makes it. */
-  async function currentKey(signal: AbortSignal): Promise<{ agreed: Agreed; key: SecretKey }> {
+  /** Returns the key for new writes. The first node that needs a key generates it. */
+  async function currentKey(signal: AbortSignal): Promise<{ active: ActiveKeyEntry; key: SecretKey }> {
     for (;;) {
-      const agreed = await agreedKey(signal);
-      if (agreed) return { agreed, key: await keys.of(agreed.next ?? agreed.fingerprint, signal) };
+      const active = await readActiveKey(signal);
+      if (active) return { active, key: await keys.of(active.next ?? active.fingerprint, signal) };
       const { fingerprint } = await keys.make();
-      // One that is away takes it when it is back.
+      // A node that is down fetches the key when it is back.
       await keys.spread(fingerprint, signal);
-      await agree({ fingerprint }, 0, signal);
+      await publishActiveKey({ fingerprint }, 0, signal);
     }
   }
 
-  /** False: somebody else wrote it, or another key is meant since; nothing is changed. */
+  /**
+   * Returns false, and changes nothing, if the secret or the active key was changed concurrently.
+   */
   async function write(
-    place: Place,
+    secretId: Place,
     value: Buffer,
-    about: Pick<Kept, 'changed' | 'by'> & { index?: number },
+    options: Pick<Kept, 'changed' | 'by'> & { index?: number },
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { index, ...more } = about;
-    const { agreed, key } = await currentKey(signal);
-    const { data, ...encrypted } = encrypt(key, place, value);
-    const rest = `${restsOf(place)}${randomUUID()}`;
-    const isLong = data.length > PART;
-    const restIndex = isLong ? await kv.put(rest, data.slice(PART), signal) : 0;
-    const kept: Kept = { ...encrypted, data: data.slice(0, PART), ...(isLong && { rest }), ...more };
-    const what = { key: keyOf(place), value: JSON.stringify(kept) };
+    const { index, ...metadata } = options;
+    const { active, key } = await currentKey(signal);
+    const { data, ...encrypted } = encrypt(key, secretId, value);
+    const rest = `${overflowPrefixOf(secretId)}${randomUUID()}`;
+    const isLong = data.length > MAX_INLINE_CHARS;
+    const restIndex = isLong ? await kv.put(rest, data.slice(MAX_INLINE_CHARS), signal) : 0;
+    const stored: Kept = {
+      ...encrypted,
+      data: data.slice(0, MAX_INLINE_CHARS),
+      ...(isLong && { rest }),
+      ...metadata,
+    };
+    const pair = { key: keyOf(secretId), value: JSON.stringify(stored) };
     const { ok } = await kv.transaction(
       [
-        { op: 'check-index', key: SECRET_KEY, index: agreed.index },
-        // Whoever wrote the same one meanwhile has removed it.
+        { op: 'check-index', key: SECRET_KEY, index: active.index },
+        // A concurrent write of the same secret may have swept the overflow key.
         ...(isLong ? [{ op: 'check-index' as const, key: rest, index: restIndex }] : []),
-        index === undefined ? { op: 'set', ...what } : { op: 'cas', ...what, index },
+        index === undefined ? { op: 'set', ...pair } : { op: 'cas', ...pair, index },
       ],
       signal,
     );
-    await sweep(place, signal);
+    await sweep(secretId, signal);
     return ok;
   }
 
   /**
-   * Removes the rests that nobody needs, unless the secret is written meanwhile. A write that is
-   * not yet that far fails by it, and is done again.
+   * Deletes the secret's unused overflow keys, unless the secret is written concurrently. This
+   * makes a write fail that has stored its overflow key but has not committed yet. That write is
+   * retried.
    */
-  async function sweep(place: Place, signal: AbortSignal): Promise<void> {
-    const there = await kv.list(restsOf(place), { signal });
-    if (there.length === 0) return;
-    const entry = await kv.get(keyOf(place), { signal, consistent: true });
+  async function sweep(secretId: Place, signal: AbortSignal): Promise<void> {
+    const overflowEntries = await kv.list(overflowPrefixOf(secretId), { signal });
+    if (overflowEntries.length === 0) return;
+    const entry = await kv.get(keyOf(secretId), { signal, consistent: true });
     const needed = entry && read(entry).rest;
-    const isSame: KvOp = entry
+    const unchangedCheck: KvOp = entry
       ? { op: 'check-index', key: entry.key, index: entry.modifyIndex }
-      : { op: 'check-not-exists', key: keyOf(place) };
-    for (const { key, modifyIndex: index } of there)
-      if (key !== needed) await kv.transaction([isSame, { op: 'delete-cas', key, index }], signal);
+      : { op: 'check-not-exists', key: keyOf(secretId) };
+    for (const { key, modifyIndex: index } of overflowEntries)
+      if (key !== needed) await kv.transaction([unchangedCheck, { op: 'delete-cas', key, index }], signal);
   }
 
-  async function whole(entry: KvEntry, signal: AbortSignal): Promise<Kept | undefined> {
-    const { rest, ...kept } = read(entry);
-    if (rest === undefined) return kept;
-    const more = await kv.get(rest, { signal, consistent: true });
-    return more && { ...kept, data: kept.data + more.value };
+  async function readComplete(entry: KvEntry, signal: AbortSignal): Promise<Kept | undefined> {
+    const { rest, ...stored } = read(entry);
+    if (rest === undefined) return stored;
+    const overflow = await kv.get(rest, { signal, consistent: true });
+    return overflow && { ...stored, data: stored.data + overflow.value };
   }
 
-  const find: Vault['find'] = async (place, signal) => {
+  const find: Vault['find'] = async (secretId, signal) => {
     for (let seen = 0; ; ) {
-      const entry = await kv.get(keyOf(place), { signal, consistent: true });
-      const kept = entry && (await whole(entry, signal));
-      if (entry === undefined || kept !== undefined) return kept;
-      // It was changed between the two looks, unless nothing is new.
+      const entry = await kv.get(keyOf(secretId), { signal, consistent: true });
+      const stored = entry && (await readComplete(entry, signal));
+      if (entry === undefined || stored !== undefined) return stored;
+      // The secret was changed between the two reads, unless its index is the same as last time.
       if (entry.modifyIndex === seen)
         throw new CoveyError(
           'invalid',
-          `Part of the secret ${place.name} of ${place.app} is missing in Consul.`,
+          `Part of the secret ${secretId.name} of ${secretId.app} is missing in Consul.`,
           {
-            hint: `Set it again with \`covey secret set ${place.app} ${place.name}\`.`,
+            hint: `Set it again with \`covey secret set ${secretId.app} ${secretId.name}\`.`,
           },
         );
       seen = entry.modifyIndex;
     }
   };
 
-  const open: Vault['open'] = async (place, kept, signal) =>
-    decrypt(await keys.of(kept.key, signal), place, kept);
+  const open: Vault['open'] = async (secretId, stored, signal) =>
+    decrypt(await keys.of(stored.key, signal), secretId, stored);
 
-  /** Writes one anew by the key that is meant now, unless somebody has. */
-  async function renew(entry: KvEntry, signal: AbortSignal): Promise<void> {
-    const place = placeOf(entry.key);
-    const kept = await find(place, signal);
-    if (kept === undefined) return;
-    const value = await open(place, kept, signal).catch((thrown) => {
+  /** Re-encrypts a secret with the active key, unless it was written concurrently. */
+  async function reencrypt(entry: KvEntry, signal: AbortSignal): Promise<void> {
+    const secretId = placeOf(entry.key);
+    const stored = await find(secretId, signal);
+    if (stored === undefined) return;
+    const value = await open(secretId, stored, signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
-      const { app, name } = place;
+      const { app, name } = secretId;
       throw new CoveyError(code, `Cannot re-encrypt the secret ${name} of ${app}: ${message}`, {
         cause: thrown,
         hint: `Set it again with \`covey secret set ${app} ${name}\`, or delete it with \`consul kv delete ${entry.key}\`. Then run \`covey secret rotate\` again.`,
       });
     });
-    const { changed, by } = kept;
-    await write(place, value, { changed, by, index: entry.modifyIndex }, signal);
+    const { changed, by } = stored;
+    await write(secretId, value, { changed, by, index: entry.modifyIndex }, signal);
   }
 
   const rotate: Vault['rotate'] = async (signal) => {
-    const { agreed } = await currentKey(signal);
-    const next = agreed.next ?? (await keys.make()).fingerprint;
-    // Who began may have been another node.
+    const { active } = await currentKey(signal);
+    const next = active.next ?? (await keys.make()).fingerprint;
+    // Another node may have started the rotation, so this node may have to fetch the key.
     await keys.of(next, signal);
-    const without = await keys.spread(next, signal);
-    if (without.length > 0)
-      throw new CoveyError('refused', joinSentences(['Not all nodes have the new key yet.', ...without]), {
+    const failures = await keys.spread(next, signal);
+    if (failures.length > 0)
+      throw new CoveyError('refused', joinSentences(['Not all nodes have the new key yet.', ...failures]), {
         hint: 'Repair or stop these nodes, then run `covey secret rotate` again. No secret is lost.',
       });
-    if (agreed.next === undefined) {
-      const { fingerprint, index } = agreed;
-      if (!(await agree({ fingerprint, next }, index, signal))) return rotate(signal);
+    if (active.next === undefined) {
+      const { fingerprint, index } = active;
+      if (!(await publishActiveKey({ fingerprint, next }, index, signal))) return rotate(signal);
     }
-    const renewed = new Set<string>();
+    const reencrypted = new Set<string>();
     for (;;) {
-      const now = await agreedKey(signal);
-      // Another call may have ended it.
-      if (now?.next !== next) return { secrets: renewed.size, fingerprint: next };
+      const now = await readActiveKey(signal);
+      // Another call may have finished the rotation.
+      if (now?.next !== next) return { secrets: reencrypted.size, fingerprint: next };
       const entries = await kv.list(SECRET_PREFIX, { signal, consistent: true });
       const old = entries.filter((entry) => read(entry).key !== next);
       for (const entry of old) {
-        await renew(entry, signal);
-        renewed.add(entry.key);
+        await reencrypt(entry, signal);
+        reencrypted.add(entry.key);
       }
-      // Since the new one is meant nobody writes by the old one.
-      if (old.length === 0) await agree({ fingerprint: next }, now.index, signal);
+      // No write can use the old key once `next` is published, so the rotation is complete.
+      if (old.length === 0) await publishActiveKey({ fingerprint: next }, now.index, signal);
     }
   };
 
@@ -212,14 +240,14 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
     },
     find,
     open,
-    set: async (place, value, by, signal) => {
-      while (!(await write(place, value, { changed: Date.now(), by }, signal))) signal.throwIfAborted();
+    set: async (secretId, value, by, signal) => {
+      while (!(await write(secretId, value, { changed: Date.now(), by }, signal))) signal.throwIfAborted();
     },
-    remove: async (place, signal) => {
-      const isThere = (await kv.get(keyOf(place), { signal, consistent: true })) !== undefined;
-      if (isThere) await kv.remove(keyOf(place), undefined, signal);
-      await sweep(place, signal);
-      return isThere;
+    remove: async (secretId, signal) => {
+      const exists = (await kv.get(keyOf(secretId), { signal, consistent: true })) !== undefined;
+      if (exists) await kv.remove(keyOf(secretId), undefined, signal);
+      await sweep(secretId, signal);
+      return exists;
     },
     derive: async (purpose, fingerprint, signal) => {
       const key = fingerprint ? await keys.of(fingerprint, signal) : (await currentKey(signal)).key;
