@@ -1,6 +1,6 @@
 import { stateDir, tlsDir } from './schema.ts';
 
-/** What the command line takes from the environment, with what holds without it. */
+/** The CLI's environment variables, with their defaults and descriptions. */
 export const callerEnvironment = {
   COVEY_CLUSTER: {
     fallback: '',
@@ -22,16 +22,18 @@ export const callerEnvironment = {
   },
 } as const;
 
-/** What the caller's environment says of whom to ask. */
+/**
+ * The CLI settings that come from the environment. A variable that is not set yields an empty
+ * value.
+ */
 export interface Caller {
-  /** Empty: nothing is said. */
   readonly cluster: string;
   readonly peers: readonly string[];
   readonly tlsDir: string;
   readonly token: string;
-  /** The folder in which this node's peer keeps its files; on another machine there is none. */
+  /** The state directory of this node's peer. It does not exist on a machine that is not a node. */
   readonly stateDir: string;
-  /** The folder in which the command keeps what it knows of clusters; empty: it has none. */
+  /** The directory in which the CLI stores its cluster profiles. Empty if `HOME` is not set. */
   readonly ownDir: string;
 }
 
@@ -46,7 +48,10 @@ export function loadCaller(env: Record<string, string | undefined> = process.env
   };
 }
 
-/** All that the caller's programs get: `ssh` finds its agent there, and what its settings start. */
+/**
+ * Returns the complete environment, for programs that run on the user's behalf. `ssh` needs it to
+ * find its agent and the commands that its configuration starts.
+ */
 export function loadWholeEnvironment(
   env: Record<string, string | undefined> = process.env,
 ): Record<string, string> {
@@ -55,7 +60,9 @@ export function loadWholeEnvironment(
   );
 }
 
-/** Where the caller of the command line has programs and their plugins, docker's among them. */
+/**
+ * Returns only the variables that locate the user's programs and their plugins, such as Docker's.
+ */
 export function loadToolEnvironment(
   env: Record<string, string | undefined> = process.env,
 ): Record<string, string> {
@@ -64,7 +71,7 @@ export function loadToolEnvironment(
   );
 }
 
-/** Whether the terminal shows plain lines only, as it does where TERM is not set. */
+/** Returns true if the terminal supports only plain lines: `TERM` is `dumb` or not set. */
 export function isPlainTerminal(env: Record<string, string | undefined> = process.env): boolean {
   return !env.TERM || env.TERM === 'dumb';
 }

@@ -1,35 +1,37 @@
 import { isIP } from 'node:net';
 import { z } from 'zod';
 
-// Each value may be text, as from the environment. `expected` completes "expected …".
+// Every setting type also accepts a string, because values can come from the environment.
+// `expected` completes the error message "expected …".
 export const text = (expected: string, pattern = /\S/) =>
   z.string({ error: expected }).refine((value) => pattern.test(value), { error: expected });
 export const path = () => text('an absolute path', /^\/\S*$/);
-const number = (expected: string, most: number) =>
+const integerSetting = (expected: string, max: number) =>
   z.preprocess(
     (value) => (typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value),
-    z.int({ error: expected }).min(1, expected).max(most, expected),
+    z.int({ error: expected }).min(1, expected).max(max, expected),
   );
-const millisecondsOf = (span: string): number =>
+const parseMilliseconds = (span: string): number =>
   Number.parseInt(span, 10) * (/\ds$/.test(span) ? 1_000 : span.endsWith('m') ? 60_000 : 1);
-const spanOf = (expected: string, pattern: RegExp) =>
+const durationMatching = (expected: string, pattern: RegExp) =>
   text(expected, pattern)
-    // "off" is no number
-    .transform((span) => millisecondsOf(span) || 0)
+    // "off" parses as NaN, which becomes 0.
+    .transform((span) => parseMilliseconds(span) || 0)
     .refine((milliseconds) => milliseconds <= 24 * 60 * 60_000, { error: expected });
-const SPAN = 'a duration of up to one day, such as 500ms, 2s or 3m';
-/** A time span, such as `2s`; its value is in milliseconds. */
-export const duration = () => spanOf(SPAN, /^[1-9]\d{0,7}(ms|s|m)$/);
-/** The same, or `off`; its value is then 0. */
-export const durationOrOff = () => spanOf(`${SPAN}, or off`, /^(off|[1-9]\d{0,7}(ms|s|m))$/);
-/** Bytes a second, such as `40m`, or `off`; its value is then 0. */
+const EXPECTED_DURATION = 'a duration of up to one day, such as 500ms, 2s or 3m';
+/** A duration such as `2s`, parsed to milliseconds. */
+export const duration = () => durationMatching(EXPECTED_DURATION, /^[1-9]\d{0,7}(ms|s|m)$/);
+/** A duration parsed to milliseconds, or `off`, which is parsed to 0. */
+export const durationOrOff = () =>
+  durationMatching(`${EXPECTED_DURATION}, or off`, /^(off|[1-9]\d{0,7}(ms|s|m))$/);
+/** A rate such as `40m`, parsed to bytes per second, or `off`, which is parsed to 0. */
 export const rate = () =>
-  text('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform((said) => {
+  text('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform((value) => {
     const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
-    return (Number.parseInt(said, 10) || 0) * (factors[said.slice(-1)] ?? 0);
+    return (Number.parseInt(value, 10) || 0) * (factors[value.slice(-1)] ?? 0);
   });
-export const port = () => number('a port from 1 to 65535', 65535);
-export const count = (most = 1_000) => number(`an integer from 1 to ${most}`, most);
+export const port = () => integerSetting('a port from 1 to 65535', 65535);
+export const count = (max = 1_000) => integerSetting(`an integer from 1 to ${max}`, max);
 export const flag = () =>
   z.preprocess(
     (value) => flagWords.get(String(value).toLowerCase()) ?? value,
@@ -53,97 +55,100 @@ export const group = <S extends z.core.$ZodLooseShape>(shape: S) =>
     error: (issue) => (issue.code === 'invalid_type' ? 'a mapping of keys to values' : undefined),
   });
 
-const NETWORKS =
+const EXPECTED_NETWORKS =
   'IP addresses and networks other than /0, as a list or separated by commas, such as "192.0.2.7, 2001:db8::/32"';
 
-/** Addresses and networks (CIDR). An environment has them separated by commas. */
+/** A list of addresses and networks (CIDR), comma-separated in an environment variable. */
 export const networks = () =>
   z.preprocess(
     (value) =>
       typeof value === 'string'
         ? value
             .split(',')
-            .map((one) => one.trim())
+            .map((item) => item.trim())
             .filter(Boolean)
         : value,
-    z.array(z.string({ error: NETWORKS }).refine(isNetwork, { error: NETWORKS }), { error: NETWORKS }),
+    z.array(z.string({ error: EXPECTED_NETWORKS }).refine(isNetwork, { error: EXPECTED_NETWORKS }), {
+      error: EXPECTED_NETWORKS,
+    }),
   );
 
-function isNetwork(text: string): boolean {
-  const [address = '', bits, ...more] = text.split('/');
+function isNetwork(value: string): boolean {
+  const [address = '', bits, ...more] = value.split('/');
   const version = isIP(address);
-  // a zone is of one machine
+  // A zone (`%eth0`) is valid only on one machine.
   if (version === 0 || address.includes('%') || more.length > 0) return false;
   if (bits === undefined) return true;
   return /^[1-9]\d{0,2}$/.test(bits) && Number(bits) <= (version === 4 ? 32 : 128);
 }
 
-const SITES = 'URLs without a path, such as https://covey.example.com, as a list or separated by commas';
+const EXPECTED_SITES =
+  'URLs without a path, such as https://covey.example.com, as a list or separated by commas';
 
-/** Where pages are opened, without a path. An environment has them separated by commas. */
+/** A list of web UI URLs without a path, comma-separated in an environment variable. */
 export const sites = () =>
   z.preprocess(
-    (value) => (typeof value === 'string' ? value.split(',').map((one) => one.trim()) : value),
+    (value) => (typeof value === 'string' ? value.split(',').map((item) => item.trim()) : value),
     z.array(
-      text(SITES, /^https:\/\/[^\s/?#@]+\/?$/)
-        .refine(URL.canParse, { error: SITES })
+      text(EXPECTED_SITES, /^https:\/\/[^\s/?#@]+\/?$/)
+        .refine(URL.canParse, { error: EXPECTED_SITES })
         .transform((site) => new URL(site).origin),
-      { error: SITES },
+      { error: EXPECTED_SITES },
     ),
   );
 
-const GROUPS =
+const EXPECTED_ROLES =
   'a mapping of groups to the roles admin, operator, viewer or monitor (as JSON in an environment variable)';
 
-/** Who may do what by his group. An environment has it as JSON. */
+/** A mapping of groups to roles, written as JSON in an environment variable. */
 export const rolesOfGroups = () =>
   z.preprocess(
-    (value) => (typeof value === 'string' ? parsed(value) : value),
-    z.record(z.string(), z.enum(['admin', 'operator', 'viewer', 'monitor'], { error: GROUPS }), {
-      error: GROUPS,
+    (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
+    z.record(z.string(), z.enum(['admin', 'operator', 'viewer', 'monitor'], { error: EXPECTED_ROLES }), {
+      error: EXPECTED_ROLES,
     }),
   );
 
-const WEBHOOKS =
+const EXPECTED_WEBHOOKS =
   'a list of webhooks (as JSON in an environment variable), such as [{"url": "https://example.com/hook"}]';
 
-/** How a receiver wants to be told. */
+/** The message formats that a webhook can use. */
 const webhookFormats = ['json', 'slack', 'matrix', 'ntfy'] as const;
 
 export type WebhookFormat = (typeof webhookFormats)[number];
 
 const webhook = () =>
   group({
-    /** Where to it is sent. It may hold a token, so it is never logged whole. */
+    /** The receiver's URL. It may contain a token, so it is never logged in full. */
     url: text('an http:// or https:// URL', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
       error: 'an http:// or https:// URL',
     }),
-    /** `json` for programs; `slack`, `matrix` and `ntfy` for people. */
+    /** `json` for programs; `slack`, `matrix` and `ntfy` for chat and notification services. */
     format: choice(webhookFormats).default('json'),
-    /** What is sent: kinds by name, or by their first part. Empty: all. */
+    /** The event kinds to send, by full name or by their first part. An empty list sends all. */
     kinds: z.array(text('an event kind such as node.lost'), { error: 'a list of event kinds' }).default([]),
-    /** What messages are signed with; for `matrix` and `ntfy` the token that lets covey in. */
+    /** The key that signs messages. For `matrix` and `ntfy`, the access token. */
     secret: text('a non-empty string').optional(),
-    /** A file that has it. */
+    /** A file that contains the secret. */
     secretFile: path().optional(),
-    /** PEM file of the authority of its certificate. Default: those that Node knows. */
+    /** PEM file with the CA of the receiver's certificate. Default: the CAs that Node.js trusts. */
     ca: path().optional(),
   }).refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
     error: 'either `secret` or `secretFile`, but not both',
   });
 
-/** Receivers of what happens. An environment has it as JSON. */
+/** A list of webhooks, written as JSON in an environment variable. */
 export const webhooks = () =>
   z.preprocess(
-    (value) => (typeof value === 'string' ? parsed(value) : value),
-    z.array(webhook(), { error: WEBHOOKS }),
+    (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
+    z.array(webhook(), { error: EXPECTED_WEBHOOKS }),
   );
 
-/** What is no JSON stays the text that it is, and is refused as that. */
-function parsed(value: string): unknown {
+/** Parses JSON. Returns invalid JSON as the original string, which the schema then rejects. */
+function parseJsonOrKeep(value: string): unknown {
   try {
     return JSON.parse(value);
   } catch {
-    return value; // "expected a list" says it better
+    return value; // The schema's "expected a list" is clearer than the syntax error.
   }
 }

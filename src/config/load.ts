@@ -9,30 +9,31 @@ const defaultPath = '/etc/covey/covey.yml';
 
 const SETTINGS_HINT = 'Correct the settings and restart the peer. See docs/reference/settings.md.';
 
-/** What `loadConfig` looks at; the defaults are the real ones. */
+/** The inputs of `loadConfig`. Each one defaults to the real environment, file system or host. */
 export interface ConfigSources {
   env?: Record<string, string | undefined>;
-  /** Text of a file, or undefined where there is none. */
+  /** Returns the text of a file, or undefined if the file does not exist. */
   readFile?: (path: string) => string | undefined;
   hostname?: string;
   interfaces?: Record<string, { address: string; internal: boolean; family: string }[] | undefined>;
 }
 
 /**
- * The settings: defaults, then the file (`/etc/covey/covey.yml` or `COVEY_CONFIG`), then the
- * environment, where `driver.pluginDir` is `COVEY_DRIVER_PLUGIN_DIR`.
- * @throws CoveyError `invalid` listing each fault: key, source, what is expected
+ * Loads the peer's settings. The file (`/etc/covey/covey.yml` or `COVEY_CONFIG`) overrides the
+ * defaults, and the environment overrides the file. The variable for `driver.pluginDir` is
+ * `COVEY_DRIVER_PLUGIN_DIR`.
+ * @throws CoveyError `invalid`, listing the key, the source and the expected value of each error
  */
 export function loadConfig(sources: ConfigSources = {}): Config {
-  const { env = process.env, readFile = readIfThere } = sources;
+  const { env = process.env, readFile = readIfExists } = sources;
   const file = env.COVEY_CONFIG ?? defaultPath;
-  const values = fromFile(file, readFile, env.COVEY_CONFIG !== undefined);
+  const values = readConfigFile(file, readFile, env.COVEY_CONFIG !== undefined);
   const origins = new Map<string, string>();
   const problems: string[] = [];
   for (const [variable, value] of Object.entries(env)) {
     const key = variables.get(variable);
     if (key !== undefined && value !== undefined && value !== '') {
-      // BTRFSDRIVER is the old name: the new one wins.
+      // BTRFSDRIVER is the old name of COVEY_DRIVER_NAME, which takes precedence.
       if (variable === 'BTRFSDRIVER' && env.COVEY_DRIVER_NAME) continue;
       assign(values, key, value);
       origins.set(key.join('.'), variable);
@@ -51,14 +52,14 @@ export function loadConfig(sources: ConfigSources = {}): Config {
       }
     } else {
       const origin = origins.get(key) ?? origins.get(String(issue.path[0])) ?? file;
-      const given = secrets.test(key) ? '' : `, got ${JSON.stringify(at(values, issue.path))}`;
-      problems.push(`${key || 'the configuration'} from ${origin}: expected ${issue.message}${given}`);
+      const actual = SECRET_KEYS.test(key) ? '' : `, got ${JSON.stringify(valueAt(values, issue.path))}`;
+      problems.push(`${key || 'the configuration'} from ${origin}: expected ${issue.message}${actual}`);
     }
   }
-  let found: string | undefined;
+  let interfaceAddress: string | undefined;
   if (parsed.data?.interface !== undefined && parsed.data.address === undefined) {
-    found = addressOf(parsed.data.interface, sources.interfaces ?? networkInterfaces());
-    if (found === undefined) {
+    interfaceAddress = addressOf(parsed.data.interface, sources.interfaces ?? networkInterfaces());
+    if (interfaceAddress === undefined) {
       const origin = origins.get('interface') ?? file;
       problems.push(
         `interface from ${origin}: expected a network interface that has an IP address, got "${parsed.data.interface}"`,
@@ -72,14 +73,14 @@ export function loadConfig(sources: ConfigSources = {}): Config {
   }
   const { data } = parsed;
   if (data.insecure) data.tls.enabled = false;
-  if (found !== undefined) data.address = found;
+  if (interfaceAddress !== undefined) data.address = interfaceAddress;
   return deepFreeze(data);
 }
 
-/** Keys whose values are not shown. The URL of a webhook may be a secret too. */
-const secrets = /^(consul\.token|login(\.secret)?|webhooks(\..*)?)$/;
+/** Keys whose values never appear in an error. The URL of a webhook can contain a secret too. */
+const SECRET_KEYS = /^(consul\.token|login(\.secret)?|webhooks(\..*)?)$/;
 
-/** Set for the machines and the command line; not settings of a peer. */
+/** `COVEY_` variables that are valid but are not peer settings. Most of them belong to the CLI. */
 const otherVariables = new Set(['COVEY_CONFIG', 'COVEY_CLUSTER', 'COVEY_PEERS', 'COVEY_TLS_DIR']);
 
 interface Setting {
@@ -88,24 +89,27 @@ interface Setting {
   readonly value: unknown;
 }
 
-export const settings = leaves(schema, []);
+export const settings = flattenSettings(schema, []);
 
 const variables = new Map<string, string[]>([
   ...settings.map(({ variable, key }) => [variable, key] as const),
   ['BTRFSDRIVER', ['driver', 'name']],
 ]);
 
-function leaves(shape: { shape: object }, prefix: string[]): Setting[] {
+function flattenSettings(shape: { shape: object }, prefix: string[]): Setting[] {
   return Object.entries(shape.shape).flatMap(([name, value]): Setting[] => {
     const inner: unknown = value instanceof z.ZodPrefault ? value.unwrap() : value;
     const key = [...prefix, name];
-    if (inner instanceof z.ZodObject) return leaves(inner, key);
+    if (inner instanceof z.ZodObject) return flattenSettings(inner, key);
     const words = key.map((word) => word.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase());
     return [{ key, variable: `COVEY_${words.join('_')}`, value }];
   });
 }
 
-/** The first usable address of an interface; link-local ones need a zone, which is its own. */
+/**
+ * Returns the first usable address of an interface, preferring IPv4. Link-local addresses are
+ * skipped because they need a zone, which is specific to the machine.
+ */
 function addressOf(name: string, interfaces: NonNullable<ConfigSources['interfaces']>): string | undefined {
   const addresses = (interfaces[name] ?? []).filter((entry) => !entry.address.startsWith('fe80:'));
   return (addresses.find((entry) => entry.family === 'IPv4') ?? addresses[0])?.address;
@@ -119,8 +123,15 @@ function deepFreeze<T extends object>(value: T): T {
 
 type Values = Record<string, unknown>;
 
-/** What a file says; nothing where it is not there and need not be. Errors: `invalid`. */
-function fromFile(file: string, readFile: (path: string) => string | undefined, required: boolean): Values {
+/**
+ * Returns the values in the configuration file, or no values if an optional file is missing.
+ * Errors: `invalid`.
+ */
+function readConfigFile(
+  file: string,
+  readFile: (path: string) => string | undefined,
+  required: boolean,
+): Values {
   const content = readFile(file);
   if (content === undefined) {
     if (!required) return {};
@@ -147,7 +158,7 @@ function fromFile(file: string, readFile: (path: string) => string | undefined, 
   );
 }
 
-function readIfThere(file: string): string | undefined {
+function readIfExists(file: string): string | undefined {
   try {
     return readFileSync(file, 'utf8');
   } catch (cause) {
@@ -170,12 +181,12 @@ function assign(values: Values, key: string[], value: unknown): void {
     values[first] = value;
     return;
   }
-  const present = values[first];
-  const inner = isGroup(present) ? present : {};
+  const existing = values[first];
+  const inner = isGroup(existing) ? existing : {};
   values[first] = inner;
   assign(inner, rest, value);
 }
 
-function at(values: unknown, key: PropertyKey[]): unknown {
+function valueAt(values: unknown, key: PropertyKey[]): unknown {
   return key.reduce((value, part) => (isGroup(value) ? value[String(part)] : undefined), values);
 }

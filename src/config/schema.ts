@@ -19,16 +19,19 @@ import {
   webhooks,
 } from './kinds.ts';
 
-/** Where the certificates are, where no setting says otherwise. */
+/** The default certificate directory. */
 export const tlsDir = '/etc/covey/tls';
 
-/** Where the peer's own files are, where no setting says otherwise. */
+/** The default directory of the peer's state files. */
 export const stateDir = '/var/lib/covey';
 
-/** The node's certificate as it was renewed: the folder above is not the peer's to write to. */
+/**
+ * Returns the path of the node's renewed certificate. It is in the state directory because the peer
+ * cannot write to the certificate directory.
+ */
 export const renewedIn = (state: string): string => `${state}/tls/node.pem`;
 
-/** Name of the volume driver in compose files, where no setting says otherwise. */
+/** The default name of the volume driver in compose files. */
 export const defaultDriver = 'anybox/buttervolume:latest';
 
 /** The comments below are for operators: docs/reference/settings.md is generated from them. */

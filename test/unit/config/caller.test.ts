@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { isPlainTerminal, loadCaller } from '../../../src/config/caller.ts';
 
-const nothing = { cluster: '', peers: [], tlsDir: '', token: '', stateDir: '/var/lib/covey', ownDir: '' };
+const defaults = { cluster: '', peers: [], tlsDir: '', token: '', stateDir: '/var/lib/covey', ownDir: '' };
 
 test.each([
-  [{}, nothing],
+  [{}, defaults],
   [
     { COVEY_PEERS: 'a:1, b:2', COVEY_TLS_DIR: '/t', COVEY_CLUSTER: 'office', HOME: '/home/alice' },
-    { ...nothing, cluster: 'office', peers: ['a:1', 'b:2'], tlsDir: '/t', ownDir: '/home/alice/.covey' },
+    { ...defaults, cluster: 'office', peers: ['a:1', 'b:2'], tlsDir: '/t', ownDir: '/home/alice/.covey' },
   ],
-  [{ COVEY_TOKEN: 'covey_1' }, { ...nothing, token: 'covey_1' }],
-])('the command line takes from %j whom to ask', (env, said) => {
-  expect(loadCaller(env)).toEqual(said);
+  [{ COVEY_TOKEN: 'covey_1' }, { ...defaults, token: 'covey_1' }],
+])('reads the CLI settings from the environment %j', (env, expected) => {
+  expect(loadCaller(env)).toEqual(expected);
 });
 
 test.each([
@@ -19,6 +19,6 @@ test.each([
   [{ TERM: 'dumb' }, true],
   [{ TERM: '' }, true],
   [{}, true],
-])('a terminal that says %o of itself is plain: %s', (env, isPlain) => {
+])('with the environment %o, isPlainTerminal returns %s', (env, isPlain) => {
   expect(isPlainTerminal(env)).toBe(isPlain);
 });

@@ -13,7 +13,7 @@ test.each([
     ['10.1.2.3/8', '10.0.0.1/32'],
   ],
   ['edge: {trusted: []}', {}, []],
-])('reads whom to trust from %s and %j', (file, env, trusted) => {
+])('reads the trusted networks from the file %s and the environment %j', (file, env, trusted) => {
   expect(load(file, env).trusted).toEqual(trusted);
 });
 
@@ -28,9 +28,9 @@ test.each([
     'fe80::1%eth0',
   ],
   ...['2001:db8::/129', '[::1]', '192.0.2.7:80', '192.0.2.7/+8', '*'],
-  // who trusts these believes everybody
+  // These networks would trust every address.
   ...['0.0.0.0/0', '::/0', '0.0.0.0/00'],
-])('trusts nobody by %j', (address) => {
+])('rejects %j as a trusted network', (address) => {
   for (const key of ['trusted', 'proxyProtocol']) {
     const file = `edge: {${key}: [192.0.2.1, ${JSON.stringify(address)}]}`;
     expect(() => load(file)).toThrow(
@@ -39,7 +39,7 @@ test.each([
   }
 });
 
-test('a group or a number is no list', () => {
+test('rejects a mapping or a list of numbers as trusted networks', () => {
   expect(() => load('edge: {trusted: {a: 1}}')).toThrow(
     'edge.trusted from /etc/covey/covey.yml: expected IP',
   );

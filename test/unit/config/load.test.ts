@@ -20,9 +20,9 @@ function load(file: string | undefined, env: ConfigSources['env'] = {}) {
   return loadConfig({ env, readFile: () => file, hostname: 'node1', interfaces });
 }
 
-test('names a file that is there and cannot be read', () => {
-  const given = { env: { COVEY_CONFIG: '/proc/self' }, hostname: 'node1', interfaces };
-  expect(() => loadConfig(given)).toThrow('Cannot read the configuration file /proc/self: EISDIR');
+test('names the configuration file if it exists but cannot be read', () => {
+  const sources = { env: { COVEY_CONFIG: '/proc/self' }, hostname: 'node1', interfaces };
+  expect(() => loadConfig(sources)).toThrow('Cannot read the configuration file /proc/self: EISDIR');
 });
 
 function failure(file: string | undefined, env: ConfigSources['env'] = {}): string {
@@ -36,7 +36,7 @@ function failure(file: string | undefined, env: ConfigSources['env'] = {}): stri
 }
 
 describe('loadConfig', () => {
-  test('has a default for everything', () => {
+  test('returns the defaults if there is no file and no variable', () => {
     expect(load(undefined)).toEqual({
       node: 'node1',
       listen: { port: 7700 },
@@ -81,7 +81,7 @@ describe('loadConfig', () => {
     });
   });
 
-  test('takes the file over the defaults and the environment over the file', () => {
+  test('prefers the file to the defaults and the environment to the file', () => {
     const config = load('node: alpha\nlisten: {port: 7801}\nlog: {level: debug}\n', {
       COVEY_LISTEN_PORT: '7802',
       COVEY_DRIVER_PLUGIN_DIR: '/plugins',
@@ -100,7 +100,7 @@ describe('loadConfig', () => {
     ['TRUE', true],
     ['off', false],
     ['0', false],
-  ])('reads the flag %s', (word, value) => {
+  ])('parses %s as a boolean', (word, value) => {
     expect(load(undefined, { COVEY_EVENTS: word }).events).toBe(value);
   });
 
@@ -112,8 +112,8 @@ describe('loadConfig', () => {
       { maxSize: '500k', maxFile: 5 },
     ],
     ['{}', { COVEY_CONTAINER_LOGS_MAX_FILE: '1' }, { maxSize: '10m', maxFile: 1 }],
-  ])('reads the bounds of logs from %j and %j', (file, env, bounds) => {
-    expect(load(file, env).containerLogs).toEqual(bounds);
+  ])('reads the log limits from the file %j and the environment %j', (file, env, limits) => {
+    expect(load(file, env).containerLogs).toEqual(limits);
   });
 
   test.each([
@@ -124,19 +124,19 @@ describe('loadConfig', () => {
       'containerLogs.maxFile from /etc/covey/covey.yml: expected an integer from 1 to 1000, got 0',
     ],
     ['maxFile: many', 'got "many"'],
-  ])('refuses the bounds %j', (bounds, message) => {
-    expect(failure(`containerLogs: {${bounds}}`)).toContain(message);
+  ])('rejects the log limit %j', (limits, message) => {
+    expect(failure(`containerLogs: {${limits}}`)).toContain(message);
   });
 
   test.each([
     ['health: {steady: 500ms}', {}, { timeout: 180_000, steady: 500 }],
     ['health: {timeout: 10m}', { COVEY_HEALTH_STEADY: '5s' }, { timeout: 600_000, steady: 5_000 }],
-  ])('reads time spans from %j and %j', (file, env, health) => {
+  ])('reads durations from the file %j and the environment %j', (file, env, health) => {
     expect(load(file, env).health).toEqual(health);
   });
 
-  test.each(['0s', '2', '2h', '-1s', 'soon', '1441m'])('refuses the time span %s', (span) => {
-    expect(failure(`health: {steady: ${span}}`)).toContain(
+  test.each(['0s', '2', '2h', '-1s', 'soon', '1441m'])('rejects the duration %s', (duration) => {
+    expect(failure(`health: {steady: ${duration}}`)).toContain(
       'health.steady from /etc/covey/covey.yml: expected a duration of up to one day, such as 500ms, 2s or 3m',
     );
   });
@@ -144,7 +144,7 @@ describe('loadConfig', () => {
   test.each([
     ['cutover: {hold: off, queue: 50000}', {}, { hold: 0, drain: 5_000, queue: 50_000 }],
     ['cutover: {drain: off}', { COVEY_CUTOVER_HOLD: '2m' }, { hold: 120_000, drain: 0, queue: 1_000 }],
-  ])('reads how an app is cut over from %j and %j', (file, env, cutover) => {
+  ])('reads the cutover settings from the file %j and the environment %j', (file, env, cutover) => {
     expect(load(file, env).cutover).toEqual(cutover);
   });
 
@@ -152,11 +152,11 @@ describe('loadConfig', () => {
     ['transfer: {rate: 40m}', {}, 40_000_000],
     ['transfer: {rate: 40m}', { COVEY_TRANSFER_RATE: '500k' }, 500_000],
     ['transfer: {rate: off}', {}, 0],
-  ])('reads how fast data may go from %j and %j', (file, env, rate) => {
+  ])('reads the transfer rate from the file %j and the environment %j', (file, env, rate) => {
     expect(load(file, env).transfer).toEqual({ rate });
   });
 
-  test.each(['40', '0m', '4.5m', '40M', '-1m'])('refuses the rate %s', (rate) => {
+  test.each(['40', '0m', '4.5m', '40M', '-1m'])('rejects the transfer rate %s', (rate) => {
     expect(failure(`transfer: {rate: ${rate}}`)).toContain(
       'transfer.rate from /etc/covey/covey.yml: expected a rate in bytes per second, such as 40m, or off',
     );
@@ -165,11 +165,11 @@ describe('loadConfig', () => {
   test.each([
     ['hold: never', 'expected a duration of up to one day, such as 500ms, 2s or 3m, or off, got "never"'],
     ['queue: 0', 'expected an integer from 1 to 100000, got 0'],
-  ])('refuses the cutover %j', (cutover, message) => {
+  ])('rejects the cutover setting %j', (cutover, message) => {
     expect(failure(`cutover: {${cutover}}`)).toContain(message);
   });
 
-  test('reads where people sign in, from the file or from the environment', () => {
+  test('reads the single sign-on settings from the file or from the environment', () => {
     const login = {
       issuer: 'https://id.example.com/realms/a',
       client: 'covey',
@@ -197,7 +197,7 @@ describe('loadConfig', () => {
     ['sites: ["http://a"]', 'expected URLs without a path, such as https://covey.example.com'],
     ['sites: ["https://a/path"]', 'expected URLs without a path, such as https://covey.example.com'],
     ['roles: {devs: tenant}', 'expected a mapping of groups to the roles admin, operator, viewer or monitor'],
-  ])('refuses the login %s, and does not show its secret', (login, message) => {
+  ])('rejects the login settings %s without showing the secret', (login, message) => {
     expect(failure(`login: {${login}}`)).toContain(message);
     expect(failure(`login: {${login}}`)).not.toContain('5e884898');
   });
@@ -210,7 +210,7 @@ describe('loadConfig', () => {
       ['node'],
     ],
     ['webhooks: [{url: "https://a/b", secretFile: /s, ca: /c}]', {}, []],
-  ])('reads webhooks from %j and %j', (file, env, kinds) => {
+  ])('reads webhooks from the file %j and the environment %j', (file, env, kinds) => {
     expect(load(file, env).webhooks).toMatchObject([{ kinds }]);
   });
 
@@ -234,7 +234,7 @@ describe('loadConfig', () => {
       '[{url: "https://a", kinds: node}]',
       'webhooks.0.kinds from /etc/covey/covey.yml: expected a list of event kinds',
     ],
-  ])('refuses the webhooks %s, and shows no secret of them', (webhooks, message) => {
+  ])('rejects the webhooks %s without showing their secrets', (webhooks, message) => {
     expect(failure(`webhooks: ${webhooks}`)).toContain(message);
     expect(failure(`webhooks: ${webhooks}`)).not.toContain('5e884898');
     expect(failure('', { COVEY_WEBHOOKS: '5e884898' })).toMatch(
@@ -242,7 +242,7 @@ describe('loadConfig', () => {
     );
   });
 
-  test('takes an empty variable for one that is not set', () => {
+  test('treats an empty variable as not set', () => {
     expect(load('node: alpha', { COVEY_NODE: '' }).node).toBe('alpha');
   });
 
@@ -250,7 +250,7 @@ describe('loadConfig', () => {
     [{ BTRFSDRIVER: 'my/driver:1' }, 'my/driver:1'],
     [{ BTRFSDRIVER: 'old', COVEY_DRIVER_NAME: 'new' }, 'new'],
     [{ COVEY_DRIVER_NAME: 'new', BTRFSDRIVER: 'old' }, 'new'],
-  ])('names the volume driver from %j', (env, name) => {
+  ])('reads the name of the volume driver from %j', (env, name) => {
     expect(load(undefined, env).driver.name).toBe(name);
   });
 
@@ -259,7 +259,7 @@ describe('loadConfig', () => {
     ['interface: v6only', 'fd00::7'],
     ['interface: eth1\naddress: 10.9.9.9', '10.9.9.9'],
     ['{}', undefined],
-  ])('finds the address for %j', (file, address) => {
+  ])("determines the node's address from %j", (file, address) => {
     expect(load(file).address).toBe(address);
   });
 
@@ -268,17 +268,17 @@ describe('loadConfig', () => {
     ['tls: {enabled: false}', false],
     ['insecure: true', false],
     ['insecure: true\ntls: {enabled: true}', false],
-  ])('with %j TLS is %s', (file, enabled) => {
+  ])('with the file %j, sets tls.enabled to %s', (file, enabled) => {
     expect(load(file).tls.enabled).toBe(enabled);
   });
 
-  test('is frozen at every depth', () => {
+  test('freezes the result, including nested settings', () => {
     const config = load(undefined);
     expect(Object.isFrozen(config)).toBe(true);
     expect(Object.isFrozen(config.consul)).toBe(true);
   });
 
-  test('reads the file that COVEY_CONFIG names, which must be there', () => {
+  test('reads the file that COVEY_CONFIG names, and fails if it is missing', () => {
     const read: string[] = [];
     const readFile = (path: string) => {
       read.push(path);
@@ -289,7 +289,7 @@ describe('loadConfig', () => {
     expect(failure(undefined, { COVEY_CONFIG: '/x/covey.yml' })).toContain('/x/covey.yml');
   });
 
-  test('tells everything that is wrong at once: key, origin and what is expected', () => {
+  test('reports all errors at once, each with its key, source and expected value', () => {
     const message = failure('listen: {prot: 1}\nstore: here\nlog: {level: loud}\ninterface: bare\ntls: yes', {
       COVEY_LISTEN_PORT: '70000',
       COVEY_EVENT: 'off',
@@ -313,11 +313,11 @@ describe('loadConfig', () => {
     ['a: [', 'is not valid YAML'],
     ['node: "a b"', 'node from /etc/covey/covey.yml'],
     ['listen: {port: "x"}', 'expected a port'],
-  ])('refuses %j', (file, part) => {
+  ])('rejects the file %j', (file, part) => {
     expect(failure(file)).toContain(part);
   });
 
-  test('never prints the token', () => {
+  test('does not show an invalid Consul token in the error', () => {
     expect(failure('consul: {token: {secret: 5e884898}}')).not.toContain('5e884898');
   });
 });
