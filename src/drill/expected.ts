@@ -1,6 +1,6 @@
 import { CoveyError } from '../lib/errors.ts';
 
-/** What came of one request, whole: a connection that is cut before its end is an error. */
+/** A complete response. A connection that closes before the end of the body is an error instead. */
 export interface Answer {
   readonly status: number;
   readonly body: Uint8Array;
@@ -8,19 +8,19 @@ export interface Answer {
 
 export interface Expected {
   readonly status: number;
-  /** The very bytes; a text that has to be in it; or whether it is empty. */
+  /** The exact bytes, a text that the body must contain, or whether the body may be empty. */
   readonly body: Uint8Array | { readonly text: string } | { readonly empty: boolean };
 }
 
 /**
- * What an app answers is taken from `looks`, two at least: the status, and the body where it is the
- * same each time. A page that changes is known by a text that it always has, if one is given, or
- * else only by being whole and not empty.
- * @throws CoveyError `refused` where there is nothing that a drill could go by
+ * Derives the expected response from at least two probes. The status must always match. If `text`
+ * is given, the body must contain it. Otherwise the body must be identical if it was identical in
+ * all probes. A page that changes only has to be complete, and not empty unless a probe was.
+ * @throws CoveyError `refused` if the probes give the drill nothing to compare responses with
  */
-export function expectedOf(url: string, looks: readonly [Answer, ...Answer[]], text?: string): Expected {
-  const [{ status, body }] = looks;
-  const other = looks.find((look) => look.status !== status);
+export function expectedOf(url: string, probes: readonly [Answer, ...Answer[]], text?: string): Expected {
+  const [{ status, body }] = probes;
+  const other = probes.find((probe) => probe.status !== status);
   if (other) {
     throw new CoveyError(
       'refused',
@@ -36,7 +36,7 @@ export function expectedOf(url: string, looks: readonly [Answer, ...Answer[]], t
     });
   }
   if (text !== undefined) {
-    if (looks.every((look) => has(look.body, text))) return { status, body: { text } };
+    if (probes.every((probe) => contains(probe.body, text))) return { status, body: { text } };
     throw new CoveyError(
       'refused',
       `Cannot start the drill: the response from ${url} does not always contain ${JSON.stringify(text)}.`,
@@ -45,29 +45,30 @@ export function expectedOf(url: string, looks: readonly [Answer, ...Answer[]], t
       },
     );
   }
-  if (looks.every((look) => isSame(look.body, body))) return { status, body };
-  return { status, body: { empty: looks.some((look) => look.body.length === 0) } };
+  if (probes.every((probe) => isSame(probe.body, body))) return { status, body };
+  return { status, body: { empty: probes.some((probe) => probe.body.length === 0) } };
 }
 
-/** What is wrong with an answer; undefined: nothing. */
+/** Describes how a response differs from the expected one. Returns undefined if it matches. */
 export function problemOf({ status, body }: Answer, expected: Expected): string | undefined {
   if (status !== expected.status) return `${status} instead of ${expected.status}`;
-  const wanted = expected.body;
-  if (wanted instanceof Uint8Array) {
-    if (isSame(body, wanted)) return undefined;
-    return body.length === wanted.length
+  const expectedBody = expected.body;
+  if (expectedBody instanceof Uint8Array) {
+    if (isSame(body, expectedBody)) return undefined;
+    return body.length === expectedBody.length
       ? 'different content'
-      : `a body of ${body.length} bytes instead of ${wanted.length}`;
+      : `a body of ${body.length} bytes instead of ${expectedBody.length}`;
   }
-  if ('text' in wanted) return has(body, wanted.text) ? undefined : 'the expected text is missing';
-  return body.length > 0 || wanted.empty ? undefined : 'an empty body';
+  if ('text' in expectedBody)
+    return contains(body, expectedBody.text) ? undefined : 'the expected text is missing';
+  return body.length > 0 || expectedBody.empty ? undefined : 'an empty body';
 }
 
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0;
 
-const has = (body: Uint8Array, text: string): boolean => Buffer.from(body).includes(text);
+const contains = (body: Uint8Array, text: string): boolean => Buffer.from(body).includes(text);
 
-/** What came in place of an answer, in a few words. */
+/** Describes in a few words why a request got no response. */
 export function whatCame(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown);
   const { code } = thrown as Error & { code?: string };
@@ -76,5 +77,4 @@ export function whatCame(thrown: unknown): string {
   return thrown.message || (code ?? thrown.name);
 }
 
-/** The same where nothing came; `patience` in milliseconds. */
-export const nothingCame = (patience: number): string => `no response within ${patience / 1000} s`;
+export const nothingCame = (timeoutMs: number): string => `no response within ${timeoutMs / 1000} s`;

@@ -5,112 +5,124 @@ import type { Sample } from './report.ts';
 
 export const MOST_PER_SECOND = 1_000;
 
-/** Longer than an app's requests are held by default (30 s), with all before and after. */
-const PATIENCE = 60_000;
+/** Exceeds the default hold time of 30 s, plus the time before and after the hold. */
+const RESPONSE_TIMEOUT_MS = 60_000;
 
-/** The most that may wait at once: each has a connection, or a part of one. */
-const MOST_WAITING = 10_000;
+/** Each pending request uses a connection or an HTTP/2 stream. */
+const MAX_PENDING_REQUESTS = 10_000;
 
-/** The finest that requests are spread, in milliseconds. */
-const TICK = 5;
+/** The shortest interval at which the timer sends requests. */
+const MIN_TICK_MS = 5;
 
 export interface LoadOptions {
   lanes: readonly Lane[];
-  /** Requests a second, over all lanes, however long those before them take. */
+  /** Requests per second across all lanes, regardless of how long earlier requests take. */
   rate: number;
   onSample: (sample: Sample) => void;
-  /** How long an answer may take, in milliseconds. */
+  /** The time limit for each response. */
   patience?: number;
   mostWaiting?: number;
 }
 
 export interface Load {
-  /** What begins from now on belongs to that phase. */
+  /** Assigns all requests that start from now on to this phase. */
   mark(phase: string): void;
-  /** Until each lane has brought an answer, right or wrong. Errors: the signal's reason. */
+  /**
+   * Resolves once a request has finished on each lane, successfully or not. Errors: the signal's
+   * reason.
+   */
   underWay(signal: AbortSignal): Promise<void>;
-  /** Begins no more, and waits for what is under way, or drops that. Closes the lanes. */
+  /**
+   * Stops sending, waits for the pending requests (or aborts them if `drop` is set), and closes the
+   * lanes.
+   */
   stop(options?: { drop: boolean }): Promise<void>;
 }
 
 export function startLoad(options: LoadOptions, phase: string): Load {
-  const { lanes, rate, onSample, patience = PATIENCE, mostWaiting = MOST_WAITING } = options;
-  const begun = performance.now();
-  const waiting = new Map<AbortController, Promise<void>>();
+  const {
+    lanes,
+    rate,
+    onSample,
+    patience: timeoutMs = RESPONSE_TIMEOUT_MS,
+    mostWaiting: maxPending = MAX_PENDING_REQUESTS,
+  } = options;
+  const startedAt = performance.now();
+  const pending = new Map<AbortController, Promise<void>>();
   let isDropped = false;
-  const silent = new Set(lanes);
-  const answered = Promise.withResolvers<void>();
-  let current = phase;
+  const unfinishedLanes = new Set(lanes);
+  const allLanesFinished = Promise.withResolvers<void>();
+  let currentPhase = phase;
   let count = 0;
 
-  /** One request: whether it was sent twice, and what was wrong with it. */
-  const outcomeOf = async ({ asker, expected }: Lane, { signal }: AbortController) => {
+  /** Sends one request. Returns whether it was retried and its problem, if it had one. */
+  const sendAndCompare = async ({ asker: client, expected }: Lane, { signal }: AbortController) => {
     try {
-      const { retried, ...answer } = await asker.ask(signal);
-      return { retried, problem: problemOf(answer, expected) };
+      const { retried, ...response } = await client.ask(signal);
+      return { retried, problem: problemOf(response, expected) };
     } catch (thrown) {
-      return { retried: false, problem: signal.aborted ? nothingCame(patience) : whatCame(thrown) };
+      return { retried: false, problem: signal.aborted ? nothingCame(timeoutMs) : whatCame(thrown) };
     }
   };
 
   const request = async (
     lane: Lane,
-    its: Pick<Sample, 'phase' | 'at' | 'node' | 'way'>,
-    ended: AbortController,
+    labels: Pick<Sample, 'phase' | 'at' | 'node' | 'way'>,
+    controller: AbortController,
   ) => {
-    const late = setTimeout(() => ended.abort(), patience);
-    const { retried, problem } = await outcomeOf(lane, ended);
-    clearTimeout(late);
-    waiting.delete(ended);
-    silent.delete(lane);
-    if (silent.size === 0) answered.resolve();
+    const timeout = setTimeout(() => controller.abort(), timeoutMs);
+    const { retried, problem } = await sendAndCompare(lane, controller);
+    clearTimeout(timeout);
+    pending.delete(controller);
+    unfinishedLanes.delete(lane);
+    if (unfinishedLanes.size === 0) allLanesFinished.resolve();
     if (isDropped) return;
-    const wait = performance.now() - begun - its.at;
-    onSample({ ...its, wait, retried, ...(problem === undefined ? {} : { problem }) });
+    const wait = performance.now() - startedAt - labels.at;
+    onSample({ ...labels, wait, retried, ...(problem === undefined ? {} : { problem }) });
   };
 
-  const begin = () => {
-    const at = performance.now() - begun;
+  const sendNext = () => {
+    const at = performance.now() - startedAt;
     const lane = lanes[count % lanes.length];
     count += 1;
     if (lane === undefined) return;
-    const its = { phase: current, at, node: lane.asker.target.node, way: lane.asker.way };
-    if (waiting.size >= mostWaiting)
+    const labels = { phase: currentPhase, at, node: lane.asker.target.node, way: lane.asker.way };
+    if (pending.size >= maxPending)
       return onSample({
-        ...its,
+        ...labels,
         wait: 0,
-        problem: `not sent: ${mostWaiting} other requests are pending`,
+        problem: `not sent: ${maxPending} other requests are pending`,
         retried: false,
       });
-    const ended = new AbortController();
-    waiting.set(ended, request(lane, its, ended));
+    const controller = new AbortController();
+    pending.set(controller, request(lane, labels, controller));
   };
 
   const timer = setInterval(
     () => {
-      const due = Math.floor(((performance.now() - begun) * rate) / 1000) + 1;
-      // After a stop of this process it does not make up for all at once.
+      const due = Math.floor(((performance.now() - startedAt) * rate) / 1000) + 1;
+      // If this process was suspended, send at most one second's worth of the missed requests.
       count = Math.max(count, due - rate);
-      while (count < due) begin();
+      while (count < due) sendNext();
     },
-    Math.max(TICK, Math.floor(1000 / rate)),
+    Math.max(MIN_TICK_MS, Math.floor(1000 / rate)),
   );
 
   return {
     mark: (next) => {
-      current = next;
+      currentPhase = next;
     },
     underWay: async (signal) => {
       signal.throwIfAborted();
-      await unlessAborted(answered.promise, signal);
+      await unlessAborted(allLanesFinished.promise, signal);
     },
     stop: async ({ drop } = { drop: false }) => {
       clearInterval(timer);
-      const left = [...waiting];
+      const remaining = [...pending];
       isDropped = drop;
-      if (drop) for (const [ended] of left) ended.abort();
-      await Promise.all(left.map(([, running]) => running));
-      for (const { asker } of lanes) asker.close();
+      if (drop) for (const [controller] of remaining) controller.abort();
+      await Promise.all(remaining.map(([, running]) => running));
+      for (const { asker: client } of lanes) client.close();
     },
   };
 }

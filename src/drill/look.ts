@@ -6,84 +6,91 @@ import { http2Session, speaksHttp2 } from './connections/http2.ts';
 import { type Answer, type Expected, expectedOf, nothingCame, whatCame } from './expected.ts';
 import { urlOf } from './sites.ts';
 
-/** How long an app may take for one answer before anything is done to it, in milliseconds. */
-const PATIENCE = 10_000;
+/** The time limit for each probe, before the drill has changed anything. */
+const PROBE_TIMEOUT_MS = 10_000;
 
-/** Between two looks, in milliseconds: a page that tells the time shows it. */
-const APART = 1_100;
+/** More than a second, so that a page which shows the time differs between the two probes. */
+const PROBE_INTERVAL_MS = 1_100;
 
-/** A way to a site, and what it has to bring. */
+/** A client for one site and node, and the response that it must receive. */
 export interface Lane {
   readonly asker: Asker;
   readonly expected: Expected;
 }
 
 /**
- * All ways to the targets, each tried twice before anything is done: HTTP/1.1 on kept and on new
- * connections, and HTTP/2 where the site has it. Whoever gets them closes them.
+ * Opens a lane for each target and kind of connection: HTTP/1.1 with keep-alive, HTTP/1.1 with new
+ * connections, and HTTP/2 if the site supports it. Each lane is probed twice to learn the expected
+ * response. The caller must close the lanes.
  * @throws CoveyError `unavailable`, `refused`
  */
 export async function lanesOf(
   targets: readonly Target[],
-  { text, signal, apart = APART }: { text?: string | undefined; signal: AbortSignal; apart?: number },
+  {
+    text,
+    signal,
+    apart: probeIntervalMs = PROBE_INTERVAL_MS,
+  }: { text?: string | undefined; signal: AbortSignal; apart?: number },
 ): Promise<Lane[]> {
-  const found = await Promise.all(targets.map((target) => askersOf(target, signal)));
-  const askers = found.flat();
+  const clientsPerTarget = await Promise.all(targets.map((target) => createClients(target, signal)));
+  const clients = clientsPerTarget.flat();
   try {
-    const looks = await lookAtAll(askers, signal);
-    await pause(apart, undefined, { signal }); // time itself is meant: see APART
-    looks.push(...(await lookAtAll(askers, signal)));
-    const urls = Map.groupBy(looks, ({ asker }) => urlOf(asker.target.site));
+    const probes = await probeAll(clients, signal);
+    await pause(probeIntervalMs, undefined, { signal }); // The delay is intended: see PROBE_INTERVAL_MS.
+    probes.push(...(await probeAll(clients, signal)));
+    const urls = Map.groupBy(probes, ({ client }) => urlOf(client.target.site));
     const expected = new Map(
       [...urls].map(([url, [first, ...others]]) => {
-        const answers = others.map(({ answer }) => answer);
-        return [url, first && expectedOf(url, [first.answer, ...answers], text)];
+        const responses = others.map(({ response }) => response);
+        return [url, first && expectedOf(url, [first.response, ...responses], text)];
       }),
     );
-    return askers.flatMap((asker) => {
-      const its = expected.get(urlOf(asker.target.site));
-      return its ? [{ asker, expected: its }] : [];
+    return clients.flatMap((client) => {
+      const response = expected.get(urlOf(client.target.site));
+      return response ? [{ asker: client, expected: response }] : [];
     });
   } catch (thrown) {
-    for (const asker of askers) asker.close();
+    for (const client of clients) client.close();
     throw thrown;
   }
 }
 
-async function askersOf(target: Target, signal: AbortSignal): Promise<Asker[]> {
-  const askers = [keptAlive(target), newConnections(target)];
-  if (target.site.scheme === 'http') return askers;
-  const hasHttp2 = await looking(target, signal, (bounded) => speaksHttp2(target, bounded));
-  return hasHttp2 ? [...askers, http2Session(target)] : askers;
+async function createClients(target: Target, signal: AbortSignal): Promise<Asker[]> {
+  const clients = [keptAlive(target), newConnections(target)];
+  if (target.site.scheme === 'http') return clients;
+  const hasHttp2 = await runProbe(target, signal, (probeSignal) => speaksHttp2(target, probeSignal));
+  return hasHttp2 ? [...clients, http2Session(target)] : clients;
 }
 
-function lookAtAll(
-  askers: readonly Asker[],
+function probeAll(
+  clients: readonly Asker[],
   signal: AbortSignal,
-): Promise<{ asker: Asker; answer: Answer }[]> {
+): Promise<{ client: Asker; response: Answer }[]> {
   return Promise.all(
-    askers.map(async (asker) => ({
-      asker,
-      answer: await looking(asker.target, signal, (bounded) => asker.ask(bounded)),
+    clients.map(async (client) => ({
+      client,
+      response: await runProbe(client.target, signal, (probeSignal) => client.ask(probeSignal)),
     })),
   );
 }
 
-/** Whatever keeps a node from answering is a reason not to begin. */
-async function looking<T>(
+/**
+ * Runs a probe with a timeout. Any failure becomes an `unavailable` error that prevents the drill.
+ */
+async function runProbe<T>(
   { node, site }: Target,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const late = AbortSignal.timeout(PATIENCE);
+  const timeout = AbortSignal.timeout(PROBE_TIMEOUT_MS);
   try {
-    return await work(AbortSignal.any([signal, late]));
+    return await work(AbortSignal.any([signal, timeout]));
   } catch (thrown) {
     signal.throwIfAborted();
-    const came = late.aborted ? nothingCame(PATIENCE) : whatCame(thrown);
+    const reason = timeout.aborted ? nothingCame(PROBE_TIMEOUT_MS) : whatCame(thrown);
     throw new CoveyError(
       'unavailable',
-      `Cannot reach ${urlOf(site)} through ${node}: ${came.replace(/\.?\s*$/, '')}.`,
+      `Cannot reach ${urlOf(site)} through ${node}: ${reason.replace(/\.?\s*$/, '')}.`,
       {
         cause: thrown,
         hint: 'Run `covey status` to find the cause. Every live node must serve the app before a drill can start.',

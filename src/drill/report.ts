@@ -1,16 +1,19 @@
-/** One request of a drill. Times are in milliseconds. */
+/** The result of one request of a drill. Times are in milliseconds. */
 export interface Sample {
-  /** What was done to the app when it began. */
+  /** The phase of the drill in which the request started. */
   readonly phase: string;
   readonly node: string;
-  /** How it went there, such as "https, HTTP/2". */
+  /** The kind of connection, such as "https, HTTP/2". */
   readonly way: string;
-  /** When it began, since the load did. */
+  /** The start time of the request, relative to the start of the load. */
   readonly at: number;
-  /** Until all of the answer was there, or it had failed. */
+  /** The time until the response was complete or the request failed. */
   readonly wait: number;
   readonly problem?: string;
-  /** It was sent again, as browsers do, since the connection was closed before it was taken up. */
+  /**
+   * The request was resent, as a browser would do, because the server closed the connection before
+   * processing it.
+   */
   readonly retried: boolean;
 }
 
@@ -18,7 +21,7 @@ export interface Summary {
   requests: number;
   failed: number;
   retried: number;
-  /** Of all of them, failed ones too; 0 where there is none. */
+  /** Both times include failed requests. They are 0 if there were no requests. */
   p99Ms: number;
   longestMs: number;
 }
@@ -31,12 +34,15 @@ export interface Failure {
   problem: string;
 }
 
-const TOLD = 10;
+const MAX_REPORTED_FAILURES = 10;
 
-/** Keeps what a drill has to tell: of each request its wait, of the first failures all. */
+/**
+ * Collects the data for a drill's report: the wait of each request, and the details of the earliest
+ * failures.
+ */
 export interface Recorder {
   add(sample: Sample): void;
-  /** Of one phase; of all without one. */
+  /** Summarizes one phase, or all phases if `phase` is omitted. */
   summary(phase?: string): Summary;
   nodes(): { node: string; requests: number; failed: number }[];
   failures(): Failure[];
@@ -45,23 +51,23 @@ export interface Recorder {
 export function newRecorder(nodes: readonly string[]): Recorder {
   const phases = new Map<string, Counts>();
   const byNode = new Map(nodes.map((node) => [node, { node, requests: 0, failed: 0 }]));
-  let first: Failure[] = [];
+  let earliestFailures: Failure[] = [];
   return {
     add: ({ phase, node, way, at, wait, problem, retried }) => {
       const counts = phases.get(phase) ?? { waits: [], failed: 0, retried: 0 };
       phases.set(phase, counts);
       counts.waits.push(wait);
       if (retried) counts.retried += 1;
-      const through = byNode.get(node) ?? { node, requests: 0, failed: 0 };
-      byNode.set(node, through);
-      through.requests += 1;
+      const nodeCounts = byNode.get(node) ?? { node, requests: 0, failed: 0 };
+      byNode.set(node, nodeCounts);
+      nodeCounts.requests += 1;
       if (problem === undefined) return;
       counts.failed += 1;
-      through.failed += 1;
-      // They end in another order than they began.
-      first = [...first, { atMs: Math.round(at), phase, node, way, problem }]
+      nodeCounts.failed += 1;
+      // Requests finish in a different order than they start.
+      earliestFailures = [...earliestFailures, { atMs: Math.round(at), phase, node, way, problem }]
         .toSorted((a, b) => a.atMs - b.atMs)
-        .slice(0, TOLD);
+        .slice(0, MAX_REPORTED_FAILURES);
     },
     summary: (phase) => {
       if (phase === undefined) return summaryOf([...phases.values()]);
@@ -69,7 +75,7 @@ export function newRecorder(nodes: readonly string[]): Recorder {
       return summaryOf(counts ? [counts] : []);
     },
     nodes: () => [...byNode.values()].map((counts) => ({ ...counts })),
-    failures: () => first,
+    failures: () => earliestFailures,
   };
 }
 
@@ -81,17 +87,20 @@ interface Counts {
 
 function summaryOf(all: readonly Counts[]): Summary {
   const waits = all.flatMap((counts) => counts.waits).sort((a, b) => a - b);
-  const sum = (of: 'failed' | 'retried') => all.reduce((before, counts) => before + counts[of], 0);
+  const sum = (field: 'failed' | 'retried') => all.reduce((total, counts) => total + counts[field], 0);
   return {
     requests: waits.length,
     failed: sum('failed'),
     retried: sum('retried'),
-    p99Ms: Math.round(atShare(waits, 0.99)),
+    p99Ms: Math.round(percentile(waits, 0.99)),
     longestMs: Math.round(waits.at(-1) ?? 0),
   };
 }
 
-/** The nearest rank: the smallest of the values that `share` (0 to 1) of them do not exceed. */
-function atShare(sorted: readonly number[], share: number): number {
+/**
+ * Returns a nearest-rank percentile: the smallest value that `share` (0 to 1) of the values do not
+ * exceed.
+ */
+function percentile(sorted: readonly number[], share: number): number {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? 0;
 }

@@ -1,27 +1,28 @@
 export interface Site {
   readonly scheme: 'http' | 'https';
-  /** In lower case and without a port, which routes do not look at. */
+  /** In lower case and without a port, because routing ignores the port. */
   readonly host: string;
   readonly path: string;
 }
 
 /**
- * Of an app's site addresses the first by HTTP and the first by HTTPS. Without `path` what the
- * address itself names. An address that no visitor could ask for by name, such as a bare IP by
- * HTTPS, is passed over; none may be left.
+ * Selects the first HTTP and the first HTTPS site among an app's site addresses. `path` defaults to
+ * the path in the address. Addresses that a client cannot request by name, such as a bare IP
+ * address, are skipped, so the result can be empty.
  */
 export function sitesOf(urls: readonly string[], path?: string): Site[] {
-  const all = urls.flatMap((url) => siteOf(url, path) ?? []);
+  const all = urls.flatMap((url) => parseSite(url, path) ?? []);
   return (['http', 'https'] as const).flatMap((scheme) => all.find((site) => site.scheme === scheme) ?? []);
 }
 
 export const urlOf = ({ scheme, host, path }: Site): string => `${scheme}://${host}${path}`;
 
-function siteOf(text: string, path: string | undefined): Site | undefined {
-  // Records that the original wrote have addresses without a scheme too, which are HTTPS.
+function parseSite(text: string, path: string | undefined): Site | undefined {
+  // Records written by covey's predecessor also contain addresses without a scheme, which mean
+  // HTTPS.
   const url = URL.parse(text.includes('://') ? text : `https://${text}`);
   if (url === null || !/^[a-z0-9._-]+$/.test(url.hostname)) return undefined;
-  // A name in the handshake is never an address.
+  // The server name in a TLS handshake cannot be an IP address.
   if (/^[\d.]+$/.test(url.hostname)) return undefined;
   const scheme = url.protocol === 'http:' ? 'http' : url.protocol === 'https:' ? 'https' : undefined;
   return scheme && { scheme, host: url.hostname, path: path ?? url.pathname };

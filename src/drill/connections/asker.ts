@@ -1,35 +1,35 @@
 import type { Answer } from '../expected.ts';
 import type { Site } from '../sites.ts';
 
-/** One node, and the site that is asked for there as if DNS had named it. */
+/** A site to request through one node, as if DNS had resolved the site to that node. */
 export interface Target {
   readonly node: string;
-  /** An IP address. */
+  /** The node's IP address. */
   readonly address: string;
   readonly port: number;
   readonly site: Site;
-  /** Besides the host. */
+  /** Request headers in addition to `Host`. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** One way in which visitors reach a site. */
+/** An HTTP client that requests a target over one kind of connection. */
 export interface Asker {
   readonly target: Target;
-  /** For people, such as "https, HTTP/2". */
+  /** The kind of connection as shown in reports, such as "https, HTTP/2". */
   readonly way: string;
   /**
-   * One GET, and all of its answer. A request that the other side had no time to take up goes again
-   * on a new connection, as often as in browsers. Errors: whatever the connection met with; the
-   * signal's reason.
+   * Sends one GET and reads the complete response. If the server closes the connection before it
+   * processes the request, the request is retried on a new connection, as often as a browser would.
+   * Errors: any connection error, or the signal's reason.
    */
   ask(signal: AbortSignal): Promise<Answer & { readonly retried: boolean }>;
   close(): void;
 }
 
-/** The most that a page may have. What is longer is no page to try an app by. */
-const LONGEST = 8 * 1024 * 1024;
+/** A page that is larger than this is not suitable for probing an app. */
+const MAX_BODY_BYTES = 8 * 1024 * 1024;
 
-/** All of a body. Errors: it is too long, or is not what its length says. */
+/** Reads a complete body. Throws if it is too large or does not match `Content-Length`. */
 export async function wholeBody(
   stream: AsyncIterable<Buffer>,
   contentLength: string | undefined,
@@ -38,7 +38,7 @@ export async function wholeBody(
   let length = 0;
   for await (const chunk of stream) {
     length += chunk.length;
-    if (length > LONGEST) throw new Error(`response body is larger than ${LONGEST} bytes`);
+    if (length > MAX_BODY_BYTES) throw new Error(`response body is larger than ${MAX_BODY_BYTES} bytes`);
     chunks.push(chunk);
   }
   if (contentLength !== undefined && Number(contentLength) !== length)

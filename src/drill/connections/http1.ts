@@ -3,64 +3,70 @@ import { request as requestTls, Agent as TlsAgent } from 'node:https';
 import type { Answer } from '../expected.ts';
 import { type Asker, type Target, wholeBody } from './asker.ts';
 
-/** Idle connections that stay; while requests are held there are many more. */
-const KEPT = 8;
+/** Limits only idle connections. Many more are open while requests are held. */
+const MAX_IDLE_CONNECTIONS = 8;
 
-/** HTTP/1.1 on connections that stay open from one request to the next. */
+/** Creates an HTTP/1.1 client that reuses keep-alive connections. */
 export function keptAlive(target: Target): Asker {
-  const options = { keepAlive: true, maxFreeSockets: KEPT };
+  const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
   const agent = target.site.scheme === 'https' ? new TlsAgent(options) : new Agent(options);
   return {
     target,
     way: `${target.site.scheme}, kept connection`,
     ask: async (signal) => {
-      const sent = send(target, agent, signal);
+      const sent = startRequest(target, agent, signal);
       try {
-        return { ...(await answerOf(sent.response)), retried: false };
+        return { ...(await readResponse(sent.response)), retried: false };
       } catch (thrown) {
-        // A server may close an idle connection at the very moment of a request.
-        if (!sent.request.reusedSocket || sent.hasBegun() || signal.aborted) throw thrown;
-        return { ...(await answerOf(send(target, false, signal).response)), retried: true };
+        // A server may close an idle connection just as a request is sent on it.
+        if (!sent.request.reusedSocket || sent.hasResponse() || signal.aborted) throw thrown;
+        return { ...(await readResponse(startRequest(target, false, signal).response)), retried: true };
       }
     },
     close: () => agent.destroy(),
   };
 }
 
-/** HTTP/1.1 on a connection of its own for each request, with a handshake of its own. */
+/**
+ * Creates an HTTP/1.1 client that opens a new connection, with a new handshake, for each request.
+ */
 export function newConnections(target: Target): Asker {
   return {
     target,
     way: `${target.site.scheme}, new connection`,
-    ask: async (signal) => ({ ...(await answerOf(send(target, false, signal).response)), retried: false }),
+    ask: async (signal) => ({
+      ...(await readResponse(startRequest(target, false, signal).response)),
+      retried: false,
+    }),
     close: () => undefined,
   };
 }
 
-function send(
+function startRequest(
   { address, port, site, headers }: Target,
   agent: Agent | false,
   signal: AbortSignal,
-): { request: ClientRequest; response: Promise<IncomingMessage>; hasBegun: () => boolean } {
+): { request: ClientRequest; response: Promise<IncomingMessage>; hasResponse: () => boolean } {
   const { scheme, host, path } = site;
   const options = { host: address, port, path, agent, signal, headers: { ...headers, host } };
-  // The cluster's CA is known to the nodes alone; what is tried here is who answers.
-  const asked =
+  // The certificate is not verified. Only the nodes have the cluster's CA, and the purpose here is
+  // to test whether the site responds.
+  const outgoing =
     scheme === 'https'
       ? requestTls({ ...options, servername: host, rejectUnauthorized: false })
       : request(options);
-  let begun = false;
+  let hasResponse = false;
   const response = new Promise<IncomingMessage>((resolve, reject) => {
-    asked.on('error', reject).on('response', (message) => {
-      begun = true;
+    outgoing.on('error', reject).on('response', (message) => {
+      hasResponse = true;
       resolve(message);
     });
   });
-  asked.end();
-  return { request: asked, response, hasBegun: () => begun };
+  outgoing.end();
+  return { request: outgoing, response, hasResponse: () => hasResponse };
 }
 
-async function answerOf(response: Promise<IncomingMessage>): Promise<Answer> {
+async function readResponse(response: Promise<IncomingMessage>): Promise<Answer> {
   const message = await response;
   const body = await wholeBody(message, message.headers['content-length']);
   return { status: message.statusCode ?? 0, body };

@@ -7,29 +7,29 @@ import { type Asker, type Target, wholeBody } from './asker.ts';
 const { NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = constants;
 
 /**
- * How often a refused request is sent, as by Chromium: a new session may meet a server that goes
- * too.
+ * A refused request is sent up to this many times, as in Chromium, because a new session may reach
+ * another server that is also shutting down.
  */
-const TRIES = 3;
+const MAX_ATTEMPTS = 3;
 
-/** A request that the other side has not begun with, and says so. */
-const NOT_BEGUN = new Set(['ERR_HTTP2_GOAWAY_SESSION', 'ERR_HTTP2_INVALID_SESSION']);
+/** Error codes which guarantee that the server has not started to process the request. */
+const UNPROCESSED_CODES = new Set(['ERR_HTTP2_GOAWAY_SESSION', 'ERR_HTTP2_INVALID_SESSION']);
 
-/** HTTP/2: all requests on one session, for as long as the other side keeps it. */
+/** Creates an HTTP/2 client that sends all requests on one session until the server closes it. */
 export function http2Session(target: Target): Asker {
   const sockets = new Set<TLSSocket>();
   let current: ClientHttp2Session | undefined;
-  const usable = (): ClientHttp2Session => {
+  const usableSession = (): ClientHttp2Session => {
     if (current && !current.closed && !current.destroyed) return current;
     const socket = openSocket(target);
     sockets.add(socket);
     socket.on('close', () => sockets.delete(socket));
     const session = connect(`https://${target.site.host}`, { createConnection: () => socket });
     current = session;
-    // What runs on it goes on; the next one has to begin elsewhere.
+    // Streams in progress continue after GOAWAY, but the next request needs a new session.
     session.on('goaway', () => retire(session));
     session.on('close', () => retire(session));
-    // Each of its requests hears of it too.
+    // The error also reaches each request of the session, which reports it.
     session.on('error', () => retire(session));
     return session;
   };
@@ -40,24 +40,26 @@ export function http2Session(target: Target): Asker {
     target,
     way: `${target.site.scheme}, HTTP/2`,
     ask: async (signal) => {
-      for (let tries = 1; ; tries += 1) {
-        const session = usable();
+      for (let attempt = 1; ; attempt += 1) {
+        const session = usableSession();
         try {
-          return { ...(await ask(session, target, signal)), retried: tries > 1 };
+          return { ...(await sendRequest(session, target, signal)), retried: attempt > 1 };
         } catch (thrown) {
-          if (!isNotBegun(thrown) || tries === TRIES || signal.aborted) throw thrown;
+          if (!isUnprocessed(thrown) || attempt === MAX_ATTEMPTS || signal.aborted) throw thrown;
           retire(session);
         }
       }
     },
     close: () => {
-      // A session that closes waits for its socket, and that for a node that may be cut off.
+      // A graceful close would wait for the socket, and the node may be unreachable.
       for (const socket of sockets) socket.destroy();
     },
   };
 }
 
-/** Whether the site is served by HTTP/2 there. Errors: no connection, the signal's reason. */
+/**
+ * Returns whether the target negotiates HTTP/2. Errors: a connection error, or the signal's reason.
+ */
 export async function speaksHttp2({ address, port, site }: Target, signal: AbortSignal): Promise<boolean> {
   const options = { servername: site.host, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] };
   const socket = connectTls({ host: address, port, ...options });
@@ -65,28 +67,32 @@ export async function speaksHttp2({ address, port, site }: Target, signal: Abort
     await once(socket, 'secureConnect', { signal });
     return socket.alpnProtocol === 'h2';
   } finally {
-    socket.on('error', () => undefined); // nobody waits for it any more
+    socket.on('error', () => undefined); // The probe is finished, so later errors do not matter.
     socket.destroy();
   }
 }
 
 function openSocket({ address, port, site }: Target): TLSSocket {
-  // As to the certificate, see http1.ts.
+  // See http1.ts for why the certificate is not verified.
   const options = { servername: site.host, rejectUnauthorized: false, ALPNProtocols: ['h2'] };
   return connectTls({ host: address, port, ...options });
 }
 
-async function ask(session: ClientHttp2Session, { site }: Target, signal: AbortSignal): Promise<Answer> {
+async function sendRequest(
+  session: ClientHttp2Session,
+  { site }: Target,
+  signal: AbortSignal,
+): Promise<Answer> {
   const { host, path } = site;
   const stream = session.request({ ':authority': host, ':path': path }, { signal });
-  // Not by the stream's own iterator: where all of an answer is there at once it takes the stream,
-  // closed but not read yet, for one that was cut.
+  // The stream's own iterator is not used. If the complete response arrives at once, that iterator
+  // mistakes the closed but unread stream for a truncated one.
   const chunks = on(stream, 'data', { close: ['end', 'close'] });
   try {
     const headers = await headersOf(stream);
-    const body = await wholeBody(firsts(chunks), headers['content-length']);
-    // One that was reset ends like any other.
-    if (stream.rstCode !== 0 || !stream.readableEnded) throw reset(stream);
+    const body = await wholeBody(firstArguments(chunks), headers['content-length']);
+    // A stream that was reset ends like a complete one, so check for that explicitly.
+    if (stream.rstCode !== 0 || !stream.readableEnded) throw streamResetError(stream);
     return { status: Number(headers[':status']), body };
   } catch (thrown) {
     stream.close(NGHTTP2_CANCEL);
@@ -94,7 +100,7 @@ async function ask(session: ClientHttp2Session, { site }: Target, signal: AbortS
   }
 }
 
-async function* firsts(events: AsyncIterable<unknown[]>): AsyncGenerator<Buffer> {
+async function* firstArguments(events: AsyncIterable<unknown[]>): AsyncGenerator<Buffer> {
   for await (const [first] of events) yield first as Buffer;
 }
 
@@ -102,16 +108,16 @@ function headersOf(stream: ClientHttp2Stream): Promise<Record<string, string | u
   return new Promise((resolve, reject) => {
     stream.on('error', reject);
     stream.on('response', (headers) => resolve(headers as Record<string, string | undefined>));
-    stream.on('close', () => reject(reset(stream)));
+    stream.on('close', () => reject(streamResetError(stream)));
   });
 }
 
-const reset = ({ rstCode }: ClientHttp2Stream): Error & { rstCode?: number } =>
+const streamResetError = ({ rstCode }: ClientHttp2Stream): Error & { rstCode?: number } =>
   Object.assign(new Error(`the stream was closed (code ${rstCode ?? 0})`), { rstCode });
 
-function isNotBegun(thrown: unknown): boolean {
+function isUnprocessed(thrown: unknown): boolean {
   if (!(thrown instanceof Error)) return false;
   const { code, rstCode } = thrown as Error & { code?: string; rstCode?: number };
   if (rstCode === NGHTTP2_REFUSED_STREAM) return true;
-  return (code !== undefined && NOT_BEGUN.has(code)) || /NGHTTP2_REFUSED_STREAM/.test(thrown.message);
+  return (code !== undefined && UNPROCESSED_CODES.has(code)) || /NGHTTP2_REFUSED_STREAM/.test(thrown.message);
 }

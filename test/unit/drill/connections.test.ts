@@ -8,86 +8,86 @@ import { answer, PAGE, startForgetful, startSite, useServers } from './servers.t
 useServers();
 
 const signal = () => AbortSignal.timeout(10_000);
-const makers = { keptAlive, newConnections, http2Session };
+const makers = { keepAlive: keptAlive, oneShot: newConnections, http2: http2Session };
 
-/** Some requests, one after the other. */
-async function ask(asker: Asker, times: number) {
-  const answers = [];
-  for (let i = 0; i < times; i++) answers.push(await asker.ask(signal()));
-  return answers.map(({ status, body, retried }) => ({ status, body: body.toString(), retried }));
+/** Sends requests one after another and returns their responses. */
+async function sendRequests(client: Asker, times: number) {
+  const responses = [];
+  for (let i = 0; i < times; i++) responses.push(await client.ask(signal()));
+  return responses.map(({ status, body, retried }) => ({ status, body: body.toString(), retried }));
 }
 
 describe.each([
-  ['keptAlive', 'http', 'http, kept connection', 1],
-  ['newConnections', 'http', 'http, new connection', 3],
-  ['keptAlive', 'https', 'https, kept connection', 1],
-  ['newConnections', 'https', 'https, new connection', 3],
-  ['http2Session', 'https', 'https, HTTP/2', 1],
-] as const)('%s by %s', (maker, scheme, way, connections) => {
-  test('asks for the page of the host, on so many connections', async () => {
+  ['keepAlive', 'http', 'http, kept connection', 1],
+  ['oneShot', 'http', 'http, new connection', 3],
+  ['keepAlive', 'https', 'https, kept connection', 1],
+  ['oneShot', 'https', 'https, new connection', 3],
+  ['http2', 'https', 'https, HTTP/2', 1],
+] as const)('the %s client over %s', (maker, scheme, way, connections) => {
+  test("requests the site's page three times and opens the expected number of connections", async () => {
     const site = await startSite();
     const target = site.targets.find((each) => each.site.scheme === scheme);
     if (!target) throw new Error(scheme);
-    const asker = makers[maker](target);
-    expect(await ask(asker, 3)).toEqual(Array(3).fill({ status: 200, body: PAGE, retried: false }));
-    expect(asker.way).toBe(way);
+    const client = makers[maker](target);
+    expect(await sendRequests(client, 3)).toEqual(Array(3).fill({ status: 200, body: PAGE, retried: false }));
+    expect(client.way).toBe(way);
     expect(site.seen).toEqual(Array(3).fill(`${scheme} GET /page shop.lab`));
     expect(site.connections()).toBe(connections);
-    asker.close();
+    client.close();
   });
 
-  test('a page without end is given up', async () => {
+  test('rejects a body larger than 8 MiB', async () => {
     const site = await startSite();
     site.behave(answer(200, 'x'.repeat(8 * 1024 * 1024 + 1)));
     const target = site.targets.find((each) => each.site.scheme === scheme);
     if (!target) throw new Error(scheme);
-    const asker = makers[maker](target);
-    await expect(asker.ask(signal())).rejects.toThrow('larger than 8388608 bytes');
-    asker.close();
+    const client = makers[maker](target);
+    await expect(client.ask(signal())).rejects.toThrow('larger than 8388608 bytes');
+    client.close();
   });
 });
 
-test('a kept connection that is closed as it is used is no failure, and another one is', async () => {
+test('retries a request if the server closes a reused keep-alive connection', async () => {
   const target = await startForgetful();
-  const kept = keptAlive(target);
-  expect((await ask(kept, 2)).map(({ retried }) => retried)).toEqual([false, true]);
-  kept.close();
+  const client = keptAlive(target);
+  expect((await sendRequests(client, 2)).map(({ retried }) => retried)).toEqual([false, true]);
+  client.close();
 });
 
-test('what is cut on a new connection is not asked for again', async () => {
+test('does not retry a request if the server closes a new connection', async () => {
   const site = await startSite();
   site.behave((_, response) => response.socket?.destroy());
   const [target] = site.targets;
   if (!target) throw new Error('no target');
   await expect(newConnections(target).ask(signal())).rejects.toThrow('socket hang up');
-  const kept = keptAlive(target);
-  await expect(kept.ask(signal())).rejects.toThrow('socket hang up');
+  const client = keptAlive(target);
+  await expect(client.ask(signal())).rejects.toThrow('socket hang up');
   expect(site.seen).toHaveLength(2);
-  kept.close();
+  client.close();
 });
 
-describe('an HTTP/2 session', () => {
+describe('the HTTP/2 client', () => {
   const REFUSED = 7;
   const start = async () => {
     const site = await startSite();
     const target = site.targets.find((each) => each.site.scheme === 'https');
     if (!target) throw new Error('no target');
-    return { site, asker: http2Session(target), target };
+    return { site, client: http2Session(target), target };
   };
 
-  test('asks once more for what was not begun with', async () => {
-    const { site, asker } = await start();
-    await ask(asker, 1);
+  test('retries a request whose stream was refused', async () => {
+    const { site, client } = await start();
+    await sendRequests(client, 1);
     site.behave((_, response) => {
       site.behave(answer(200, PAGE));
       (response as Http2ServerResponse).stream.close(REFUSED);
     });
-    expect(await ask(asker, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
-    asker.close();
+    expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
+    client.close();
   });
 
-  test('that refuses is left for another one, twice as by Chromium, and no more', async () => {
-    const { site, asker } = await start();
+  test('retries a refused request on a new session at most twice, like Chromium', async () => {
+    const { site, client } = await start();
     const refuse = (times: number) =>
       site.behave((request, response) => {
         if (times > 0) (response as Http2ServerResponse).stream.close(REFUSED);
@@ -95,36 +95,36 @@ describe('an HTTP/2 session', () => {
         times -= 1;
       });
     refuse(2);
-    expect(await ask(asker, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
+    expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
     expect(site.connections()).toBe(3);
     refuse(3);
-    await expect(asker.ask(signal())).rejects.toThrow('NGHTTP2_REFUSED_STREAM');
-    asker.close();
+    await expect(client.ask(signal())).rejects.toThrow('NGHTTP2_REFUSED_STREAM');
+    client.close();
   });
 
-  test('that the other side ends is left for a new one, without a failure', async () => {
-    const { site, asker } = await start();
+  test('opens a new session without failing a request if the server closes the session gracefully', async () => {
+    const { site, client } = await start();
     site.behave((request, response) => {
       answer(200, PAGE)(request, response);
       (response as Http2ServerResponse).stream.session?.close();
     });
-    const answers = await ask(asker, 4);
-    expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 200]);
+    const responses = await sendRequests(client, 4);
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 200]);
     expect(site.connections()).toBeGreaterThan(1);
-    asker.close();
+    client.close();
   });
 
-  test('that is lost is a failure, and the next one is a new one', async () => {
-    const { site, asker } = await start();
-    await ask(asker, 1);
+  test('fails the request if the session is destroyed, and uses a new session for the next one', async () => {
+    const { site, client } = await start();
+    await sendRequests(client, 1);
     site.behave((_, response) => (response as Http2ServerResponse).stream.session?.destroy());
-    await expect(asker.ask(signal())).rejects.toThrow();
+    await expect(client.ask(signal())).rejects.toThrow();
     site.behave(answer(200, PAGE));
-    expect(await ask(asker, 1)).toEqual([{ status: 200, body: PAGE, retried: false }]);
-    asker.close();
+    expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: false }]);
+    client.close();
   });
 
-  test('is there where the site has HTTP/2', async () => {
+  test('detects that a site supports HTTP/2, and throws if it cannot connect', async () => {
     const { target } = await start();
     expect(await speaksHttp2(target, signal())).toBe(true);
     await expect(speaksHttp2({ ...target, port: 1 }, signal())).rejects.toThrow('ECONNREFUSED');

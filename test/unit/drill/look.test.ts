@@ -7,12 +7,12 @@ useServers();
 
 const signal = AbortSignal.timeout(60_000);
 
-test('each way is tried twice, some time apart', async () => {
+test('opens a lane for each kind of connection and probes each one twice', async () => {
   const site = await startSite();
   let count = 0;
   site.behave((request, response) => answer(200, `page ${Math.ceil(++count / 5)}`)(request, response));
   const lanes = await lanesOf(site.targets, { signal });
-  expect(lanes.map(({ asker }) => asker.way)).toEqual([
+  expect(lanes.map(({ asker: client }) => client.way)).toEqual([
     'http, kept connection',
     'http, new connection',
     'https, kept connection',
@@ -23,21 +23,21 @@ test('each way is tried twice, some time apart', async () => {
   expect(lanes.map(({ expected }) => expected)).toEqual(
     Array(5).fill({ status: 200, body: { empty: false } }),
   );
-  for (const { asker } of lanes) asker.close();
+  for (const { asker: client } of lanes) client.close();
 });
 
-test('a text that is given has to be on the page', async () => {
+test('requires that the page contains the given text', async () => {
   const site = await startSite();
   const [lane, ...others] = await lanesOf(site.targets, { text: 'page of', signal, apart: 0 });
   expect(lane?.expected).toEqual({ status: 200, body: { text: 'page of' } });
-  for (const { asker } of [lane, ...others].flatMap((each) => each ?? [])) asker.close();
+  for (const { asker: client } of [lane, ...others].flatMap((each) => each ?? [])) client.close();
   await expect(lanesOf(site.targets, { text: 'nope', signal, apart: 0 })).rejects.toThrow('"nope"');
 });
 
-test('a node that does not serve the site is a reason not to begin', async () => {
+test('fails if a node does not serve the site', async () => {
   const site = await startSite();
-  const away = site.targets.map((target) => ({ ...target, node: 'node3', port: 1 }));
-  await expect(lanesOf([...site.targets, ...away], { signal, apart: 0 })).rejects.toMatchObject({
+  const unreachable = site.targets.map((target) => ({ ...target, node: 'node3', port: 1 }));
+  await expect(lanesOf([...site.targets, ...unreachable], { signal, apart: 0 })).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringMatching(
       /^Cannot reach https?:..shop.lab.page through node3: the connection was refused\.$/,
@@ -45,13 +45,13 @@ test('a node that does not serve the site is a reason not to begin', async () =>
   });
 });
 
-test('who gives up is told nothing else', async () => {
+test("rejects with the signal's reason when it is aborted", async () => {
   const site = await startSite();
   site.behave(() => undefined);
-  const gone = new AbortController();
-  const looking = lanesOf(site.targets, { signal: gone.signal, apart: 0 });
-  gone.abort(new Error('gone'));
-  await expect(looking).rejects.toThrow('gone');
+  const controller = new AbortController();
+  const opening = lanesOf(site.targets, { signal: controller.signal, apart: 0 });
+  controller.abort(new Error('gone'));
+  await expect(opening).rejects.toThrow('gone');
 });
 
 test.each<[unknown, string]>([
@@ -59,6 +59,6 @@ test.each<[unknown, string]>([
   [new Error('socket hang up'), 'socket hang up'],
   [Object.assign(new Error(''), { code: 'ETIMEDOUT' }), 'ETIMEDOUT'],
   ['odd', 'odd'],
-])('%s is told as %s', (thrown, told) => {
-  expect(whatCame(thrown)).toBe(told);
+])('describes the error %s as %s', (thrown, description) => {
+  expect(whatCame(thrown)).toBe(description);
 });

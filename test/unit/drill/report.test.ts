@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
 import { newRecorder, type Sample } from '../../../src/drill/report.ts';
 
-const sample = (more: Partial<Sample>): Sample => ({
+const sample = (overrides: Partial<Sample>): Sample => ({
   phase: 'redeploy',
   node: 'node1',
   way: 'http, new connection',
   at: 0,
   wait: 1,
   retried: false,
-  ...more,
+  ...overrides,
 });
 
-test('a summary is of one phase, or of all', () => {
+test('summarizes requests per phase, in total and per node', () => {
   const recorder = newRecorder(['node1', 'node2']);
   for (let wait = 1; wait <= 200; wait++) recorder.add(sample({ wait }));
   recorder.add(sample({ phase: 'there', wait: 2000.4, node: 'node2', retried: true }));
@@ -38,7 +38,7 @@ test('a summary is of one phase, or of all', () => {
   ]);
 });
 
-test('the first failures are told, by when they began', () => {
+test('reports the ten earliest failures in order of their start time', () => {
   const recorder = newRecorder([]);
   for (let at = 30; at > 0; at--) recorder.add(sample({ at: at + 0.4, problem: `at ${at}` }));
   const failures = recorder.failures();

@@ -25,47 +25,52 @@ export const answer =
   };
 
 /**
- * Of HTTP/2 the stream alone, as it is when only the app's connection was lost; of HTTP/1.1 the
- * connection.
+ * Aborts the response. For HTTP/2 it resets only the stream, as a proxy does that has lost its
+ * connection to the app. For HTTP/1.1 it closes the connection.
  */
-const cut: Behaviour = ({ httpVersionMajor }, response) => {
+const abortResponse: Behaviour = ({ httpVersionMajor }, response) => {
   if (httpVersionMajor === 2 && 'stream' in response) response.stream.close(2);
   else response.socket?.destroy();
 };
 
-/** Half of the page, and no more. */
-const half: Behaviour = (request, response) => {
+/** Sends half of the page, then aborts the response. */
+const truncateResponse: Behaviour = (request, response) => {
   response.setHeader('content-length', PAGE.length);
-  (response as ServerResponse).write(PAGE.slice(0, 9), () => cut(request, response));
+  (response as ServerResponse).write(PAGE.slice(0, 9), () => abortResponse(request, response));
 };
 
-/** What may be wrong with an answer, and how it is told. */
-export const faults: Record<string, { behave: Behaviour; told: RegExp }> = {
-  'the wrong status': { behave: answer(503, PAGE), told: /^503 instead of 200$/ },
-  'another body of that length': {
+/** Faulty server behaviors, each with the problem that a drill reports for it. */
+export const faults: Record<string, { behave: Behaviour; problemPattern: RegExp }> = {
+  'the wrong status': { behave: answer(503, PAGE), problemPattern: /^503 instead of 200$/ },
+  'a different body of the same length': {
     behave: answer(200, PAGE.toUpperCase()),
-    told: /^different content$/,
+    problemPattern: /^different content$/,
   },
-  'another body': { behave: answer(200, 'hello'), told: /^a body of 5 bytes instead of 20$/ },
-  'an empty body': { behave: answer(200, ''), told: /^a body of 0 bytes instead of 20$/ },
-  'a connection that is cut': { behave: cut, told: /reset|hang up|closed/ },
-  'a body that is cut': { behave: half, told: /reset|aborted|closed/ },
-  'no answer in time': { behave: () => undefined, told: /^no response within 1 s$/ },
+  'a body of a different length': {
+    behave: answer(200, 'hello'),
+    problemPattern: /^a body of 5 bytes instead of 20$/,
+  },
+  'an empty body': { behave: answer(200, ''), problemPattern: /^a body of 0 bytes instead of 20$/ },
+  'a closed connection': { behave: abortResponse, problemPattern: /reset|hang up|closed/ },
+  'a truncated body': { behave: truncateResponse, problemPattern: /reset|aborted|closed/ },
+  'nothing before the timeout': { behave: () => undefined, problemPattern: /^no response within 1 s$/ },
 };
 
-let folder: string;
+let directory: string;
 let tls: { cert: Buffer; key: Buffer };
 const open: { server: Server; sockets: Set<Socket> }[] = [];
 
-/** For a file of tests: a certificate that nobody knows; the servers of a test end after it. */
+/**
+ * Sets up a test file: creates an untrusted certificate, and closes the servers after each test.
+ */
 export function useServers(): void {
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'covey-drill-'));
-    await initCa({ dir: folder });
-    const { cert, key } = await issue({ name: 'node1', role: 'peer', dir: folder, out: folder });
+    directory = await mkdtemp(join(tmpdir(), 'covey-drill-'));
+    await initCa({ dir: directory });
+    const { cert, key } = await issue({ name: 'node1', role: 'peer', dir: directory, out: directory });
     tls = { cert: await readFile(cert), key: await readFile(key) };
   });
-  afterAll(() => rm(folder, { recursive: true }));
+  afterAll(() => rm(directory, { recursive: true }));
   afterEach(async () => {
     for (const { server, sockets } of open.splice(0)) {
       for (const socket of sockets) socket.destroy();
@@ -76,13 +81,13 @@ export function useServers(): void {
   });
 }
 
-/** A site by HTTP and HTTPS, with HTTP/2, whose behaviour can change. */
+/** Starts a site on HTTP and HTTPS (with HTTP/2) whose behavior a test can change. */
 export async function startSite(): Promise<{
   targets: Target[];
   behave: (behaviour: Behaviour) => void;
-  /** Requests so far, as `http GET /page shop.lab`. */
+  /** The requests received so far, such as `http GET /page shop.lab`. */
   seen: string[];
-  /** Connections so far. */
+  /** Returns the number of connections accepted so far. */
   connections: () => number;
 }> {
   let behaviour = answer(200, PAGE);
@@ -113,8 +118,8 @@ export async function startSite(): Promise<{
 }
 
 /**
- * A server that answers the first request of a connection, and closes it at the second one without
- * a word.
+ * Starts a server that responds to the first request on a connection, and closes the connection on
+ * the second one without a response.
  */
 export async function startForgetful(): Promise<Target> {
   const text = `HTTP/1.1 200 OK\r\ncontent-length: ${PAGE.length}\r\n\r\n${PAGE}`;

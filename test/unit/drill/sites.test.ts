@@ -8,6 +8,6 @@ test.each<[string[], string | undefined, string[]]>([
   [['https://shop.lab/wiki'], '/up?all=1', ['https://shop.lab/up?all=1']],
   [['Shop.Lab', 'http://10.0.0.1', 'http://shop.lab'], '/', ['http://shop.lab/', 'https://shop.lab/']],
   [['http://[::1]', 'ftp://shop.lab', '//', ''], undefined, []],
-])('%j with the path %s', (urls, path, sites) => {
+])("selects the drill's sites from the addresses %j with the path %s", (urls, path, sites) => {
   expect(sitesOf(urls, path).map(urlOf)).toEqual(sites);
 });
