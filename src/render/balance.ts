@@ -2,19 +2,19 @@ import { parseAddress } from './caddyfile/address.ts';
 import { type Directive, directive, type Site, word } from './caddyfile/ast.ts';
 import { checkHost, hostCheck, TLS_CHECK } from './haproxy/balance.ts';
 
-/** What Caddy of a node needs to know of an app that runs on several. */
+/** The input for a node's Caddy configuration about an app that runs on several nodes. */
 export interface CaddyBalance {
-  /** Hosts of the sites that go to all of these nodes. */
+  /** The hosts of the sites that are balanced across these nodes. */
   readonly hosts: readonly string[];
-  /** Those of them that are served over TLS, and that requests may already be for. */
+  /** The balanced hosts that are served over TLS and can already receive requests. */
   readonly tlsHosts: readonly string[];
-  /** `container:port` of what answers for them. */
+  /** The `container:port` addresses that serve the balanced hosts. */
   readonly upstreams: readonly string[];
-  /** The node is the app's master, which serves its other sites too. */
+  /** Whether the node is the app's master, which also serves the sites that are not balanced. */
   readonly isMaster: boolean;
   /**
-   * Of a node that is being taken out: its checks say so, and then what it still answers too.
-   * Absent: it takes part.
+   * Set while the node is removed from load balancing. With `leaving`, its health checks report
+   * that. With `gone`, its responses also close their connections. Absent if the node takes part.
    */
   readonly out?: 'leaving' | 'gone' | undefined;
 }
@@ -22,40 +22,42 @@ export interface CaddyBalance {
 const isBalanced = ({ addresses }: Site, { hosts }: CaddyBalance): boolean =>
   addresses.some((address) => hosts.includes(parseAddress(address).host));
 
-/** Which sites of the app the node has. */
+/** Returns whether this node serves a site of the app. */
 export function isServedHere(site: Site, balance: CaddyBalance): boolean {
   return balance.isMaster || isBalanced(site, balance);
 }
 
 /**
- * What a site says besides, on a node that is out for all that have asked: who comes late is
- * answered, and told to come back by another connection. The site stays, since without its
- * certificate connections that have something under way would count as lost.
+ * Returns the extra directives of a site on a node that is `gone`. A late request is still served,
+ * and its response makes the client use a new connection. The site itself stays: without its
+ * certificate the checks would fail, and connections with in-flight requests would be treated as
+ * lost.
  */
 export function partingOf(site: Site, balance: CaddyBalance | undefined): Directive[] {
   if (balance?.out !== 'gone' || !isBalanced(site, balance)) return [];
   return [
-    // of a connection that becomes something else the header says what
+    // In a protocol upgrade, the `Connection` header is part of the handshake and must not change.
     directive(['@covey-out', 'not', 'header', 'Upgrade', '*']),
     directive(['header', '@covey-out', 'Connection', 'close']),
   ];
 }
 
 /**
- * Longest waits of a check, in milliseconds: until the container takes the connection, and, of all
- * containers together, until they answer. A check of HAProxy's waits for 750.
+ * The timeouts of a health check. `dial` limits the connection to one container, and `response` is
+ * shared by the responses of all containers. HAProxy waits 750 ms for a check.
  */
-const PATIENCE = { dial: 400, answer: 300 };
+const CHECK_TIMEOUTS_MS = { dial: 400, response: 300 };
 
 /**
- * Without an answer. A container that has taken the connection, or is there and has its queue full,
- * is slow: that is not lost, and with its work to do for them the others would be slow next. Else
- * there is no container; or, over TLS, no certificate.
+ * Handles a check that got no response. A container that accepted the connection, or exists but has
+ * a full queue, is slow and is reported as up (204). Removing it would move its load to the others
+ * and slow them down too. Any other error means that the container is missing (502) or, in a TLS
+ * check, that the certificate is missing (404).
  */
-const unanswered = directive(
+const checkErrorHandler = directive(
   ['handle_errors'],
   [
-    directive(['@slow', 'expression', isSlow()]),
+    directive(['@slow', 'expression', timeoutExpression()]),
     directive(['@bare', 'expression', `{err.status_code} == 502 && path('${TLS_CHECK}', '${TLS_CHECK}/*')`]),
     directive(['respond', '@slow', '204']),
     directive(['respond', '@bare', '404']),
@@ -64,44 +66,53 @@ const unanswered = directive(
 );
 
 /**
- * The answer did not come in time, or the connection; where that is for a name that nobody knows,
- * it says `dial tcp: lookup`.
+ * Returns an expression that matches a response timeout or a connection timeout. It does not match
+ * a failed DNS lookup, whose message starts with `dial tcp: lookup`.
  */
-function isSlow(): string {
-  const dialled = `{err.message}.startsWith('dial tcp ') && {err.message}.endsWith('i/o timeout')`;
-  return `{err.status_code} == 504 || (${dialled})`;
+function timeoutExpression(): string {
+  const isDialTimeout = `{err.message}.startsWith('dial tcp ') && {err.message}.endsWith('i/o timeout')`;
+  return `{err.status_code} == 504 || (${isDialTimeout})`;
 }
 
-/** Caddy goes on behind a proxy whose answer is handled by nothing that answers. */
-const next = directive(['handle_response'], [directive(['vars', 'answered', 'yes'])]);
+/**
+ * Makes Caddy continue with the next directive after a proxy, because this handler writes no
+ * response.
+ */
+const continueRoute = directive(['handle_response'], [directive(['vars', 'answered', 'yes'])]);
 
 /**
- * The site that HAProxy's checks ask. `/0` and so on: 204 if that container takes requests,
- * whatever it says and however late, 502 if it does not. `/tls`: 204 if Caddy has certificates for
- * all hosts, 404 if not; `/tls/HOST` says so of one, and is 404 for a host that this Caddy does not
- * know yet. And 404 while the node is taken out, which HAProxy takes for "nothing new, but what is
- * under way goes on".
- * @param sockets where Caddy takes HTTP, as a directive, and TLS
+ * Returns the site that HAProxy's health checks request.
+ * - `/0`, `/1`, …: 204 if that container accepts requests, regardless of its status code and
+ *   response time, and 502 if it does not.
+ * - `/tls`: 204 if Caddy has certificates for all hosts, and 404 otherwise.
+ * - `/tls/HOST`: the same for one host. It is also 404 if this Caddy does not have the host yet.
+ *
+ * While the node is removed from load balancing, every path returns 404. HAProxy then sends no new
+ * requests, but lets in-flight requests finish.
+ * @param sockets the `bind` directive of Caddy's HTTP socket, and the path of its TLS socket
  */
 export function checkSite(
   app: string,
   { hosts, tlsHosts, upstreams, out }: CaddyBalance,
   sockets: { http: Directive; https: string },
 ): Site {
-  const dial = directive(['dial_timeout', `${PATIENCE.dial}ms`]);
-  const patience = Math.floor(PATIENCE.answer / Math.max(1, upstreams.length));
-  const ask = (upstream: string) =>
+  const dial = directive(['dial_timeout', `${CHECK_TIMEOUTS_MS.dial}ms`]);
+  const responseTimeoutMs = Math.floor(CHECK_TIMEOUTS_MS.response / Math.max(1, upstreams.length));
+  const probeContainer = (upstream: string) =>
     directive(
       ['reverse_proxy', upstream],
       [
         directive(['header_up', 'Host', hosts[0] ?? '']),
-        directive(['transport', 'http'], [dial, directive(['response_header_timeout', `${patience}ms`])]),
+        directive(
+          ['transport', 'http'],
+          [dial, directive(['response_header_timeout', `${responseTimeoutMs}ms`])],
+        ),
         directive(['handle_response'], [directive(['respond', '204'])]),
       ],
     );
-  // As a visitor does, but for no site, so that no app is asked. The connection is kept until Caddy
-  // has another configuration.
-  const shake = (host: string) =>
+  // Performs a TLS handshake as a client would, but the request matches no site and reaches no app.
+  // The connection stays open until Caddy loads another configuration.
+  const probeCertificate = (host: string) =>
     directive(
       ['reverse_proxy', `unix/${sockets.https}`],
       [
@@ -109,22 +120,27 @@ export function checkSite(
           ['transport', 'http'],
           [
             dial,
-            directive(['response_header_timeout', `${PATIENCE.answer}ms`]),
+            directive(['response_header_timeout', `${CHECK_TIMEOUTS_MS.response}ms`]),
             directive(['tls']),
             directive(['tls_insecure_skip_verify']),
             directive(['tls_server_name', host]),
             directive(['versions', '1.1']),
           ],
         ),
-        next,
+        continueRoute,
       ],
     );
-  const asked = upstreams.map((upstream, index) => directive(['handle', `/${index}`], [ask(upstream)]));
-  const shaken = (path: string, all: readonly string[]) =>
-    directive(['handle', path], [directive(['route'], [...all.map(shake), directive(['respond', '204'])])]);
-  const secure = [
-    ...(tlsHosts.length === 0 ? [] : [shaken(TLS_CHECK, tlsHosts)]),
-    ...tlsHosts.map((host) => shaken(hostCheck(host), [host])),
+  const containerChecks = upstreams.map((upstream, index) =>
+    directive(['handle', `/${index}`], [probeContainer(upstream)]),
+  );
+  const certificateCheck = (path: string, checkedHosts: readonly string[]) =>
+    directive(
+      ['handle', path],
+      [directive(['route'], [...checkedHosts.map(probeCertificate), directive(['respond', '204'])])],
+    );
+  const tlsChecks = [
+    ...(tlsHosts.length === 0 ? [] : [certificateCheck(TLS_CHECK, tlsHosts)]),
+    ...tlsHosts.map((host) => certificateCheck(hostCheck(host), [host])),
     directive(['handle', `${TLS_CHECK}/*`], [directive(['respond', '404'])]),
   ];
   return {
@@ -132,7 +148,7 @@ export function checkSite(
     directives: [
       sockets.http,
       ...(out === undefined
-        ? [...asked, ...secure, directive(['respond', '204']), unanswered]
+        ? [...containerChecks, ...tlsChecks, directive(['respond', '204']), checkErrorHandler]
         : [directive(['respond', '404'])]),
     ],
   };

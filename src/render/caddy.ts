@@ -13,40 +13,46 @@ import { markStreams } from './caddyfile/streams.ts';
 import { compare } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 
-/** What Caddy needs to know of an app. */
+/** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
 export interface CaddyApp {
   readonly name: string;
-  /** The node whose Caddy has the site. */
+  /** The node whose Caddy serves the app's sites. */
   readonly master: string;
-  /** As in the record: `$CONTAINER` is replaced, v1 or v2. Empty where the app has no site. */
+  /**
+   * The CADDYFILE from the record, in Caddy 1 or 2 syntax, with `$CONTAINER` already replaced.
+   * Empty if the app has no site.
+   */
   readonly caddyfile: string;
-  /** The hosts by which it reaches the app's containers. Absent: none is known. */
+  /** The hostnames by which Caddy reaches the app's containers. Absent if they are unknown. */
   readonly containers?: readonly string[];
-  /** The app's addresses answer with the maintenance page. */
+  /** Whether the app's addresses respond with the maintenance page. */
   readonly maintenance: boolean;
-  /** It runs on several nodes, and the node that this is for is one of them. */
+  /** Set if the app runs on several nodes, including the node being rendered. */
   readonly balance?: CaddyBalance | undefined;
-  /** Its requests are led aside on the node that this is for. */
+  /** Whether the app's requests are diverted (held or forwarded) on the node being rendered. */
   readonly isAside?: boolean | undefined;
   /** Addresses on this app's hosts that belong to apps on other nodes. They respond with 503. */
   readonly remoteSites?: readonly Address[] | undefined;
 }
 
 /**
- * By this variable, in front of a site, `proxy/caddy/asides.ts` knows the app: there its requests
- * leave the site while they are to wait. No directive can do that, since what a CADDYFILE says may
- * come before each.
+ * The Caddy variable that identifies the app at the start of each site. `proxy/caddy/asides.ts`
+ * inserts the route that diverts held requests at this point. A directive could not do that,
+ * because Caddy may sort the directives of a CADDYFILE before any directive that covey adds.
  */
 export const ASIDE_MARK = 'covey_aside';
 
 export interface CaddySettings {
-  /** Sites that say nothing of TLS get a certificate of Caddy's internal CA; otherwise by ACME. */
+  /**
+   * If true, sites without a `tls` directive get a certificate from Caddy's internal CA instead of
+   * ACME.
+   */
   readonly internalCa: boolean;
   readonly acme?: {
     readonly email?: string;
-    /** URL of the directory. Default: Caddy's own choice. */
+    /** The URL of the ACME directory. Default: Caddy's default issuers. */
     readonly ca?: string;
-    /** Path of a root certificate to trust for it. */
+    /** The path of a root certificate to trust for the ACME server. */
     readonly caRoot?: string;
   };
   readonly paths?: CaddyPaths;
@@ -54,14 +60,14 @@ export interface CaddySettings {
 
 export interface CaddyPaths {
   readonly admin: string;
-  /** Where HAProxy brings HTTP, and TLS, both with the PROXY protocol. */
+  /** The sockets to which HAProxy sends HTTP and TLS, both with the PROXY protocol. */
   readonly http: string;
   readonly https: string;
-  /** Folder of the maintenance page, `index.html`. */
+  /** The directory that contains the maintenance page, `index.html`. */
   readonly pages: string;
 }
 
-/** A node as `docker-compose.yml` makes it. */
+/** The paths on a node that was set up by `docker-compose.yml`. */
 export const caddyPaths: CaddyPaths = {
   admin: '/run/covey/caddy-admin.sock',
   http: '/run/covey/caddy-http.sock',
@@ -70,53 +76,55 @@ export const caddyPaths: CaddyPaths = {
 };
 
 export interface CaddyInput {
-  /** The node that the text is for. */
+  /** The node being rendered. */
   readonly node: string;
   readonly apps: readonly CaddyApp[];
   readonly settings: CaddySettings;
-  /** Writes one app's part: `renderCaddyPart`, or what remembers it. */
+  /** Renders one app's section. Default: `renderCaddyPart`. A caller can pass a cached version. */
   readonly part?: (app: CaddyApp) => string;
 }
 
 /**
- * The whole Caddyfile of one node: what is common, then each app whose master it is, in order of
- * name, each one contiguous part behind a line `# app NAME`. No app's part depends on another's.
- * @throws CoveyError `invalid` naming the app whose CADDYFILE can't be served
+ * Renders the complete Caddyfile of one node: the common part, then each app whose master is the
+ * node, sorted by name. Each app has one contiguous section that starts with the line `# app NAME`
+ * and does not depend on any other app.
+ * @throws CoveyError `invalid`, naming the app whose CADDYFILE cannot be served
  */
 export const renderCaddy = (input: CaddyInput): string => caddyPieces(input).join('\n');
 
-/** The same in pieces: what is common, and each app's part. Errors as `renderCaddy`. */
+/** Like `renderCaddy`, but returns the common part and each app's section separately. */
 export function caddyPieces({
   node,
   apps,
   settings,
   part = (app) => renderCaddyPart(app, settings),
 }: CaddyInput): [common: string, ...parts: string[]] {
-  const own = apps.filter(({ master, caddyfile }) => master === node && caddyfile.trim() !== '');
-  return [renderGlobals(settings), ...own.toSorted((a, b) => compare(a.name, b.name)).map(part)];
+  const localApps = apps.filter(({ master, caddyfile }) => master === node && caddyfile.trim() !== '');
+  return [renderGlobals(settings), ...localApps.toSorted((a, b) => compare(a.name, b.name)).map(part)];
 }
 
 /**
- * A whole Caddyfile with this app alone, whoever is its master: to validate it. Errors as
- * `renderCaddy`.
+ * Renders a complete Caddyfile with only this app, regardless of its master, for validation. Throws
+ * like `renderCaddy`.
  */
 export function renderCaddyApp(app: CaddyApp, settings: CaddySettings): string {
   return [renderGlobals(settings), renderCaddyPart(app, settings)].join('\n');
 }
 
-/** One app's part of the Caddyfile. Errors as `renderCaddy`. */
+/** Renders one app's section of the Caddyfile. Throws like `renderCaddy`. */
 export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string {
-  // the comment is one line, and no word of ours is a placeholder, whatever the record's key was
+  // The name comes from a Consul key and can be anything. It must not break out of the one-line
+  // comment or introduce a placeholder.
   if (/[\r\n{}]/.test(app.name))
     throw new CoveyError(
       'invalid',
       `The app name ${JSON.stringify(app.name)} contains a line break or a brace.`,
     );
-  // what a snippet says is seen only where it is said, and the names of others' snippets are none
-  // of its business
-  const read = withoutSnippets(readCaddyfile(app.caddyfile));
-  const asked = app.isAside ? withoutHealthChecks(read) : read;
-  const file = markStreams(ownNames(asked, app.name), app.containers ?? []);
+  // Expand snippets first. Their directives are only visible in place, and their names could
+  // collide with the snippets of other apps.
+  const expanded = withoutSnippets(readCaddyfile(app.caddyfile));
+  const adjusted = app.isAside ? withoutHealthChecks(expanded) : expanded;
+  const file = markStreams(prefixLoggerNames(adjusted, app.name), app.containers ?? []);
   const paths = settings.paths ?? caddyPaths;
   const addresses = servedAddresses(file.sites);
   const rendered: Caddyfile = {
@@ -126,18 +134,18 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
         app.balance && !isServedHere(site, app.balance)
           ? []
           : renderSite(
-              { ...site, addresses: addresses[index] ?? [], parting: partingOf(site, app.balance) },
+              { ...site, addresses: addresses[index] ?? [], closing: partingOf(site, app.balance) },
               app,
               settings,
               paths,
             ),
       ),
       ...(app.remoteSites ?? []).flatMap((remote) => {
-        const index = addresses.findIndex((own) =>
-          own.some(({ scheme, host }) => scheme === 'https' && host === remote.host),
+        const index = addresses.findIndex((ownAddresses) =>
+          ownAddresses.some(({ scheme, host }) => scheme === 'https' && host === remote.host),
         );
         // The maintenance page, with the certificate settings of the app's own site on that host.
-        const site = { addresses: [remote], directives: file.sites[index]?.directives ?? [], parting: [] };
+        const site = { addresses: [remote], directives: file.sites[index]?.directives ?? [], closing: [] };
         return renderSite(site, { ...app, maintenance: true }, settings, paths);
       }),
       ...(app.balance
@@ -148,21 +156,22 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
   return `# app ${app.name}\n${printCaddyfile(withoutLoneBraces(rendered))}`;
 }
 
-/** Loggers are of the whole Caddyfile: each app's have its name in front. */
-function ownNames(file: Caddyfile, app: string): Caddyfile {
-  const own = (name: string) => `${app}/${name}`;
-  return nameLoggers(renameLoggers(file, own), (index) => own(`(${index})`));
+/**
+ * Prefixes each logger name with the app's name, because logger names are global in a Caddyfile.
+ */
+function prefixLoggerNames(file: Caddyfile, app: string): Caddyfile {
+  const prefixed = (name: string) => `${app}/${name}`;
+  return nameLoggers(renameLoggers(file, prefixed), (index) => prefixed(`(${index})`));
 }
 
 /**
- * HTTP and HTTPS come by different sockets, so a site with addresses of both kinds is written
- * twice.
+ * Renders a site once per scheme in its addresses, because HTTP and HTTPS use different sockets.
  */
 function renderSite(
   site: {
     addresses: readonly Address[];
     directives: readonly Directive[];
-    parting: readonly Directive[];
+    closing: readonly Directive[];
   },
   app: CaddyApp,
   settings: CaddySettings,
@@ -173,14 +182,14 @@ function renderSite(
     const addresses = site.addresses.filter((address) => address.scheme === scheme);
     if (addresses.length === 0) return [];
     const defaults = { logger: app.name, internalCa: settings.internalCa, scheme };
-    const own =
+    const siteDirectives =
       scheme === 'http' ? site.directives.filter(({ name }) => name.text !== 'tls') : site.directives;
-    const served = isDown ? [...tlsOf(own), ...maintenance(paths)] : own;
+    const served = isDown ? [...tlsOf(siteDirectives), ...maintenance(paths)] : siteDirectives;
     const directives = [
       bind(paths[scheme], challengeHost(served)),
       ...(isDown ? [] : [directive(['vars', ASIDE_MARK, holdId(app.name)])]),
-      ...site.parting,
-      ...withAuthority(withDefaults(served, defaults), settings.acme?.ca),
+      ...site.closing,
+      ...withAcmeCa(withDefaults(served, defaults), settings.acme?.ca),
     ];
     return [{ addresses: addresses.map(addressWord), directives }];
   });
@@ -194,23 +203,25 @@ function bind(socket: string, before: readonly string[] = []): Directive {
   return directive(['bind', ...before, `unix/${socket}|0600`]);
 }
 
-/** In maintenance a site keeps its certificate. */
+/**
+ * Returns the `tls` directives, which a site retains in maintenance mode to keep its certificate.
+ */
 function tlsOf(directives: readonly Directive[]): Directive[] {
   return directives.filter(({ name }) => name.text === 'tls');
 }
 
-const comeBack = [
+const retryHeaders = [
   directive(['header', 'Retry-After', '60']),
   directive(['header', 'Cache-Control', 'no-store']),
 ];
 
-const inWords = directive(['respond', word('This site is under maintenance.'), '503']);
+const plainTextFallback = directive(['respond', word('This site is under maintenance.'), '503']);
 
-/** The page, for every path and method. */
-function page({ pages }: CaddyPaths): Directive[] {
+/** Returns the directives that serve the maintenance page for every path and method. */
+function maintenancePage({ pages }: CaddyPaths): Directive[] {
   const conditional = ['If-Modified-Since', 'If-None-Match', 'If-Match', 'If-Unmodified-Since', 'Range'];
   return [
-    // a file server would answer these with 304, 412 or 206
+    // The file server would respond to these headers with 304, 412 or 206.
     ...conditional.map((name) => directive(['request_header', `-${name}`])),
     directive(['rewrite', '*', '/index.html']),
     directive(['method', 'GET']),
@@ -218,18 +229,21 @@ function page({ pages }: CaddyPaths): Directive[] {
   ];
 }
 
-/** 503, Retry-After and the page, also if the page itself is missing. */
+/**
+ * Responds with 503, Retry-After and the maintenance page, or with plain text if the page is
+ * missing.
+ */
 function maintenance(paths: CaddyPaths): Directive[] {
   return [
-    directive(['route'], [...comeBack, ...page(paths)]),
-    directive(['handle_errors'], [...comeBack, inWords]),
+    directive(['route'], [...retryHeaders, ...maintenancePage(paths)]),
+    directive(['handle_errors'], [...retryHeaders, plainTextFallback]),
   ];
 }
 
 function renderGlobals({ acme = {}, paths = caddyPaths }: CaddySettings): string {
   const options = [
     directive(['admin', `unix/${paths.admin}|0600`]),
-    // our own redirects, below, come by the socket
+    // covey defines its own redirect below, which listens on the HTTP socket.
     directive(['auto_https', 'disable_redirects']),
     directive(['skip_install_trust']),
     ...(acme.email === undefined ? [] : [directive(['email', acme.email])]),
@@ -243,8 +257,8 @@ function renderGlobals({ acme = {}, paths = caddyPaths }: CaddySettings): string
       ],
     ),
   ];
-  // HAProxy brings only hosts that some app declares: what has no http:// site here has an https://
-  // one
+  // HAProxy forwards only hosts that an app declares, so a host without an http:// site has an
+  // https:// site.
   const redirect: Site = {
     addresses: [word('http://')],
     directives: [
@@ -257,21 +271,23 @@ function renderGlobals({ acme = {}, paths = caddyPaths }: CaddySettings): string
 }
 
 /**
- * What a site binds before its socket. Where a site says something of its certificates, Caddy takes
- * the first address of `bind` for the host on which it listens for ACME's challenges, beside its
- * sites. A socket is none, and there would be no certificate; the challenges come by the sockets
- * all the same. The loopback is that of Caddy's own container.
+ * Returns the addresses that a site binds before its socket. If a site has TLS settings, Caddy also
+ * listens for ACME challenges on the first address of `bind`. A socket is not valid there, and no
+ * certificate would be issued. The loopback address of Caddy's own container satisfies Caddy, and
+ * the challenges still arrive through the sockets.
  */
 function challengeHost(directives: readonly Directive[]): string[] {
-  const own = directives.filter(({ name }) => name.text === 'tls');
-  return own.length === 0 || own.some((tls) => argTexts(tls)[0] === 'internal') ? [] : ['127.0.0.1'];
+  const tlsDirectives = directives.filter(({ name }) => name.text === 'tls');
+  return tlsDirectives.length === 0 || tlsDirectives.some((tls) => argTexts(tls)[0] === 'internal')
+    ? []
+    : ['127.0.0.1'];
 }
 
 /**
- * `tls EMAIL` would ask a public CA too where the cluster's own does not answer, and tell it the
- * names of the sites.
+ * Adds the cluster's ACME CA to `tls EMAIL`. Without it, Caddy would fall back to a public CA if
+ * the cluster's CA does not respond, and disclose the names of the sites.
  */
-function withAuthority(directives: readonly Directive[], ca: string | undefined): Directive[] {
+function withAcmeCa(directives: readonly Directive[], ca: string | undefined): Directive[] {
   return directives.map((item) => {
     const [email, ...more] = argTexts(item);
     const block = item.block ?? [];

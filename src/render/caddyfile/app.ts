@@ -8,8 +8,8 @@ import { detectSyntax } from './syntax.ts';
 import { convertV1 } from './v1/convert.ts';
 
 /**
- * An app's CADDYFILE, of either syntax, as a v2 tree that is fit to stand among others; nothing is
- * added yet. An empty text is a file without sites.
+ * Parses and validates an app's CADDYFILE in either syntax. Returns a Caddy 2 tree that can be
+ * combined with other apps, without any defaults yet. An empty text yields a file without sites.
  * @throws CoveyError `invalid` with line and column
  */
 export function readCaddyfile(text: string): Caddyfile {
@@ -20,11 +20,11 @@ export function readCaddyfile(text: string): Caddyfile {
 }
 
 /**
- * One text for the CADDYFILEs of several services, for the record. A single one stays as it is;
- * several become v2, since each may have its own syntax, its own snippets and loggers, and one site
- * without braces.
- * @throws CoveyError `invalid` as `readCaddyfile`, also if two have the same address (positions are
- * then those of the whole)
+ * Joins the CADDYFILEs of several services into one text for the record. A single file is returned
+ * unchanged. Several files are converted to Caddy 2, because each can have its own syntax, its own
+ * snippets and loggers, and a single site without braces.
+ * @throws CoveyError `invalid` like `readCaddyfile`, and if two files have the same address
+ * (positions then refer to the joined text)
  */
 export function joinCaddyfiles(texts: readonly string[]): string {
   const [only, ...more] = texts.filter((text) => text.trim() !== '');

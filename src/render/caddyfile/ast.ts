@@ -1,70 +1,67 @@
 import type { Position, Quote } from './lexer.ts';
 
-/** A word as it stands in the file. Words made by the program have no position of their own. */
+/** A word of a Caddyfile. Generated words have no position of their own. */
 export interface Word {
   readonly text: string;
   readonly quote: Quote;
   readonly position: Position;
 }
 
-/**
- * One directive or sub-directive: a name, its arguments on the same line, and the block in braces,
- * if any.
- */
+/** A directive or subdirective: a name, the arguments on the same line, and an optional block. */
 export interface Directive {
   readonly name: Word;
   readonly args: readonly Word[];
   readonly block?: readonly Directive[];
 }
 
-/** `(name) { … }`: directives that `import name` puts in its place. */
+/** A snippet, `(name) { … }`. Its directives replace each `import name`. */
 export interface Snippet {
   readonly name: string;
   readonly directives: readonly Directive[];
   readonly position: Position;
 }
 
-/** A site block; the addresses are as written, see `parseAddress`. */
+/** A site block. The addresses are not parsed yet: see `parseSiteAddress`. */
 export interface Site {
   readonly addresses: readonly Word[];
   readonly directives: readonly Directive[];
 }
 
 /**
- * A whole Caddyfile. Order among snippets and sites is of no meaning to Caddy but for "snippet
- * before use".
+ * A complete Caddyfile. The relative order of snippets and sites is not stored, because Caddy only
+ * requires that a snippet precedes its use.
  */
 export interface Caddyfile {
-  /** The global options block; undefined where there is none. */
+  /** The global options block, if the file has one. */
   readonly options?: readonly Directive[];
   readonly snippets: readonly Snippet[];
   readonly sites: readonly Site[];
 }
 
-const nowhere: Position = { line: 0, column: 0 };
+const NO_POSITION: Position = { line: 0, column: 0 };
 
-/** A word made by the program; the printer quotes it where it must. */
-export function word(text: string, position: Position = nowhere): Word {
+/** Creates a generated word. The printer quotes it if necessary. */
+export function word(text: string, position: Position = NO_POSITION): Word {
   return { text, quote: 'none', position };
 }
 
-/** A directive made by the program, at the place of what it stands for. */
+/** Creates a generated directive. `position` is that of the source text that it replaces. */
 export function directive(
   line: readonly [string, ...(string | Word)[]],
   block?: readonly Directive[],
-  position: Position = nowhere,
+  position: Position = NO_POSITION,
 ): Directive {
   const [name, ...args] = line;
   const words = args.map((arg) => (typeof arg === 'string' ? word(arg, position) : arg));
   return { name: word(name, position), args: words, ...(block === undefined ? {} : { block }) };
 }
 
-/** The texts of a directive's arguments. */
-export function argTexts(of: Directive): string[] {
-  return of.args.map((arg) => arg.text);
+/** Returns the texts of a directive's arguments. */
+export function argTexts(item: Directive): string[] {
+  return item.args.map((arg) => arg.text);
 }
 
-/** Directives whose blocks hold directives of the site again, be it behind `handle_response`. */
+/** Directives whose blocks can contain site directives, directly or inside `handle_response`. */
 export const containers: ReadonlySet<string> = new Set([
   'handle',
   'handle_path',
@@ -76,7 +73,7 @@ export const containers: ReadonlySet<string> = new Set([
   'php_fastcgi',
 ]);
 
-/** A directive's arguments but for the matcher that may stand in front of them. */
+/** Returns a directive's arguments without the leading matcher, if there is one. */
 export function withoutMatcher({ args }: Directive): readonly Word[] {
   return /^(?:\*$|[/@])/.test(args[0]?.text ?? '') ? args.slice(1) : args;
 }

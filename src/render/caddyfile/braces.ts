@@ -1,34 +1,44 @@
 import type { Caddyfile, Directive, Word } from './ast.ts';
 
-/** Characters that Unicode keeps free for a program's own use, and that no text holds. */
-const STAND_INS = { '{': '\uFDD0', '}': '\uFDD1' } as const;
+/** Unicode reserves these noncharacters for internal use, so they do not occur in normal text. */
+const BRACE_SUBSTITUTES = { '{': '\uFDD0', '}': '\uFDD1' } as const;
 
-const STAND_IN = new RegExp(`[${Object.values(STAND_INS).join('')}]`);
+const ANY_SUBSTITUTE = new RegExp(`[${Object.values(BRACE_SUBSTITUTES).join('')}]`);
 
-/** Whether a text would get braces after all checks of it. */
-export const hasStandIn = (text: string): boolean => STAND_IN.test(text);
+/** Returns whether a text contains a substitute, which would turn into a brace after validation. */
+export const hasStandIn = (text: string): boolean => ANY_SUBSTITUTE.test(text);
 
 /**
- * Has something else stand for braces that are a whole word: some versions of Caddy take them for
- * the begin or the end of a block, in quotes too. `withBraces` puts them back into what Caddy makes
- * of the text.
+ * Replaces braces that form a complete word with substitutes. Some Caddy versions treat such a
+ * brace as the start or end of a block, even in quotes. `restoreBraces` reverses this in the JSON
+ * that Caddy returns.
  */
 export function withoutLoneBraces(file: Caddyfile): Caddyfile {
-  const hidden = (word: Word): Word => {
+  const substitute = (word: Word): Word => {
     const isText = /^[{}]$/.test(word.text) || (word.text === '{}' && word.quote !== 'none');
     if (!isText) return word;
-    return { ...word, text: word.text.replace('{', STAND_INS['{']).replace('}', STAND_INS['}']) };
+    return {
+      ...word,
+      text: word.text.replace('{', BRACE_SUBSTITUTES['{']).replace('}', BRACE_SUBSTITUTES['}']),
+    };
   };
-  const changed = (directives: readonly Directive[]): Directive[] =>
+  const substituteAll = (directives: readonly Directive[]): Directive[] =>
     directives.map(({ name, args, block }) => ({
-      name: hidden(name),
-      args: args.map(hidden),
-      ...(block && { block: changed(block) }),
+      name: substitute(name),
+      args: args.map(substitute),
+      ...(block && { block: substituteAll(block) }),
     }));
-  return { ...file, sites: file.sites.map((site) => ({ ...site, directives: changed(site.directives) })) };
+  return {
+    ...file,
+    sites: file.sites.map((site) => ({ ...site, directives: substituteAll(site.directives) })),
+  };
 }
 
-/** @param answer what Caddy says to the text: JSON, in which a brace within quotes is itself */
-export function withBraces(answer: string): string {
-  return answer.replaceAll(STAND_INS['{'], '{').replaceAll(STAND_INS['}'], '}');
+/**
+ * Turns the substitutes back into braces.
+ * @param json Caddy's adapted configuration, in which a brace inside a string has no special
+ * meaning
+ */
+export function withBraces(json: string): string {
+  return json.replaceAll(BRACE_SUBSTITUTES['{'], '{').replaceAll(BRACE_SUBSTITUTES['}'], '}');
 }

@@ -1,88 +1,96 @@
 import { parseAddress } from './address.ts';
 import { type Caddyfile, type Directive, withoutMatcher } from './ast.ts';
 
-/** Most texts that one may become: beyond that nobody has meant it. */
-const MOST = 10_000;
+/** The limit on the strings that one text can expand to. No real configuration has more. */
+const MAX_EXPANSIONS = 10_000;
 
-/** What is known of a CADDYFILE besides its lines. */
+/** The facts about a CADDYFILE and its cluster that are needed to validate a single line. */
 export interface Constants {
-  /** The hosts of its sites. */
+  /** The hosts of the file's sites. */
   readonly hosts: readonly string[];
-  /** Addresses of the cluster's nodes, as far as they are known. */
+  /** The addresses of the cluster's nodes, as far as they are known. */
   readonly nodes: readonly string[];
-  /** Who may reach these hosts alone, in lower case, may name no file of Caddy's either. */
+  /**
+   * If set, the app may connect only to the hosts (in lower case) that this function accepts, and
+   * must not refer to any file in Caddy's container.
+   */
   readonly isOwnHost?: ((host: string) => boolean) | undefined;
   /**
-   * All that a text can become; undefined where a visitor, or anybody but the CADDYFILE, has a say.
+   * Returns every string that a text with placeholders can expand to. Returns undefined if a
+   * client, or anything else outside the CADDYFILE, can influence the result.
    */
   all(text: string): readonly string[] | undefined;
 }
 
-/** @param file without snippets */
+/**
+ * Collects the hosts and the fixed placeholder values of a file whose snippets are already
+ * expanded.
+ */
 export function constantsOf({ sites }: Pick<Caddyfile, 'sites'>, nodes: readonly string[]): Constants {
   const hosts = [
-    ...new Set(sites.flatMap(({ addresses }) => addresses.map((one) => parseAddress(one).host))),
+    ...new Set(sites.flatMap(({ addresses }) => addresses.map((address) => parseAddress(address).host))),
   ];
-  const chosen = chosenIn(sites.flatMap(({ directives }) => directives));
-  const isHostKept = !sites.some(({ directives }) => changesHost(directives));
+  const assigned = collectAssignedValues(sites.flatMap(({ directives }) => directives));
+  const isHostFixed = !sites.some(({ directives }) => changesHost(directives));
 
   const valuesOf = (key: string): readonly string[] | undefined => {
     const [isHost, label] =
       /^(?:http\.request\.)?host$|^(?:http\.request\.host\.)?labels\.(\d+)$/.exec(key) ?? [];
-    if (isHost === undefined) return chosen.get(key.replace(/^http\.vars\./, 'vars.'));
-    if (!isHostKept) return undefined;
+    if (isHost === undefined) return assigned.get(key.replace(/^http\.vars\./, 'vars.'));
+    if (!isHostFixed) return undefined;
     return label === undefined ? hosts : hosts.map((host) => host.split('.').at(-1 - Number(label)) ?? '');
   };
-  const all = (text: string, within: readonly string[]): readonly string[] | undefined => {
+  const expand = (text: string, activeKeys: readonly string[]): readonly string[] | undefined => {
     const [before = '', key, after = ''] = text.split(/\{([^{}]*)\}(.*)/s);
     if (/[{}]/.test(before)) return undefined;
     if (key === undefined) return [before];
-    const rest = all(after, within);
-    const values = within.includes(key) ? undefined : valuesOf(key);
-    const filled = values?.map((value) => all(value, [...within, key]));
+    const rest = expand(after, activeKeys);
+    const values = activeKeys.includes(key) ? undefined : valuesOf(key);
+    const filled = values?.map((value) => expand(value, [...activeKeys, key]));
     if (rest === undefined || filled === undefined) return undefined;
-    const found = new Set<string>();
+    const results = new Set<string>();
     for (const each of filled) {
-      for (const value of each ?? []) for (const end of rest) found.add(`${before}${value}${end}`);
-      if (each === undefined || found.size > MOST) return undefined;
+      for (const value of each ?? []) for (const end of rest) results.add(`${before}${value}${end}`);
+      if (each === undefined || results.size > MAX_EXPANSIONS) return undefined;
     }
-    return [...found];
+    return [...results];
   };
-  return { hosts, nodes, all: (text) => all(text, []) };
+  return { hosts, nodes, all: (text) => expand(text, []) };
 }
 
-/** Caddy's own short names: what a `map` gives to one of them counts for nothing. */
-const OF_REQUEST =
+/** Caddy's built-in placeholder shorthands. A `map` that assigns one of them has no effect. */
+const BUILT_IN_PLACEHOLDERS =
   /^(?:host|hostport|port|orig_.*|method|uri|path|dir|file|query|remote.*|scheme|uuid|tls_.*|upstream_hostport|client_ip)$/;
 
 /**
- * What `map` and `vars` give to names of their own, as placeholders name them. Where they give
- * nothing, it is empty.
+ * Returns the values that `map` and `vars` can assign, by placeholder name. Each list includes the
+ * empty string, which is the value if nothing is assigned.
  */
-function chosenIn(directives: readonly Directive[]): ReadonlyMap<string, readonly string[]> {
-  const chosen = new Map<string, string[]>();
+function collectAssignedValues(directives: readonly Directive[]): ReadonlyMap<string, readonly string[]> {
+  const assigned = new Map<string, string[]>();
   const add = (name: string, text = '') => {
-    const known = chosen.get(name) ?? [''];
-    chosen.set(name, known.includes(text) ? known : [...known, text]);
+    const values = assigned.get(name) ?? [''];
+    assigned.set(name, values.includes(text) ? values : [...values, text]);
   };
-  const look = (item: Directive): void => {
+  const visit = (item: Directive): void => {
     const [first, ...others] = withoutMatcher(item);
     const block = item.block ?? [];
     if (item.name.text === 'map') {
       for (const [index, { text }] of others.entries()) {
         const [, name = ''] = /^\{([a-z][\w-]*)\}$/i.exec(text) ?? [];
-        if (name !== '' && !OF_REQUEST.test(name)) for (const { args } of block) add(name, args[index]?.text);
+        if (name !== '' && !BUILT_IN_PLACEHOLDERS.test(name))
+          for (const { args } of block) add(name, args[index]?.text);
       }
     } else if (item.name.text === 'vars') {
       if (first) add(`vars.${first.text}`, others[0]?.text);
       for (const { name, args } of block) add(`vars.${name.text}`, args[0]?.text);
-    } else block.forEach(look);
+    } else block.forEach(visit);
   };
-  directives.forEach(look);
-  return chosen;
+  directives.forEach(visit);
+  return assigned;
 }
 
-/** Whether requests may get another host than the one that their site was found by. */
+/** Returns whether a directive can change the `Host` header after the site was selected. */
 function changesHost(directives: readonly Directive[]): boolean {
   return directives.some((item) => {
     const { name, args, block = [] } = item;

@@ -1,28 +1,28 @@
 import { argTexts, containers, type Directive, directive } from './ast.ts';
 
-/** What a site gets where it does not say otherwise. */
+/** The settings that a site gets unless it specifies its own. */
 export interface SiteDefaults {
-  /** Name of the access log. */
+  /** The name of the access log. */
   readonly logger: string;
-  /** Certificates come from Caddy's internal CA. */
+  /** Whether certificates come from Caddy's internal CA. */
   readonly internalCa: boolean;
   readonly scheme: 'http' | 'https';
 }
 
 /**
- * A site's directives with what it does not say itself, wherever it could. No time is among it:
- * Caddy's own hold.
- * @param directives without imports (`withoutSnippets`)
+ * Adds each default that the site does not set itself at any nesting level. No request timeouts are
+ * added, so Caddy's own apply.
+ * @param directives with imports already expanded (`withoutSnippets`)
  */
 export function withDefaults(
   directives: readonly Directive[],
   { logger, internalCa, scheme }: SiteDefaults,
 ): Directive[] {
-  const says = (name: string) => directives.some((item) => item.name.text === name);
+  const has = (name: string) => directives.some((item) => item.name.text === name);
   return [
-    ...(internalCa && scheme === 'https' && !says('tls') ? [directive(['tls', 'internal'])] : []),
-    // Caddy's own names for logs are numbers that change with every other site
-    ...(says('log') ? [] : [directive(['log', logger])]),
+    ...(internalCa && scheme === 'https' && !has('tls') ? [directive(['tls', 'internal'])] : []),
+    // Caddy would number the log, and that number changes whenever other sites change.
+    ...(has('log') ? [] : [directive(['log', logger])]),
     ...(hasWithin(directives, ({ name }) => name.text === 'encode')
       ? []
       : [directive(['encode', 'zstd', 'gzip'])]),
@@ -30,55 +30,57 @@ export function withDefaults(
   ];
 }
 
-const hasWithin = (directives: readonly Directive[], is: (item: Directive) => boolean): boolean =>
-  directives.some((item) => is(item) || hasWithin(item.block ?? [], is));
+const hasWithin = (directives: readonly Directive[], matches: (item: Directive) => boolean): boolean =>
+  directives.some((item) => matches(item) || hasWithin(item.block ?? [], matches));
 
-/**
- * The header for the visitor's address, as directives name it that set, add, remove or rename one.
- */
-const ADDRESS = /^(?:.*>|[+?-])?x-real-ip:?$/i;
+/** Matches the client address header in directives that set, add, remove or rename a header. */
+const REAL_IP_HEADER = /^(?:.*>|[+?-])?x-real-ip:?$/i;
 
-/** Whether requests get that header before they come to a proxy. */
+/** Returns whether a directive changes `X-Real-IP` before the request reaches a proxy. */
 function setsAddress({ name, args, block = [] }: Directive): boolean {
   if (name.text !== 'request_header' && name.text !== 'copy_headers') return false;
   const words = [...args, ...block.flatMap((line) => [line.name, ...line.args])];
-  return words.some(({ text }) => ADDRESS.test(text));
+  return words.some(({ text }) => REAL_IP_HEADER.test(text));
 }
 
-/** @param hasAddress the site itself says what its upstreams are told of the visitor's address */
+/**
+ * Adds the defaults to each `reverse_proxy`.
+ * @param hasAddress whether the site itself sets the client address that its upstreams receive
+ */
 function withProxyDefaults(directives: readonly Directive[], hasAddress: boolean): Directive[] {
   return directives.map((item) => {
     const isProxy = item.name.text === 'reverse_proxy';
     if (!isProxy && (item.block === undefined || !containers.has(item.name.text))) return item;
     const inside = { ...item, block: withProxyDefaults(item.block ?? [], hasAddress) };
-    return isProxy ? proxy(inside, hasAddress) : inside;
+    return isProxy ? completeProxy(inside, hasAddress) : inside;
   });
 }
 
-function proxy(item: Directive & { block: readonly Directive[] }, hasAddress: boolean): Directive {
+function completeProxy(item: Directive & { block: readonly Directive[] }, hasAddress: boolean): Directive {
   const { block } = item;
   const has = (name: string) => block.some((line) => line.name.text === name);
-  const tellsAddress = block.some(
-    ({ name, args }) => name.text === 'header_up' && ADDRESS.test(args[0]?.text ?? ''),
+  const setsRealIp = block.some(
+    ({ name, args }) => name.text === 'header_up' && REAL_IP_HEADER.test(args[0]?.text ?? ''),
   );
   const isSecure = upstreams(item).some((to) => to.startsWith('https://'));
   return {
     ...item,
     block: [
-      ...block.map((line) => (line.name.text === 'transport' ? transport(line, isSecure) : line)),
-      ...(hasAddress || tellsAddress ? [] : [directive(['header_up', 'X-Real-IP', '{http.vars.client_ip}'])]),
-      // a new configuration for one app may not cut the websockets of all
+      ...block.map((line) => (line.name.text === 'transport' ? completeTransport(line, isSecure) : line)),
+      ...(hasAddress || setsRealIp ? [] : [directive(['header_up', 'X-Real-IP', '{http.vars.client_ip}'])]),
+      // A reload for one app must not close the WebSockets of all apps.
       ...(has('stream_close_delay') ? [] : [directive(['stream_close_delay', '30m'])]),
-      ...(isSecure && !has('transport') ? [transport(directive(['transport', 'http'], []), isSecure)] : []),
+      ...(isSecure && !has('transport')
+        ? [completeTransport(directive(['transport', 'http'], []), isSecure)]
+        : []),
     ],
   };
 }
 
 /**
- * A `transport http` that takes a certificate that nobody signed, unless it says something of
- * certificates.
+ * Makes a `transport http` with TLS accept an unverified certificate, unless it has `tls_` options.
  */
-function transport(item: Directive, isSecure: boolean): Directive {
+function completeTransport(item: Directive, isSecure: boolean): Directive {
   const block = item.block ?? [];
   const names = block.map(({ name }) => name.text);
   if (item.args[0]?.text !== 'http' || !(isSecure || names.includes('tls'))) return item;

@@ -4,8 +4,8 @@ import { caddyfileError } from './lexer.ts';
 import { checkWord } from './node.ts';
 import { filesOfNode } from './places.ts';
 
-/** Functions of the language (CEL), then Caddy's matchers. */
-const CALLS = new Set(
+/** The allowed functions: those of CEL, followed by Caddy's matchers. */
+const ALLOWED_FUNCTIONS = new Set(
   (
     'all bool bytes ceil charAt contains distinct double duration dyn endsWith exists existsOne exists_one filter ' +
     'first flatten floor format getDate getDayOfMonth getDayOfWeek getDayOfYear getFullYear getHours getMilliseconds ' +
@@ -26,10 +26,10 @@ interface Token {
 
 const ESCAPE = /\\(?:[xX]([\da-f]{2})|u([\da-f]{4})|U([\da-f]{8})|([0-3][0-7]{2})|([\s\S]))/gi;
 
-/** What a string says. */
-function contentOf(written: string, isRaw: boolean): string {
-  const quotes = /^(?:"""|'''|.)/.exec(written)?.[0].length ?? 1;
-  const content = written.slice(quotes, -quotes);
+/** Returns the value of a CEL string literal. */
+function contentOf(literal: string, isRaw: boolean): string {
+  const quotes = /^(?:"""|'''|.)/.exec(literal)?.[0].length ?? 1;
+  const content = literal.slice(quotes, -quotes);
   if (isRaw) return content;
   return content.replace(ESCAPE, (_, x, short, long, octal, char: string | undefined) => {
     const code = octal === undefined ? Number.parseInt(x ?? short ?? long, 16) : Number.parseInt(octal, 8);
@@ -38,45 +38,48 @@ function contentOf(written: string, isRaw: boolean): string {
 }
 
 /**
- * An expression can put together names of placeholders and of files while it runs. So it may call
- * what is known, and each string is to be whole.
+ * Validates a CEL expression. An expression can build placeholder and file names at run time, so it
+ * may call only allowed functions, and no string may contain an incomplete placeholder.
  */
-export function expression({ name, args }: Directive, constants: Constants): void {
+export function expression({ name, args }: Directive, context: Constants): void {
   const position = (args[0] ?? name).position;
-  const refuse = (why: string) => {
+  const invalid = (reason: string) => {
     const hint = 'Use separate matchers instead, such as `file { … }`, `header` or `vars`.';
-    return caddyfileError(position, `this expression ${why}`, hint);
+    return caddyfileError(position, `this expression ${reason}`, hint);
   };
-  // Caddy puts a call with a string of its own in the place of a placeholder.
+  // Caddy replaces each placeholder with a call that has its own string argument.
   const source = args
     .map(({ text }) => text)
     .join(' ')
     .replace(/(^|[^\\])\{[a-zA-Z][\w.-]+\}/g, '$1 "" ');
   const tokens: Token[] = [];
-  for (const { 0: all, groups: { raw, text, name: word } = {} } of source.matchAll(TOKEN)) {
-    if (all.startsWith('//')) continue;
-    const written = raw ?? text;
-    if (written === undefined) {
-      tokens.push({ text: all, kind: word === undefined ? 'other' : 'name' });
+  for (const { 0: token, groups: { raw, text, name: word } = {} } of source.matchAll(TOKEN)) {
+    if (token.startsWith('//')) continue;
+    const literal = raw ?? text;
+    if (literal === undefined) {
+      tokens.push({ text: token, kind: word === undefined ? 'other' : 'name' });
       continue;
     }
-    const content = contentOf(written, raw !== undefined);
+    const content = contentOf(literal, raw !== undefined);
     checkWord(content, position);
     if (content.replace(/\{[^{}]*\}/g, '').includes('{'))
-      throw refuse('contains a string with an incomplete placeholder');
+      throw invalid('contains a string with an incomplete placeholder');
     tokens.push({ text: content, kind: 'string' });
   }
   const calls = tokens.filter(({ kind }, index) => kind === 'name' && tokens[index + 1]?.text === '(');
-  const unknown = calls.find(({ text }) => !CALLS.has(text));
-  if (unknown) throw refuse(`calls "${unknown.text}", which is not an allowed function`);
+  const unknown = calls.find(({ text }) => !ALLOWED_FUNCTIONS.has(text));
+  if (unknown) throw invalid(`calls "${unknown.text}", which is not an allowed function`);
   if (!calls.some(({ text }) => text === 'file')) return;
-  filesOfNode({ name: { ...name, text: 'file', position }, args: [] }, constants);
-  if (!tokens.every(isPlainKey))
-    throw refuse('could set the directory or file system that `file()` searches');
+  filesOfNode({ name: { ...name, text: 'file', position }, args: [] }, context);
+  if (!tokens.every(isSafeKey))
+    throw invalid('could set the directory or file system that `file()` searches');
 }
 
-/** Whether what stands before a colon is a name for `file` that has nothing to do with folders. */
-function isPlainKey({ text, kind }: Token, index: number, tokens: readonly Token[]): boolean {
+/**
+ * Returns false for a colon whose key could set the directory or file system of `file()`. Only a
+ * string literal other than `root` and `fs` is safe.
+ */
+function isSafeKey({ text, kind }: Token, index: number, tokens: readonly Token[]): boolean {
   if (kind !== 'other' || text !== ':') return true;
   const [before, key] = tokens.slice(index - 2, index);
   return key?.kind === 'string' && /^[{,]$/.test(before?.text ?? '') && !/^(?:root|fs)$/i.test(key.text);

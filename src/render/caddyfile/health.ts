@@ -2,21 +2,21 @@ import type { Caddyfile, Directive } from './ast.ts';
 import { containers as blocks } from './ast.ts';
 
 /**
- * A file in which no proxy checks by itself whether its upstreams are up. Where requests are led
- * aside nobody is to be asked, and a container that is stopped for a moment would count as down
- * until the next check, long after it is back.
+ * Removes the active health checks from all proxies, for use while the app's requests are held. No
+ * request may reach the containers then, and a container that is stopped briefly would stay marked
+ * as down until the next check, long after it is back.
  */
 export function withoutHealthChecks(file: Caddyfile): Caddyfile {
-  const unchecked = (directives: readonly Directive[]): Directive[] =>
+  const removeChecks = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
       const isProxy = ['reverse_proxy', 'php_fastcgi'].includes(item.name.text);
       if (item.block === undefined || !(isProxy || blocks.has(item.name.text))) return item;
       const block = isProxy ? item.block.filter(({ name }) => !isCheck(name.text)) : item.block;
-      return { ...item, block: unchecked(block) };
+      return { ...item, block: removeChecks(block) };
     });
   return {
     ...file,
-    sites: file.sites.map((each) => ({ ...each, directives: unchecked(each.directives) })),
+    sites: file.sites.map((each) => ({ ...each, directives: removeChecks(each.directives) })),
   };
 }
 

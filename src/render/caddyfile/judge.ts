@@ -7,63 +7,70 @@ import { printWord } from './printer.ts';
 import { withoutSnippets } from './snippets.ts';
 import { checkVariables } from './words.ts';
 
-/** What lines are judged with. */
-interface Judgement {
-  readonly constants: Constants;
-  /** What was found, in the order of the file. */
+/** The state of one validation run. */
+interface Validation {
+  readonly context: Constants;
+  /** The errors found so far, in file order. */
   readonly faults: CoveyError[];
 }
 
 /**
- * What an app may not say beside others: what it writes is to reach no file, socket, key or setting
- * of the node or of another app. Judged is what Caddy gets: words without their quotes, with
- * snippets in their places, in the syntax of version 2.
- * @param nodes their addresses
- * @param isOwnHost see `Constants`; absent: it may ask whom it likes, but for the node itself
- * @returns for each place what is wrong, and as a hint what to write instead
+ * Validates a file against the allowlist, so that an app cannot reach a file, socket, key or
+ * setting of the node or of another app. The validation sees what Caddy will see: Caddy 2 syntax,
+ * with quotes removed and snippets expanded.
+ * @param nodes the addresses of the cluster's nodes
+ * @param isAllowedHost see `CaddyValidationContext`. Without it, every host except the node itself
+ * is allowed.
+ * @returns an error for each violation, with an alternative as its hint
  */
 export function judge(
   file: Caddyfile,
   nodes: readonly string[],
-  isOwnHost?: Constants['isOwnHost'],
+  isAllowedHost?: Constants['isOwnHost'],
 ): CoveyError[] {
   const { sites } = withoutSnippets(file);
-  const judgement = { constants: { ...constantsOf({ sites }, nodes), isOwnHost }, faults: [] };
+  const validation: Validation = {
+    context: { ...constantsOf({ sites }, nodes), isOwnHost: isAllowedHost },
+    faults: [],
+  };
   for (const { addresses, directives } of sites) {
     const start = addresses[0]?.position ?? { line: 1, column: 1 };
-    const lines = directives.map((item) => placed(item, start));
-    judgeAll(lines, 'site', judgement);
+    const lines = directives.map((item) => withPositions(item, start));
+    validateLines(lines, 'site', validation);
   }
-  return judgement.faults;
+  return validation.faults;
 }
 
-/** What a conversion has added is where it comes from. */
-function placed({ name, args, block }: Directive, start: Position): Directive {
+/** Gives generated words, such as those of the Caddy 1 conversion, the position of their source. */
+function withPositions({ name, args, block }: Directive, start: Position): Directive {
   const at = name.position.line === 0 ? start : name.position;
-  const put = (word: Word) => (word.position.line === 0 ? { ...word, position: at } : word);
+  const locate = (word: Word) => (word.position.line === 0 ? { ...word, position: at } : word);
   return {
-    name: put(name),
-    args: args.map(put),
-    ...(block && { block: block.map((line) => placed(line, at)) }),
+    name: locate(name),
+    args: args.map(locate),
+    ...(block && { block: block.map((line) => withPositions(line, at)) }),
   };
 }
 
-function judgeAll(lines: readonly Directive[], table: Table | 'any', judgement: Judgement): void {
+function validateLines(lines: readonly Directive[], table: Table | 'any', validation: Validation): void {
   for (const line of lines) {
     try {
       for (const word of [line.name, ...line.args]) checkVariables(word);
-      if (table !== 'any') judgeLine(line, table, judgement);
+      if (table !== 'any') validateLine(line, table, validation);
     } catch (thrown) {
       const fault = asCoveyError(thrown);
       if (fault.code !== 'invalid') throw fault;
-      judgement.faults.push(fault);
+      validation.faults.push(fault);
     }
-    if (table === 'any') judgeAll(line.block ?? [], table, judgement);
+    if (table === 'any') validateLines(line.block ?? [], table, validation);
   }
 }
 
-/** @throws CoveyError `invalid` for the line itself; what is wrong in its block is noted */
-function judgeLine(line: Directive, table: Table, judgement: Judgement): void {
+/**
+ * Validates one line, and records the errors in its block.
+ * @throws CoveyError `invalid` for an error in the line itself
+ */
+function validateLine(line: Directive, table: Table, validation: Validation): void {
   const { name, block } = line;
   const rule = ruleOf(table, name.text);
   if (rule === undefined) {
@@ -76,28 +83,29 @@ function judgeLine(line: Directive, table: Table, judgement: Judgement): void {
       `"${name.text}" is not allowed because it could access resources outside the app`,
       rule.instead,
     );
-  const rest = rule === MATCHER ? matcherOf(line) : restOf(line);
-  if (rule.line && rest) judgeLine(rest, rule.line, judgement);
-  else if (rule.block) judgeAll(block ?? [], rule.block, judgement);
+  const rest = rule === MATCHER ? matcherOf(line) : argumentsAsLine(line);
+  if (rule.line && rest) validateLine(rest, rule.line, validation);
+  else if (rule.block) validateLines(block ?? [], rule.block, validation);
   else if (block?.length) throw caddyfileError(name.position, `"${name.text}" does not accept a block`);
-  rule.args?.(line, judgement.constants);
-  if (table !== 'site' && table !== 'variables' && !rule.takesAll) judgeBehind(rest, table, judgement);
+  rule.args?.(line, validation.context);
+  if (table !== 'site' && table !== 'variables' && !rule.takesAll) validateTrailing(rest, table, validation);
 }
 
-/** The arguments as a line of their own. */
-function restOf({ args, block }: Directive): Directive | undefined {
+/** Returns the arguments as a directive of their own. */
+function argumentsAsLine({ args, block }: Directive): Directive | undefined {
   const [name, ...rest] = args;
   return name && { name, args: rest, ...(block && { block }) };
 }
 
 /**
- * In blocks of directives Caddy reads on behind the arguments that it wants, as if a new line had
- * begun: `max_fails 1 to c:80` has a `to`.
+ * Validates subdirectives that appear among a line's arguments. In a block, Caddy continues to
+ * parse after the expected arguments as if a new line had started, so `max_fails 1 to c:80`
+ * contains a `to`.
  */
-function judgeBehind(line: Directive | undefined, table: Table, judgement: Judgement): void {
+function validateTrailing(line: Directive | undefined, table: Table, validation: Validation): void {
   if (line === undefined) return;
-  if (Object.hasOwn(known[table], line.name.text)) judgeLine(line, table, judgement);
-  else judgeBehind(restOf(line), table, judgement);
+  if (Object.hasOwn(known[table], line.name.text)) validateLine(line, table, validation);
+  else validateTrailing(argumentsAsLine(line), table, validation);
 }
 
 function ruleOf(table: Table, name: string): Rule<Table> | undefined {
@@ -106,12 +114,14 @@ function ruleOf(table: Table, name: string): Rule<Table> | undefined {
   return rules['*'] ?? (name.startsWith('@') ? MATCHER : undefined);
 }
 
-/** `@name MATCHER …`, `@name { … }`. */
+/** The rule for the matcher definitions `@name MATCHER …` and `@name { … }`. */
 const MATCHER: Rule<Table> = { line: 'matchers', block: 'matchers' };
 
-/** What a matcher is, if it is one line: in quotes it is an expression, as Caddy takes it. */
+/**
+ * Returns the matcher of a one-line definition. Like Caddy, treats a quoted one as an expression.
+ */
 function matcherOf(line: Directive): Directive | undefined {
   const [first] = line.args;
-  if (first === undefined || printWord(first) === first.text) return restOf(line);
+  if (first === undefined || printWord(first) === first.text) return argumentsAsLine(line);
   return { name: word('expression', first.position), args: line.args };
 }

@@ -18,24 +18,30 @@ import {
 } from './places.ts';
 import { copied, noTemplate, suffixes, variable, variableOfBlock } from './words.ts';
 
-/** What is known to be safe of a line. */
+/** Describes what is allowed in one directive or subdirective. */
 export interface Rule<Table extends string> {
   /**
-   * Throws CoveyError `invalid` where the line's arguments lead to what is not the app's. Absent:
-   * they are text, which leads nowhere.
+   * Throws CoveyError `invalid` if the arguments refer to something outside the app. Absent if the
+   * arguments are plain text.
    */
   readonly args?: (line: Directive, constants: Constants) => void;
-  /** The arguments are a line of this table themselves, as in `transport http`. */
+  /** The arguments are themselves a line of this table, as in `transport http`. */
   readonly line?: Table;
-  /** What its block may hold; `any` are lines of text. Absent: it has none. */
+  /**
+   * The table for the lines of its block, or `any` for lines of plain text. Absent if no block is
+   * allowed.
+   */
   readonly block?: Table | 'any';
-  /** It is known not to be safe: what to write instead. */
+  /** Marks the directive as unsafe, and suggests an alternative. */
   readonly instead?: string;
-  /** Caddy takes all of its arguments for text, whatever they are (`judgeBehind`). */
+  /**
+   * Caddy consumes all arguments as text, so none of them can be a subdirective
+   * (`validateTrailing`).
+   */
   readonly takesAll?: boolean;
 }
 
-/** Holds the names of tables in rules to those that there are. */
+/** An identity function whose type ensures that rules refer only to existing tables. */
 const tables = <Table extends string>(
   all: Readonly<Record<Table, Readonly<Record<string, Rule<NoInfer<Table>>>>>>,
 ) => all;
@@ -43,7 +49,7 @@ const tables = <Table extends string>(
 const lines = <R>(names: string, rule: R): Record<string, R> =>
   Object.fromEntries(names.split(' ').map((name) => [name, rule]));
 
-/** Lines of text, without and with a block. */
+/** `texts` allows directives with plain arguments, and `blocks` also allows them a plain block. */
 const texts = (names: string) => lines(names, {});
 const blocks = (names: string) => lines(names, { block: 'any' } as const);
 
@@ -68,12 +74,14 @@ const proxy = {
   handle_response: { block: 'site' },
 } as const;
 
-/** `root` is a folder of the app's own container here. */
+/** Here, `root` is a directory in the app's own container, so it needs no check. */
 const fastcgi = texts(
   'root split env resolve_root_symlink dial_timeout read_timeout write_timeout capture_stderr',
 );
 
-/** Of plugins that need no global options, for operators with a Caddy of their own. */
+/**
+ * Directives of plugins that need no global options, for operators who use a custom Caddy build.
+ */
 const plugins = { rate_limit: { block: 'limits' }, replace: { block: 'any' } } as const;
 
 const acme = {
@@ -82,8 +90,8 @@ const acme = {
 };
 
 /**
- * All that an app may write: the standard modules of Caddy 2.11. What is in no table is refused,
- * also what a later Caddy brings.
+ * Everything that an app may write: the standard modules of Caddy 2.11. Anything that is not in a
+ * table is rejected, including the directives of later Caddy versions.
  */
 export const known = tables({
   site: {
@@ -93,7 +101,7 @@ export const known = tables({
         'respond timeouts tracing uri',
     ),
     file_server: { args: filesOfNode, block: 'files' },
-    forward_auth: { args: upstreams, block: 'authority' },
+    forward_auth: { args: upstreams, block: 'forwardAuth' },
     ...lines('handle handle_errors handle_path route', { block: 'site' } as const),
     intercept: { block: 'interception' },
     log: { block: 'log' },
@@ -128,22 +136,22 @@ export const known = tables({
   matchers: {
     ...texts('client_ip host method path path_regexp protocol remote_ip status tls vars_regexp'),
     ...blocks('header header_regexp query vars'),
-    maxmind_geolocation: { block: 'places' },
+    maxmind_geolocation: { block: 'geolocation' },
     expression: { args: expression },
-    file: { args: filesOfNode, block: 'found' },
+    file: { args: filesOfNode, block: 'fileMatcher' },
     not: { line: 'matchers', block: 'matchers' },
   },
-  places: {
+  geolocation: {
     ...texts(
       'allow_countries deny_countries allow_subdivisions deny_subdivisions allow_metro_codes ' +
         'deny_metro_codes allow_asn deny_asn',
     ),
     db_path: { args: trusted },
   },
-  found: { ...texts('try_files try_policy split_path'), root: { args: served }, fs: noFileSystem },
+  fileMatcher: { ...texts('try_files try_policy split_path'), root: { args: served }, fs: noFileSystem },
 
   proxy,
-  authority: { ...proxy, ...texts('uri'), copy_headers: { args: copied, block: 'copied' } },
+  forwardAuth: { ...proxy, ...texts('uri'), copy_headers: { args: copied, block: 'copied' } },
   copied: { '*': { args: copied } },
   php: { ...proxy, ...fastcgi, ...texts('index try_files') },
   interception: { ...texts('replace_status'), handle_response: { block: 'site' } },
@@ -188,7 +196,7 @@ export const known = tables({
     ...texts('protocols ciphers curves alpn key_type on_demand reuse_private_keys renewal_window_ratio'),
     ca: { args: fetched },
     ca_root: { args: trusted },
-    client_auth: { block: 'visitors' },
+    client_auth: { block: 'clientAuth' },
     get_certificate: { line: 'managers' },
     issuer: { line: 'issuers' },
     insecure_secrets_log: { instead: 'Inspect the requests in the app instead.' },
@@ -207,7 +215,7 @@ export const known = tables({
     test_dir: { args: fetched },
     trusted_roots: { args: trusted },
   },
-  visitors: {
+  clientAuth: {
     ...texts('mode trusted_ca_cert trusted_leaf_cert'),
     trusted_ca_cert_file: { args: trusted },
     trusted_leaf_cert_file: { args: trusted },

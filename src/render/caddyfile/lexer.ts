@@ -3,35 +3,35 @@ import { CoveyError } from '../../lib/errors.ts';
 /** How a token was written: bare, in double quotes, in backquotes, or as a heredoc (`<<EOF`). */
 export type Quote = 'none' | 'double' | 'back' | 'heredoc';
 
-/** Where a token begins, both counted from 1. */
+/** The start of a token. Line and column are counted from 1. */
 export interface Position {
   readonly line: number;
   readonly column: number;
 }
 
-/** One word of a Caddyfile; `text` is without its quotes. */
+/** One word of a Caddyfile. `text` does not include the quotes. */
 export interface Token {
   readonly text: string;
   readonly quote: Quote;
   readonly position: Position;
-  /** The token is the first one of its line (a line continued by `\` counts as one). */
+  /** Whether the token is the first of its line. Lines joined by `\` are treated as one. */
   readonly startsLine: boolean;
 }
 
-/** The error for a place in a CADDYFILE; every error of this folder has this form. */
+/** Creates the error for a position in a CADDYFILE. All errors with a position have this format. */
 export function caddyfileError({ line, column }: Position, message: string, hint?: string): CoveyError {
   const options = hint === undefined ? {} : { hint };
   return new CoveyError('invalid', `CADDYFILE line ${line}, column ${column}: ${message}`, options);
 }
 
-/** Whether Caddy ends a word at this character (Go's unicode.IsSpace). */
+/** Returns whether Caddy ends a word at this character (Go's unicode.IsSpace). */
 export function isSpace(char: string): boolean {
   return /^[\t\n\v\f\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]$/u.test(char);
 }
 
 /**
- * The words of a Caddyfile, split as Caddy 2 does it: quotes, backquotes, heredocs, comments, lines
- * continued by a backslash. Environment placeholders (`{$NAME}`) stay as they are.
+ * Splits a Caddyfile into words as Caddy 2 does. Handles quotes, backquotes, heredocs, comments and
+ * backslash line continuations. Environment placeholders (`{$NAME}`) are not expanded.
  * @throws CoveyError `invalid` with line and column
  */
 export function tokenize(input: string): Token[] {
@@ -39,8 +39,8 @@ export function tokenize(input: string): Token[] {
   const tokens: Token[] = [];
   let startsLine = true;
   for (;;) {
-    const gap = skipBlanks(source);
-    startsLine ||= gap;
+    const passedLineEnd = skipBlanks(source);
+    startsLine ||= passedLineEnd;
     if (source.peek() === undefined) return tokens;
     const position = source.position();
     tokens.push({ ...readToken(source, position), position, startsLine });
@@ -54,7 +54,7 @@ interface Cursor {
   position(): Position;
 }
 
-/** Walks over the code points of a text and keeps line and column. */
+/** Iterates over the code points of a text, and tracks line and column. */
 function cursor(input: string): Cursor {
   const chars = [...input];
   let index = 0;
@@ -78,22 +78,24 @@ function cursor(input: string): Cursor {
   };
 }
 
-/** Skips white space, comments and continued line ends; tells whether a line ended. */
+/**
+ * Skips white space, comments and line continuations. Returns whether it passed the end of a line.
+ */
 function skipBlanks(source: Cursor): boolean {
-  let ended = false;
+  let passedLineEnd = false;
   for (;;) {
     const char = source.peek();
-    if (char === undefined) return ended;
+    if (char === undefined) return passedLineEnd;
     if (char === '#') {
       while (source.peek() !== undefined && source.peek() !== '\n') source.next();
     } else if (continuesLine(source)) {
       source.next();
       while (source.next() !== '\n');
     } else if (isSpace(char)) {
-      ended ||= char === '\n';
+      passedLineEnd ||= char === '\n';
       source.next();
     } else {
-      return ended;
+      return passedLineEnd;
     }
   }
 }
@@ -105,18 +107,18 @@ function continuesLine(source: Cursor): boolean {
 
 function readToken(source: Cursor, start: Position): Pick<Token, 'text' | 'quote'> {
   const first = source.peek();
-  if (first === '"') return { text: readDouble(source, start), quote: 'double' };
-  if (first === '`') return { text: readBack(source, start), quote: 'back' };
+  if (first === '"') return { text: readDoubleQuoted(source, start), quote: 'double' };
+  if (first === '`') return { text: readBackquoted(source, start), quote: 'back' };
   const text = readBare(source);
   if (!text.heredoc) return { text: text.value, quote: 'none' };
   return { text: readHeredoc(source, start, text.value.slice(2)), quote: 'heredoc' };
 }
 
 /**
- * In double quotes only a quote can be escaped; any other backslash is itself, and takes the next
- * one along.
+ * Reads a double-quoted token, in which only a quote can be escaped. Any other backslash is
+ * literal, and so is the character after it.
  */
-function readDouble(source: Cursor, start: Position): string {
+function readDoubleQuoted(source: Cursor, start: Position): string {
   source.next();
   let text = '';
   for (;;) {
@@ -133,7 +135,7 @@ function readDouble(source: Cursor, start: Position): string {
   }
 }
 
-function readBack(source: Cursor, start: Position): string {
+function readBackquoted(source: Cursor, start: Position): string {
   source.next();
   let text = '';
   for (;;) {
@@ -144,7 +146,7 @@ function readBack(source: Cursor, start: Position): string {
   }
 }
 
-/** A bare word; `heredoc` when it is `<<MARKER` with nothing but the line's end behind it. */
+/** Reads an unquoted word. `heredoc` is true if it is `<<MARKER` at the very end of a line. */
 function readBare(source: Cursor): { value: string; heredoc: boolean } {
   let value = '';
   let mayBeHeredoc = true;
@@ -159,7 +161,7 @@ function readBare(source: Cursor): { value: string; heredoc: boolean } {
     const escaped = source.peek();
     if (escaped === undefined || isSpace(escaped)) continue;
     source.next();
-    // `\<` is how a word that is no heredoc begins with `<<`
+    // `\<` lets a word start with `<<` without being a heredoc.
     if (escaped === '<') mayBeHeredoc = false;
     value += escaped === '<' ? '<' : `\\${escaped}`;
   }
@@ -185,7 +187,7 @@ function readHeredoc(source: Cursor, start: Position, marker: string): string {
   return withoutIndent(text.slice(0, -marker.length), start, marker);
 }
 
-/** Takes the closing marker's indent off every line, as Caddy does. */
+/** Removes the closing marker's indentation from every line, as Caddy does. */
 function withoutIndent(text: string, start: Position, marker: string): string {
   const lines = text.split('\n');
   const indent = lines.pop() ?? '';
@@ -193,8 +195,8 @@ function withoutIndent(text: string, start: Position, marker: string): string {
     const content = line.replaceAll('\r', '');
     if (content === '') return '';
     if (content.startsWith(indent)) return content.slice(indent.length);
-    const place = { line: start.line + 1 + index, column: 1 };
-    throw caddyfileError(place, `this line is indented less than the closing ${marker} of its heredoc`);
+    const position = { line: start.line + 1 + index, column: 1 };
+    throw caddyfileError(position, `this line is indented less than the closing ${marker} of its heredoc`);
   });
   return stripped.join('\n');
 }

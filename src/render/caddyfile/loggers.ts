@@ -3,8 +3,8 @@ import { type Caddyfile, containers, type Directive, word } from './ast.ts';
 import { caddyfileError } from './lexer.ts';
 
 /**
- * Gives each logger a name of its owner's. Names of loggers are those of the whole Caddy: of two
- * with one name the last one counts, and `default` is Caddy's own log.
+ * Renames each logger, so that the name is unique to its owner. Logger names are global in Caddy:
+ * the last of two definitions wins, and `default` is Caddy's own log.
  */
 export function renameLoggers(file: Caddyfile, rename: (name: string) => string): Caddyfile {
   return mapDirectives(file, (item) => {
@@ -14,30 +14,32 @@ export function renameLoggers(file: Caddyfile, rename: (name: string) => string)
 }
 
 /**
- * Gives a name to each logger that has a block and none. Caddy would number them over all apps, so
- * that one app's would get another name by another app's.
+ * Names each logger that has a block but no name. Caddy would number them across all apps, so a
+ * change in one app would rename the loggers of another.
  */
 export function nameLoggers(file: Caddyfile, nameOf: (index: number) => string): Caddyfile {
   let index = 0;
   return mapDirectives(file, (item) => {
-    const isOpen = item.name.text === 'log' && item.args.length === 0 && item.block !== undefined;
-    if (!isOpen) return item;
+    const isUnnamed = item.name.text === 'log' && item.args.length === 0 && item.block !== undefined;
+    if (!isUnnamed) return item;
     index += 1;
     return { ...item, args: [word(nameOf(index), item.name.position)] };
   });
 }
 
 /**
- * @throws CoveyError `invalid` where a logger takes the requests of a host that the file does not
- * declare
+ * Checks that loggers capture only the requests of the file's own hosts.
+ * @throws CoveyError `invalid` if `hostnames` lists a host that the file does not declare
  */
 export function checkLoggers(file: Caddyfile): void {
-  const own = new Set(file.sites.flatMap(({ addresses }) => addresses.map((one) => parseAddress(one).host)));
+  const ownHosts = new Set(
+    file.sites.flatMap(({ addresses }) => addresses.map((address) => parseAddress(address).host)),
+  );
   mapDirectives(file, (item) => {
     if (item.name.text !== 'log') return item;
     const hostnames = (item.block ?? []).filter(({ name }) => name.text === 'hostnames');
     for (const { text, position } of hostnames.flatMap(({ args }) => args)) {
-      if (own.has(text.toLowerCase())) continue;
+      if (ownHosts.has(text.toLowerCase())) continue;
       throw caddyfileError(
         position,
         `"${text}" is not a host of this CADDYFILE`,
@@ -48,16 +50,18 @@ export function checkLoggers(file: Caddyfile): void {
   });
 }
 
-/** The file with each directive of a site replaced, also of those within other ones. */
+/**
+ * Applies `change` to each site directive in the file, including nested ones and those in snippets.
+ */
 function mapDirectives(file: Caddyfile, change: (item: Directive) => Directive): Caddyfile {
-  const changed = (directives: readonly Directive[]): Directive[] =>
+  const changeAll = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
-      const inner = containers.has(item.name.text) && item.block !== undefined;
-      return change(inner ? { ...item, block: changed(item.block ?? []) } : item);
+      const hasNested = containers.has(item.name.text) && item.block !== undefined;
+      return change(hasNested ? { ...item, block: changeAll(item.block ?? []) } : item);
     });
   return {
     ...file,
-    snippets: file.snippets.map((item) => ({ ...item, directives: changed(item.directives) })),
-    sites: file.sites.map((site) => ({ ...site, directives: changed(site.directives) })),
+    snippets: file.snippets.map((item) => ({ ...item, directives: changeAll(item.directives) })),
+    sites: file.sites.map((site) => ({ ...site, directives: changeAll(site.directives) })),
   };
 }

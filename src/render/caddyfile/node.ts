@@ -2,53 +2,62 @@ import { posix } from 'node:path';
 import type { Directive } from './ast.ts';
 import { caddyfileError, type Position } from './lexer.ts';
 
-// Of a new commit `judge` lets pass less. What was recorded before there was that is held to these
-// alone.
-
-/** Sockets of the node: a site that proxied to them could change everyone's configuration. */
-const sockets = '/run/covey';
+// These checks apply to every CADDYFILE, including records that are older than the allowlist. New
+// commits must also pass the stricter `validateCaddyfile`.
 
 /**
- * Folders of the node's Caddy that hold what is not for visitors: keys of all certificates, the
- * whole configuration.
+ * The node's socket directory. A site that proxied to it could change the configuration of all
+ * apps.
  */
-const hidden = [sockets, '/data/caddy', '/config/caddy', '/etc/covey', '/proc'];
+const SOCKET_DIR = '/run/covey';
 
-/** @throws CoveyError `invalid` for a word that gives a site what belongs to the node */
+/**
+ * Directories in Caddy's container with private data, such as all certificate keys and the complete
+ * configuration.
+ */
+const PRIVATE_DIRS = [SOCKET_DIR, '/data/caddy', '/config/caddy', '/etc/covey', '/proc'];
+
+/**
+ * Checks that a word exposes none of the node's sockets, files or environment variables.
+ * @throws CoveyError `invalid`
+ */
 export function checkWord(text: string, position: Position): void {
-  if (text.includes(sockets))
+  if (text.includes(SOCKET_DIR))
     throw caddyfileError(position, `"${text}" contains a path that is reserved for the node`);
   const [, kind] = /\{(file|env)\./.exec(text) ?? [];
   if (kind === undefined) return;
-  const what = kind === 'file' ? 'a file' : 'an environment variable';
+  const description = kind === 'file' ? 'a file' : 'an environment variable';
   throw caddyfileError(
     position,
-    `"${text}" would expose ${what} of the node's Caddy`,
+    `"${text}" would expose ${description} of the node's Caddy`,
     "Use a literal value, or a Compose variable from the app's .env file.",
   );
 }
 
 /**
- * @throws CoveyError `invalid` for a folder to serve, a certificate or a log in which the node
- * keeps what is its own
+ * Checks that no site root, certificate or log path overlaps a private directory of the node.
+ * @throws CoveyError `invalid`
  */
-export function checkPaths(directives: readonly Directive[], within = ''): void {
+export function checkPaths(directives: readonly Directive[], parent = ''): void {
   for (const { name, args, block } of directives) {
-    for (const { text, position } of pathsIn(name.text, within) ? args : []) {
-      if (isHidden(text)) throw caddyfileError(position, `"${text}" contains private files of the node`);
+    for (const { text, position } of hasCaddyPaths(name.text, parent) ? args : []) {
+      if (overlapsPrivateDir(text))
+        throw caddyfileError(position, `"${text}" contains private files of the node`);
     }
     if (block !== undefined) checkPaths(block, name.text);
   }
 }
 
-/** Whether arguments are paths in Caddy's own container; those of FastCGI are in the app's. */
-function pathsIn(name: string, within: string): boolean {
-  if (name === 'root') return !['php_fastcgi', 'fastcgi', 'transport'].includes(within);
+/** Returns whether the arguments are paths in Caddy's container. FastCGI paths are in the app's. */
+function hasCaddyPaths(name: string, parent: string): boolean {
+  if (name === 'root') return !['php_fastcgi', 'fastcgi', 'transport'].includes(parent);
   return name === 'tls' || name === 'output';
 }
 
-function isHidden(path: string): boolean {
+function overlapsPrivateDir(path: string): boolean {
   if (!path.startsWith('/')) return false;
-  const folder = `${posix.normalize(path)}/`.replace(/\/+$/, '/');
-  return hidden.some((one) => `${one}/`.startsWith(folder) || folder.startsWith(`${one}/`));
+  const directory = `${posix.normalize(path)}/`.replace(/\/+$/, '/');
+  return PRIVATE_DIRS.some(
+    (privateDir) => `${privateDir}/`.startsWith(directory) || directory.startsWith(`${privateDir}/`),
+  );
 }

@@ -3,14 +3,14 @@ import { caddyfileError, type Position, type Token, tokenize } from './lexer.ts'
 import { expandAll } from './snippets.ts';
 
 /**
- * The tree of a Caddyfile, v1 or v2 (the grammar is the same). Nothing is known here of what
- * directives mean.
+ * Parses a Caddyfile into a tree. The grammar is the same for Caddy 1 and 2, and directives are not
+ * interpreted.
  * @throws CoveyError `invalid` with line and column
  */
 export function parseCaddyfile(text: string): Caddyfile {
   const stream = tokenStream(tokenize(text));
   const snippets: Snippet[] = [];
-  /** Sites, and imports of snippets that hold some. */
+  /** Sites, and top-level imports of snippets that contain sites. */
   const sites: (Site | Directive)[] = [];
   let options: readonly Directive[] | undefined;
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
@@ -41,7 +41,7 @@ export function parseCaddyfile(text: string): Caddyfile {
   return { ...(options === undefined ? {} : { options }), snippets, sites: all };
 }
 
-/** What a snippet has as a directive with a block is a site where it is imported beside sites. */
+/** Expands a top-level import. Each directive with a block in the snippet becomes a site. */
 function importedSites(item: Directive, snippets: readonly Snippet[]): Site[] {
   return expandAll([item], snippets).map(({ name, args, block }) => {
     if (block !== undefined) return { addresses: [name, ...args].flatMap(splitAddress), directives: block };
@@ -73,7 +73,9 @@ function isBrace(token: Token, brace: '{' | '}'): boolean {
   return token.text === brace && token.quote === 'none';
 }
 
-/** Addresses are separated by spaces or commas; after a comma they go on in the next line. */
+/**
+ * Reads site addresses, separated by spaces or commas. A trailing comma continues on the next line.
+ */
 function readAddresses(stream: Stream): Word[] {
   const addresses: Word[] = [];
   let comma: Position | undefined;
@@ -92,26 +94,32 @@ function readAddresses(stream: Stream): Word[] {
   return addresses;
 }
 
-function readSite(stream: Stream, isLater: boolean): Directive[] {
+function readSite(stream: Stream, hasEarlierSites: boolean): Directive[] {
   const token = stream.peek();
   if (token === undefined) return [];
   if (isBrace(token, '{')) return readBlock(stream);
-  if (isLater) throw caddyfileError(token.position, 'each site needs braces if the file has several sites');
+  if (hasEarlierSites)
+    throw caddyfileError(token.position, 'each site needs braces if the file has several sites');
   return readDirectives(stream, undefined);
 }
 
-function readSnippet(stream: Stream, known: readonly Snippet[], name: string, position: Position): Snippet {
+function readSnippet(
+  stream: Stream,
+  declared: readonly Snippet[],
+  name: string,
+  position: Position,
+): Snippet {
   const token = stream.peek();
   if (token === undefined || !isBrace(token, '{')) {
     throw caddyfileError(position, `the snippet (${name}) needs a block in braces`);
   }
-  if (known.some((other) => other.name === name)) {
+  if (declared.some((other) => other.name === name)) {
     throw caddyfileError(position, `the snippet (${name}) is declared twice`);
   }
   return { name, directives: readBlock(stream), position };
 }
 
-/** Reads from the opening brace to behind the closing one. */
+/** Reads a block, including both of its braces. */
 function readBlock(stream: Stream): Directive[] {
   const open = stream.next();
   const directives = readDirectives(stream, open?.position);
@@ -120,8 +128,8 @@ function readBlock(stream: Stream): Directive[] {
 }
 
 /**
- * Directives up to the closing brace (which is left), or up to the end of the file where `open` is
- * undefined.
+ * Reads directives up to the closing brace, which is not consumed. If `open` is undefined, reads to
+ * the end of the file.
  */
 function readDirectives(stream: Stream, open: Position | undefined): Directive[] {
   const directives: Directive[] = [];
@@ -140,7 +148,7 @@ function readDirective(stream: Stream): Directive {
   const name = readName(stream);
   const args: Word[] = [];
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
-    // a "}" on the same line ends the directive too: v1 took `proxy / b { websocket }`
+    // A "}" on the same line also ends the directive: Caddy 1 accepted `proxy / b { websocket }`.
     if (token.startsLine || isBrace(token, '}')) break;
     if (isBrace(token, '{')) return { name, args, block: readBlock(stream) };
     stream.next();

@@ -3,8 +3,8 @@ import { type Caddyfile, type Directive, type Site, type Word, word } from './as
 import { isSpace, type Quote } from './lexer.ts';
 
 /**
- * The text of a Caddyfile: `parseCaddyfile(printCaddyfile(x))` has the same words as x. Ends with a
- * newline.
+ * Prints a Caddyfile, with a final newline. `parseCaddyfile(printCaddyfile(x))` has the same words
+ * as x.
  */
 export function printCaddyfile(file: Caddyfile): string {
   const options = file.options === undefined ? [] : [['{', ...body(file.options), '}']];
@@ -31,10 +31,10 @@ function directiveLines({ name, args, block }: Directive, indent: string): strin
   return [`${line} {`, ...block.flatMap((item) => directiveLines(item, `${indent}    `)), `${indent}}`];
 }
 
-/** Each way to write a word, or undefined where that way can't hold the text. */
+/** A writer for each quote style. It returns undefined if the style cannot represent the text. */
 const writers: Record<Quote, (text: string) => string | undefined> = {
   none: (text) => (isBare(text) ? text : undefined),
-  // a backslash before a quote, or at the end, would swallow the quote
+  // A backslash before a quote or at the end would escape the quote.
   double: (text) => (/\\("|$)/.test(text) ? undefined : `"${text.replaceAll('"', '\\"')}"`),
   back: (text) => (text.includes('`') ? undefined : `\`${text}\``),
   heredoc(text) {
@@ -45,10 +45,10 @@ const writers: Record<Quote, (text: string) => string | undefined> = {
   },
 };
 
-/** A word as it was written, or in the first way that can hold its text. */
+/** Prints a word in its original quote style, or else in the first style that can represent it. */
 export function printWord({ text, quote }: Word): string {
-  for (const way of [quote, 'none', 'double', 'back', 'heredoc'] as const) {
-    const written = writers[way](text);
+  for (const style of [quote, 'none', 'double', 'back', 'heredoc'] as const) {
+    const written = writers[style](text);
     if (written !== undefined) return written;
   }
   throw new CoveyError(

@@ -7,13 +7,13 @@ import { checkRules } from './rules.ts';
 import { detectSyntax, type Syntax } from './syntax.ts';
 import { convertV1 } from './v1/convert.ts';
 
-/** One each place of a file: nobody reads more, and it ends. */
-const most = 50;
+/** Limits the report to a readable length, and guarantees that the search ends. */
+const MAX_PROBLEMS = 50;
 
 /**
- * Everything that is wrong with a CADDYFILE, in words with line and column; empty where
- * `readCaddyfile` takes it. The first of them is what `readCaddyfile` throws. Where the text is no
- * Caddyfile at all, that is the only one.
+ * Returns all errors in a CADDYFILE as messages with line and column. The list is empty if
+ * `readCaddyfile` accepts the text, and otherwise starts with the error that it throws. A syntax
+ * error is reported alone.
  */
 export function caddyfileProblems(text: string): string[] {
   if (text.trim() === '') return [];
@@ -21,21 +21,21 @@ export function caddyfileProblems(text: string): string[] {
   try {
     file = parseCaddyfile(text);
   } catch (thrown) {
-    return [faultOf(thrown)];
+    return [formatProblem(thrown)];
   }
   let syntax: Syntax | undefined;
   const problems: string[] = [];
-  // What is wrong is told and taken out, until the rest is right.
-  while (problems.length < most) {
+  // Report the first error and remove the faulty part, until the rest is valid.
+  while (problems.length < MAX_PROBLEMS) {
     try {
       checkRules(file);
       syntax ??= detectSyntax(file, text);
       if (syntax === 'v1') convertV1(file);
       return problems;
     } catch (thrown) {
-      const fault = faultOf(thrown);
+      const fault = formatProblem(thrown);
       problems.push(fault);
-      const rest = without(file, fault);
+      const rest = withoutFaultyPart(file, fault);
       if (rest === undefined) return problems;
       file = rest;
     }
@@ -44,49 +44,50 @@ export function caddyfileProblems(text: string): string[] {
 }
 
 /**
- * What an app may not say beside others, in the same words and with what to write instead; empty
- * for a file that can't be read, of which `caddyfileProblems` tells. What is served already was
- * deployed by what was known then, and is served as it is: so this is for what comes new.
- * @param nodes addresses of the cluster's nodes, which are no upstreams; default: none is known
+ * Returns the allowlist violations in a CADDYFILE, in the same format and each with an alternative.
+ * Returns an empty list for an invalid file, which `caddyfileProblems` reports. Only new commits
+ * are rejected for violations: a running release passed the rules of its time and is served
+ * unchanged.
+ * @param nodes the addresses of the cluster's nodes, whose own ports are not valid upstreams
  */
 export function unsafeIn(text: string, nodes: readonly string[] = []): string[] {
   if (caddyfileProblems(text).length > 0) return [];
-  return [...new Set(judge(readCaddyfile(text), nodes).map(faultOf))].slice(0, most);
+  return [...new Set(judge(readCaddyfile(text), nodes).map(formatProblem))].slice(0, MAX_PROBLEMS);
 }
 
-function faultOf(thrown: unknown): string {
+function formatProblem(thrown: unknown): string {
   const error = asCoveyError(thrown);
   if (error.code !== 'invalid') throw error;
   return error.hint === undefined ? error.message : `${error.message}. ${error.hint}`;
 }
 
 /**
- * The file without the directive or the address where the fault is; undefined where it is of the
- * whole.
+ * Returns the file without the directive or address at the error's position. Returns undefined if
+ * the error concerns the entire file.
  */
-function without(file: Caddyfile, fault: string): Caddyfile | undefined {
+function withoutFaultyPart(file: Caddyfile, fault: string): Caddyfile | undefined {
   const [, line, column] = /^CADDYFILE line (\d+), column (\d+): /.exec(fault) ?? [];
   let found = false;
-  const isThere = ({ position }: Pick<Word, 'position'>) => {
+  const isAtFault = ({ position }: Pick<Word, 'position'>) => {
     const hit = position.line === Number(line) && position.column === Number(column);
     found ||= hit;
     return hit;
   };
   const cleaned = (directives: readonly Directive[]): Directive[] =>
     directives.flatMap((item) => {
-      if ([item.name, ...item.args].some(isThere)) return [];
+      if ([item.name, ...item.args].some(isAtFault)) return [];
       return [item.block === undefined ? item : { ...item, block: cleaned(item.block) }];
     });
   const { options = [], ...blocks } = file;
-  if (options.some(({ name }) => isThere(name))) return blocks;
+  if (options.some(({ name }) => isAtFault(name))) return blocks;
   const rest: Caddyfile = {
     snippets: file.snippets.map((item) => ({ ...item, directives: cleaned(item.directives) })),
     sites: file.sites.map((site, index) => {
-      const addresses = site.addresses.filter((address) => !isThere(address));
-      // a site is judged to its end, with or without a good address
-      const standIn = word(`http://site-${index}.invalid`);
+      const addresses = site.addresses.filter((address) => !isAtFault(address));
+      // A placeholder address lets validation continue in a site that has no valid address left.
+      const placeholder = word(`http://site-${index}.invalid`);
       return {
-        addresses: addresses.length > 0 ? addresses : [standIn],
+        addresses: addresses.length > 0 ? addresses : [placeholder],
         directives: cleaned(site.directives),
       };
     }),

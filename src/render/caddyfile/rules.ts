@@ -7,8 +7,8 @@ import { checkPaths, checkWord } from './node.ts';
 import { checkImports, withoutSnippets } from './snippets.ts';
 
 /**
- * What no app may have live, since all apps of a node share one Caddy. What one may say at all is
- * less (`judge`).
+ * Enforces the rules that every running app must follow, because all apps of a node share one
+ * Caddy. New commits must also pass the stricter `validateCaddyfile`.
  * @throws CoveyError `invalid` with line and column
  */
 export function checkRules(file: Caddyfile): void {
@@ -52,9 +52,9 @@ function checkAddresses(file: Caddyfile): void {
       );
     }
     const canonical = formatAddress(parseAddress(address));
-    const before = seen.get(canonical);
-    if (before !== undefined) {
-      throw caddyfileError(address.position, `${canonical} is declared twice, first on line ${before}`);
+    const firstLine = seen.get(canonical);
+    if (firstLine !== undefined) {
+      throw caddyfileError(address.position, `${canonical} is declared twice, first on line ${firstLine}`);
     }
     seen.set(canonical, address.position.line);
   }
@@ -68,8 +68,9 @@ function checkWords(directives: readonly Directive[]): void {
 }
 
 /**
- * Caddy fills in `{$NAME}` and `{$NAME:default}` before it looks for words: what comes out may not
- * end a site, comment out a brace or open a quote, for that would take the sites of others along.
+ * Checks one word. Caddy expands `{$NAME}` and `{$NAME:default}` before it tokenizes the file. The
+ * result must not end a site, comment out a brace or open a quote, because that would also affect
+ * the sites of other apps.
  */
 function checkText(text: string, position: Position): void {
   checkWord(text, position);
@@ -84,7 +85,10 @@ function checkText(text: string, position: Position): void {
   }
 }
 
-/** Whether a word stays one where a variable is not set. Defaults could be anything. */
+/**
+ * Returns whether a word remains one token if its variables are not set. A variable with a default
+ * fails the check, because the default could be anything.
+ */
 function staysOneWord(text: string): boolean {
   const rest = text.replace(/\{\$\w+\}/g, '');
   return !rest.includes('{$') && !text.includes('\\') && rest !== '' && !/^(["`#<]|[{}]$)/.test(rest);

@@ -2,94 +2,95 @@ import type { Caddyfile, Directive, Snippet, Word } from './ast.ts';
 import { caddyfileError, type Position } from './lexer.ts';
 
 /**
- * Longest file once its snippets are in their places, in characters: each can bring the next one
- * several times.
+ * The size limit of an expanded file. Snippets that import each other repeatedly grow
+ * exponentially.
  */
-const MOST = 5_000_000;
+const MAX_EXPANDED_CHARS = 5_000_000;
 
-/** What a directive counts for besides what arguments bring into it, in characters. */
-const DIRECTIVE = 100;
+/** The size that is counted for each directive, in addition to the arguments inserted into it. */
+const CHARS_PER_DIRECTIVE = 100;
 
 /**
- * Directives with what each `import` brings in its place, as Caddy does it: arguments and blocks
- * filled in, also within other directives. Any snippet of the file will do, wherever it stands.
- * @throws CoveyError `invalid` with line and column for an import of anything else
+ * Replaces each `import` with its snippet, as Caddy does. Arguments and blocks are filled in, and
+ * nested imports are expanded too. A snippet can be defined anywhere in the file.
+ * @throws CoveyError `invalid` with line and column for an import of anything but a snippet
  */
 export function expandAll(directives: readonly Directive[], snippets: readonly Snippet[]): Directive[] {
-  const known = new Map(snippets.map((snippet) => [snippet.name, snippet]));
+  const byName = new Map(snippets.map((snippet) => [snippet.name, snippet]));
   let length = 0;
   const grow = (by: number, { position }: Word) => {
     length += by;
-    if (length > MOST) throw caddyfileError(position, 'the file is too long after its snippets are expanded');
+    if (length > MAX_EXPANDED_CHARS)
+      throw caddyfileError(position, 'the file is too long after its snippets are expanded');
   };
-  const expanded = (items: readonly Directive[], within: readonly string[]): Directive[] =>
+  const expand = (items: readonly Directive[], importChain: readonly string[]): Directive[] =>
     items.flatMap((item) => {
       const { name, args, block } = item;
-      grow(DIRECTIVE, name);
-      const inner = block && { block: expanded(block, within) };
+      grow(CHARS_PER_DIRECTIVE, name);
+      const inner = block && { block: expand(block, importChain) };
       if (name.text !== 'import') return [{ ...item, ...inner }];
-      const [wanted, ...rest] = args;
-      const found = known.get(wanted?.text ?? '');
-      if (found === undefined) throw noSnippet(wanted?.text ?? '', name.position);
-      if (within.includes(found.name)) throw inCircle(found.name, name.position);
-      const brought = filled(found.directives, { args: rest, block: inner?.block ?? [], grow });
-      return expanded(brought, [...within, found.name]);
+      const [target, ...rest] = args;
+      const snippet = byName.get(target?.text ?? '');
+      if (snippet === undefined) throw undefinedSnippetError(target?.text ?? '', name.position);
+      if (importChain.includes(snippet.name)) throw importCycleError(snippet.name, name.position);
+      const imported = fillDirectives(snippet.directives, { args: rest, block: inner?.block ?? [], grow });
+      return expand(imported, [...importChain, snippet.name]);
     });
-  return expanded(directives, []);
+  return expand(directives, []);
 }
 
-function noSnippet(wanted: string, position: Position): Error {
+function undefinedSnippetError(target: string, position: Position): Error {
   const hint = 'Import only snippets that are defined in the same CADDYFILE.';
-  return caddyfileError(position, `"import ${wanted}" refers to an undefined snippet`, hint);
+  return caddyfileError(position, `"import ${target}" refers to an undefined snippet`, hint);
 }
 
-function inCircle(wanted: string, position: Position): Error {
-  return caddyfileError(position, `"import ${wanted}" creates an import cycle`);
+function importCycleError(target: string, position: Position): Error {
+  return caddyfileError(position, `"import ${target}" creates an import cycle`);
 }
 
-/** What an `import` has besides the name. */
-interface Given {
+/** The arguments and the block of an `import`. */
+interface ImportInput {
   readonly args: readonly Word[];
   readonly block: readonly Directive[];
-  /** Told of each that is put somewhere, before it is. */
+  /** Called with the size of each insertion before it is made, to enforce the size limit. */
   readonly grow: (by: number, at: Word) => void;
 }
 
-function filled(directives: readonly Directive[], given: Given): Directive[] {
+function fillDirectives(directives: readonly Directive[], input: ImportInput): Directive[] {
   return directives.flatMap((item) => {
     const { block } = item;
-    const inserted = insertedBy(item, given);
+    const inserted = insertedBy(item, input);
     if (inserted !== undefined) return inserted;
-    const [name, ...args] = [item.name, ...item.args].flatMap((word) => filledWord(word, given));
-    // as a line of its own `{args[:]}` is nothing where there are no arguments
+    const [name, ...args] = [item.name, ...item.args].flatMap((word) => fillWord(word, input));
+    // A line with only `{args[:]}` disappears if there are no arguments.
     if (name === undefined) return [];
-    return [{ name, args, ...(block && { block: filled(block, given) }) }];
+    return [{ name, args, ...(block && { block: fillDirectives(block, input) }) }];
   });
 }
 
 /**
- * `{block}` stands for all of the import's block, `{blocks.NAME}` for what it says behind that
- * name.
+ * Returns the directives that replace `{block}` (the import's entire block) or `{blocks.NAME}` (the
+ * content after that name in the block). Returns undefined for any other directive.
  */
-function insertedBy({ name, args, block }: Directive, given: Given): readonly Directive[] | undefined {
+function insertedBy({ name, args, block }: Directive, input: ImportInput): readonly Directive[] | undefined {
   const word = [name, ...args].find(({ text }) => /^\{block\}$|^\{blocks\..*\}$/s.test(text));
   if (word === undefined) return undefined;
   if (args.length > 0 || block !== undefined) {
     throw caddyfileError(word.position, `"${word.text}" must be on its own line`);
   }
-  given.grow(given.block.length, word);
-  if (word.text === '{block}') return given.block;
-  const wanted = word.text.slice('{blocks.'.length, -1);
-  const found = given.block.findLast((each) => each.name.text === wanted);
+  input.grow(input.block.length, word);
+  if (word.text === '{block}') return input.block;
+  const target = word.text.slice('{blocks.'.length, -1);
+  const found = input.block.findLast((each) => each.name.text === target);
   const [first, ...rest] = found?.args ?? [];
   return [...(first ? [{ name: first, args: rest }] : []), ...(found?.block ?? [])];
 }
 
 /**
- * A word of a snippet: `{args[1]}` in it is the second argument, and `{args[1:]}` alone all from
- * the second on.
+ * Fills arguments into a word of a snippet. `{args[1]}` within a word is the second argument, and
+ * the word `{args[1:]}` is all arguments from the second on.
  */
-function filledWord(word: Word, { args, grow }: Given): Word[] {
+function fillWord(word: Word, { args, grow }: ImportInput): Word[] {
   const range = /^\{args\[(\d*):(\d*)\]\}$/.exec(word.text);
   if (range !== null) {
     const [from, to] = [Number(range[1]), range[2] ? Number(range[2]) : args.length];
@@ -101,7 +102,7 @@ function filledWord(word: Word, { args, grow }: Given): Word[] {
       return args.slice(from, to);
     }
   }
-  // Caddy takes a backslash off a brace here, besides the one that it takes off at each request.
+  // Caddy removes one backslash before a brace here, and another one when it handles a request.
   const text = word.text.replace(
     /\\([{}])|\{args(?:\[(\d+)\]|\.(\d+))\}/g,
     (all, brace?: string, index?: string, old?: string) => {
@@ -116,7 +117,7 @@ function filledWord(word: Word, { args, grow }: Given): Word[] {
 }
 
 /**
- * The file with what its snippets bring in their places, and without them. Errors as `expandAll`.
+ * Returns the file with all imports expanded and its snippets removed. Throws like `expandImports`.
  */
 export function withoutSnippets(file: Caddyfile): Caddyfile {
   const sites = file.sites.map((site) => ({
@@ -127,20 +128,20 @@ export function withoutSnippets(file: Caddyfile): Caddyfile {
 }
 
 /**
- * What `expandAll` does not see, since no site imports it. What an argument names is not known
- * here.
+ * Checks the imports inside snippets, which `expandImports` never sees if no site uses the snippet.
+ * Imports whose name comes from an argument cannot be checked here.
  * @throws CoveyError `invalid` for an import of anything but another snippet of the file
  */
 export function checkImports({ snippets }: Caddyfile): void {
-  const known = new Set(snippets.map(({ name }) => name));
-  const check = (directives: readonly Directive[], own: string): void => {
+  const names = new Set(snippets.map(({ name }) => name));
+  const check = (directives: readonly Directive[], snippetName: string): void => {
     for (const { name, args, block } of directives) {
-      const wanted = args[0]?.text ?? '';
-      if (name.text === 'import' && !takesArgument(wanted)) {
-        if (wanted === own) throw inCircle(wanted, name.position);
-        if (!known.has(wanted)) throw noSnippet(wanted, name.position);
+      const target = args[0]?.text ?? '';
+      if (name.text === 'import' && !takesArgument(target)) {
+        if (target === snippetName) throw importCycleError(target, name.position);
+        if (!names.has(target)) throw undefinedSnippetError(target, name.position);
       }
-      if (block !== undefined) check(block, own);
+      if (block !== undefined) check(block, snippetName);
     }
   };
   for (const { name, directives } of snippets) check(directives, name);
@@ -154,16 +155,16 @@ const importsByArgument = (directives: readonly Directive[]): boolean =>
       (name.text === 'import' && takesArgument(args[0]?.text ?? '')) || importsByArgument(block),
   );
 
-/** Gives each snippet a name of its owner's, so that files of several owners can stand in one. */
+/** Renames each snippet and its imports, so that the files of several owners can be combined. */
 export function renameSnippets(file: Caddyfile, rename: (name: string) => string): Caddyfile {
-  // which one an argument names shows only at its import
+  // An import by argument cannot be renamed, because its target is only known after expansion.
   if (file.snippets.some(({ directives }) => importsByArgument(directives))) return withoutSnippets(file);
-  const known = new Set(file.snippets.map(({ name }) => name));
+  const names = new Set(file.snippets.map(({ name }) => name));
   const renamed = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
       const [first, ...rest] = item.args;
-      const isOurs = item.name.text === 'import' && first !== undefined && known.has(first.text);
-      const args = isOurs ? [{ ...first, text: rename(first.text) }, ...rest] : item.args;
+      const isSnippetImport = item.name.text === 'import' && first !== undefined && names.has(first.text);
+      const args = isSnippetImport ? [{ ...first, text: rename(first.text) }, ...rest] : item.args;
       return { name: item.name, args, ...(item.block === undefined ? {} : { block: renamed(item.block) }) };
     });
   return {

@@ -4,9 +4,9 @@ import { caddyfileError } from './lexer.ts';
 import { served } from './places.ts';
 
 /**
- * Caddy fills in `{$NAME}` before it reads the file, so it could also make another word of this
+ * Rejects `{$NAME}`. Caddy expands it before parsing, so it could also turn the word into another
  * one.
- * @throws CoveyError `invalid` for a variable of the node's Caddy
+ * @throws CoveyError `invalid` for an environment variable of the node's Caddy
  */
 export function checkVariables({ text, position }: Word): void {
   if (!text.includes('{$')) return;
@@ -14,26 +14,26 @@ export function checkVariables({ text, position }: Word): void {
   throw caddyfileError(position, `"${text}" would expose an environment variable of the node's Caddy`, hint);
 }
 
-/** `vars [matcher] NAME VALUE` */
-export function variable(line: Directive, constants: Constants): void {
+/** Checks `vars [matcher] NAME VALUE`. */
+export function variable(line: Directive, context: Constants): void {
   const [name, ...values] = withoutMatcher(line);
-  if (name !== undefined) checkVariable(name, values, constants);
+  if (name !== undefined) checkVariable(name, values, context);
 }
 
-/** `NAME VALUE` in its block. */
-export function variableOfBlock({ name, args }: Directive, constants: Constants): void {
-  checkVariable(name, args, constants);
+/** Checks a line `NAME VALUE` in a `vars` block. */
+export function variableOfBlock({ name, args }: Directive, context: Constants): void {
+  checkVariable(name, args, context);
 }
 
-/** Some variables are Caddy's settings, and covey has some of its own. */
-function checkVariable(name: Word, args: readonly Word[], constants: Constants): void {
-  if (name.text === 'root') served({ name, args }, constants);
+/** Checks one assignment. Some variables are Caddy settings, and covey uses some of its own. */
+function checkVariable(name: Word, args: readonly Word[], context: Constants): void {
+  if (name.text === 'root') served({ name, args }, context);
   if (/^(?!covey|fs$)(?:http\.[\w.-]+|[a-z][\w-]*)$/i.test(name.text)) return;
   const hint = 'Use letters, digits, "-" and "_". The name "fs" and the prefix "covey" are reserved.';
   throw caddyfileError(name.position, `"${name.text}" is not an allowed variable name`, hint);
 }
 
-/** A template of one's own for lists of files could read any file. */
+/** Rejects a custom template for directory listings, because it could read any file. */
 export function noTemplate({ args }: Directive): void {
   const [template] = args;
   if (template === undefined) return;
@@ -46,24 +46,24 @@ export function noTemplate({ args }: Directive): void {
   );
 }
 
-/** Ends of names, such as `.sha256`. */
+/** Checks file extensions, such as `.sha256`. */
 export function suffixes({ args }: Directive): void {
-  const odd = args.find(({ text }) => !/^\.?[\w.-]+$/.test(text) || text.includes('..'));
-  if (odd)
+  const invalid = args.find(({ text }) => !/^\.?[\w.-]+$/.test(text) || text.includes('..'));
+  if (invalid)
     throw caddyfileError(
-      odd.position,
-      `"${odd.text}" is not a valid file extension`,
+      invalid.position,
+      `"${invalid.text}" is not a valid file extension`,
       'Use an extension such as `.sha256`.',
     );
 }
 
-/** Names of headers, as `FROM>TO` too. */
+/** Checks the header names of `copy_headers`, including the form `FROM>TO`. */
 export function copied({ name, args }: Directive): void {
-  const odd = [name, ...args].find(({ text }) => !/^[\w-]+(?:>[\w-]+)?$/.test(text));
-  if (odd)
+  const invalid = [name, ...args].find(({ text }) => !/^[\w-]+(?:>[\w-]+)?$/.test(text));
+  if (invalid)
     throw caddyfileError(
-      odd.position,
-      `"${odd.text}" is not a valid header name`,
+      invalid.position,
+      `"${invalid.text}" is not a valid header name`,
       'Use a name such as `Remote-User`.',
     );
 }

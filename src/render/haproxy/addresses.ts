@@ -3,16 +3,16 @@ import { doorOf } from '../../lib/node-ports.ts';
 import { isOwnHost, plainHost } from '../hosts.ts';
 import { type Line, type Reader, refusal } from './words.ts';
 
-const PUBLISHED =
+const SERVER_HINT =
   'run the server in a container on cluster_default and use its name, or make it listen on a network address';
 
-/** Where something leads: a host, and the port if it has one. */
+/** A destination: a host and an optional port. */
 interface Target {
   host: string;
   port: string | undefined;
 }
 
-/** `host:port` as HAProxy divides it (`str2sa_range` of its `src/tools.c`), of TCP and UDP. */
+/** Splits a TCP or UDP `host:port` as HAProxy does (`str2sa_range` in its `src/tools.c`). */
 function readTarget(text: string): Target {
   const rest = text.replace(/^(?:(?:tcp|udp)[46]?|ip(?:v[46])?)@/, '');
   if (!/^[\w.:[\]*+-]+$/.test(rest))
@@ -23,8 +23,8 @@ function readTarget(text: string): Target {
   return { host: host.replace(/^\[(.*)\]$/, '$1'), port };
 }
 
-/** A port that is named here, and is none of those behind which the node believes everybody. */
-function openPort(text: string | undefined, to: string): void {
+/** Requires an explicit port that is not one of the node's ports that trust every connection. */
+function assertAllowedPort(text: string | undefined, to: string): void {
   const port = Number(/^\d{1,5}$/.exec(text ?? '')?.[0] ?? 0);
   if (port < 1 || port > 65_535) throw refusal(`"${to}" needs a valid port, such as :8080`);
   const owner = doorOf(port);
@@ -35,25 +35,28 @@ function openPort(text: string | undefined, to: string): void {
 }
 
 /**
- * An address, or a name for which the node's resolver is asked. Where that leads nobody knows
- * before, so the node's own ports are closed to all names.
+ * Checks an IP address, or a name that the node's resolver looks up. A name can resolve to any
+ * address, so the node's own ports are blocked for all names.
  */
 function assertOutside(text: string, { host, port }: Target, owner: Line['owner']): void {
-  // Any address (where the visitor came to), and names that bring ports of their own: _http._tcp.…
+  // Excludes `*` (the address that the client connected to) and SRV names such as _http._tcp.…,
+  // which supply their own ports.
   const name = /^[*_]/.test(host) ? undefined : plainHost(host);
   const isOwn = name === undefined || isOwnHost(name);
   const isPublished = owner === 'swarm' && /^127\./.test(host);
-  if (isOwn && !isPublished) throw refusal(`"${text}" points to the node itself (${PUBLISHED})`);
-  openPort(port, text);
+  if (isOwn && !isPublished) throw refusal(`"${text}" points to the node itself (${SERVER_HINT})`);
+  assertAllowedPort(port, text);
 }
 
-/** Where log lines, checks and proxies go: HAProxy asks the node's resolver for their names. */
+/**
+ * Reads the target of a log, check or proxy. HAProxy looks up such names with the node's resolver.
+ */
 export const outside: Reader = (line) => {
   const text = line.next();
   assertOutside(text, readTarget(text), line.owner);
 };
 
-/** The address of a check, which may have its port elsewhere. */
+/** Reads the address of a health check, whose port can be specified separately. */
 export const checkedAddress: Reader = (line) => {
   const text = line.next();
   const { host, port = '80' } = readTarget(text);
@@ -62,31 +65,34 @@ export const checkedAddress: Reader = (line) => {
 
 export const checkedPort: Reader = (line) => {
   const text = line.next();
-  openPort(text, text);
+  assertAllowedPort(text, text);
 };
 
 /**
- * Where a server is. The peer alone answers for its name, and knows containers: any port of them is
- * theirs, 8500 too.
- * @param isResolved by somebody else, who may say anything
+ * Checks the address of a server. By default only the peer resolves its name, and only to
+ * containers, so every port is allowed, even 8500.
+ * @param hasOtherResolver whether another resolver, which could return any address, looks up the
+ * name
  */
-export function serverAt(text: string, owner: Line['owner'], isResolved: boolean): void {
+export function serverAt(text: string, owner: Line['owner'], hasOtherResolver: boolean): void {
   const target = readTarget(text);
-  if (isResolved || isIP(target.host) !== 0 || /^(?:\*|$)/.test(target.host))
+  if (hasOtherResolver || isIP(target.host) !== 0 || /^(?:\*|$)/.test(target.host))
     assertOutside(text, target, owner);
 }
 
-/** Syslog of the host: a port that only listens, and a socket that only takes lines. */
+/** The host's syslog, which is safe because its port and its socket only receive log lines. */
 const SYSLOG = /^(?:(?:127\.0\.0\.1|localhost)(?::514)?|\/dev\/log)$/;
 
-/** Where log lines go: to HAProxy's own output, to the host's log, or elsewhere. */
+/**
+ * Reads the target of a `log` line: HAProxy's own output, the host's syslog or an external address.
+ */
 export const logTarget: Reader = (line) => {
   const to = line.peek() ?? '';
   if (['global', 'stdout', 'stderr'].includes(to) || SYSLOG.test(to)) line.next();
   else checkedAddress(line);
 };
 
-/** From where a connection comes. */
+/** Reads the source address of outgoing connections. */
 export const ownAddress: Reader = (line) => {
   readTarget(line.next());
 };

@@ -4,15 +4,18 @@ import { GIVES_UP, hostOf, section } from './parts.ts';
 import { asNode } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
-/** What balances the sites of an app over the nodes that run them. */
+/** The input for balancing an app's sites across the nodes that run them. */
 export interface Balance {
-  /** Names of the nodes, the master first. */
+  /** The names of the nodes, with the master first. */
   readonly nodes: readonly string[];
-  /** Hosts of the sites, without ports, in lower case. */
+  /** The hosts of the sites, in lower case and without ports. */
   readonly hosts: readonly string[];
-  /** Those of them that are served over TLS. */
+  /** The hosts that are served over TLS. */
   readonly tlsHosts: readonly string[];
-  /** How many containers have to answer: Caddy's check site has a path for each, `/0` and so on. */
+  /**
+   * The number of containers that must respond. Caddy's check site has a path for each: `/0`, `/1`,
+   * …
+   */
   readonly checks: number;
 }
 
@@ -22,92 +25,97 @@ export interface BalancedApp {
   readonly balance?: Balance | undefined;
 }
 
-/** How names of backends of balanced apps begin; those of HAPROXY begin otherwise. */
-const BALANCED = 'app-';
+/** The prefix of the backends of balanced apps. Backends from HAPROXY have other prefixes. */
+const BALANCED_PREFIX = 'app-';
 
-export const isBalancedBackend = (name = ''): boolean => name.startsWith(BALANCED);
+export const isBalancedBackend = (name = ''): boolean => name.startsWith(BALANCED_PREFIX);
 
 /**
- * The server of each such backend that is not checked: where requests go if no node answers, and
- * those of an ACME CA always.
+ * The name of the unchecked server in each balanced backend. It receives all ACME challenges, and
+ * other requests if no node is up.
  */
-const LAST = ':last';
+const FALLBACK_SERVER = ':last';
 
-/** Where checks ask; nobody's domain. */
+/** The suffix of the hosts that health checks request. It is not a real domain. */
 export const CHECKS = '.check.covey';
 
-/** There Caddy says whether it has certificates for all hosts, and below it for each of them. */
+/**
+ * The path at which Caddy reports whether it has certificates for all hosts. Each host has a
+ * subpath.
+ */
 export const TLS_CHECK = '/tls';
 
-/** The check of one host. */
+/** Returns the path of the certificate check for one host. */
 export const hostCheck = (host: string): string => `${TLS_CHECK}/${host}`;
 
 /**
- * Up to so many hosts over TLS each has a backend of its own: for each, every node asks every
- * container once more in 0.8 s.
+ * Up to this number of TLS hosts, each gets its own backend. The limit exists because each backend
+ * makes every node check every container once more per 0.8 s.
  */
-const APART = 4;
+const MAX_HOST_BACKENDS = 4;
 
 /**
- * The beginning of the names of an app's backends.
- * @throws CoveyError `invalid` where that is too long
+ * Returns the name prefix of an app's balanced backends.
+ * @throws CoveyError `invalid` if the name is too long
  */
 export function balancedBackend(app: string): string {
-  const name = `${BALANCED}${escaped(app, /[^A-Za-z0-9_.-]/g, ':')}`;
+  const name = `${BALANCED_PREFIX}${escapeName(app, /[^A-Za-z0-9_.-]/g, ':')}`;
   if (isIdentifier(`${name}-https`)) return name;
   throw new CoveyError('invalid', `The app name ${app} is too long for an HAProxy backend name.`);
 }
 
 /**
- * The hosts of an app whose HTTPS is balanced apart from that of its others, so that a certificate
- * that a node lacks costs it that host alone: host -> beginning of the backend's name.
+ * Returns the backend name prefix for each host whose HTTPS traffic is balanced separately. With
+ * separate backends, a certificate that is missing on a node affects only that host.
  */
 function hostBackends({ name, balance }: BalancedApp): Map<string, string> {
   const hosts = balance?.tlsHosts ?? [];
-  if (hosts.length < 2 || hosts.length > APART) return new Map();
-  const own = hosts.map((host) => [host, `${balancedBackend(name)}:${host}`] as const);
-  return new Map(own.every(([, backend]) => isIdentifier(`${backend}-https`)) ? own : []);
+  if (hosts.length < 2 || hosts.length > MAX_HOST_BACKENDS) return new Map();
+  const perHost = hosts.map((host) => [host, `${balancedBackend(name)}:${host}`] as const);
+  return new Map(perHost.every(([, backend]) => isIdentifier(`${backend}-https`)) ? perHost : []);
 }
 
-/** Backends that a line asks for at most: HAProxy takes 64 words. */
-const NAMES = 40;
+/** HAProxy accepts at most 64 words on a line. */
+const MAX_BACKENDS_PER_RULE = 40;
 
 /**
- * For the built-in frontend of HTTPS: what leads to these backends. A visitor of another host, or
- * of a node, goes by the map alone.
+ * Returns the lines of the built-in HTTPS frontend that select the per-host backends. Traffic for
+ * other hosts, or for a node's backend, is routed by the domain map alone.
  */
 export function hostRules(apps: readonly BalancedApp[]): { before: string[]; rules: string[] } {
   const names = apps.flatMap((app) => [...hostBackends(app).values()]);
-  const chunks = Array.from({ length: Math.ceil(names.length / NAMES) }, (_, index) =>
-    names.slice(index * NAMES, (index + 1) * NAMES),
+  const chunks = Array.from({ length: Math.ceil(names.length / MAX_BACKENDS_PER_RULE) }, (_, index) =>
+    names.slice(index * MAX_BACKENDS_PER_RULE, (index + 1) * MAX_BACKENDS_PER_RULE),
   );
-  const own = 'var(txn.to),concat(:,txn.sni)';
+  const backendName = 'var(txn.to),concat(:,txn.sni)';
   return {
     before: names.length === 0 ? [] : ['tcp-request content set-var(txn.sni) req.ssl_sni,lower'],
-    rules: chunks.map((chunk) => `use_backend %[${own}]-https if { ${own} -m str ${chunk.join(' ')} }`),
+    rules: chunks.map(
+      (chunk) => `use_backend %[${backendName}]-https if { ${backendName} -m str ${chunk.join(' ')} }`,
+    ),
   };
 }
 
-/** The host by which Caddy of a node says whether the app answers there. */
+/** Returns the host at which a node's Caddy reports whether the app is up on that node. */
 export function checkHost(app: string): string {
-  return `${escaped(app, /[^a-z0-9.]/g, '-')}${CHECKS}`;
+  return `${escapeName(app, /[^a-z0-9.]/g, '-')}${CHECKS}`;
 }
 
 /**
- * Each other character by its number, which begins and ends with a sign that is escaped itself: two
- * names never get alike.
+ * Replaces each disallowed character with its code point between two markers. The marker is itself
+ * escaped, so different names never collide.
  */
-function escaped(text: string, others: RegExp, sign: string): string {
-  return text.replace(others, (char) => `${sign}${char.codePointAt(0)?.toString(16)}${sign}`);
+function escapeName(text: string, disallowed: RegExp, marker: string): string {
+  return text.replace(disallowed, (char) => `${marker}${char.codePointAt(0)?.toString(16)}${marker}`);
 }
 
 /**
- * What of balanced apps comes from another node is for this one: its own Caddy answers, or nobody.
- * Else it could go round between nodes. The lines are for the two built-in frontends.
- * @param isFromNode a condition
+ * Returns a rule for each built-in frontend that sends balanced traffic from another node to this
+ * node's own Caddy. Balancing it again could make it loop between nodes.
+ * @param isFromNode an HAProxy condition
  */
 export function ownShare(self: string, isFromNode: string): { http: string; https: string } {
-  const isBalanced = `${isFromNode} { var(txn.to) -m beg ${BALANCED} }`;
+  const isBalanced = `${isFromNode} { var(txn.to) -m beg ${BALANCED_PREFIX} }`;
   const isCheck = `${isFromNode} { req.hdr(host),host_only,lower -m end ${CHECKS} }`;
   return {
     http: `http-request set-var(txn.to) str(${self}) if ${isBalanced} or ${isCheck}`,
@@ -116,25 +124,26 @@ export function ownShare(self: string, isFromNode: string): { http: string; http
 }
 
 /**
- * A node that does not answer is out after 2.6 s at the latest: 0.8 s until the next check, which
- * may take 0.75 s, and one more 0.25 s later. One that has something under way there is told at
- * once: it is a node or a container that is gone, since of what is slow, and of what has no
- * certificate yet, Caddy says something else.
+ * An unresponsive node is marked down within 2.6 s: 0.8 s until the next check, which may take 0.75
+ * s, and a second check 0.25 s later. Its open connections are then closed immediately. That is
+ * safe because a failed check means a lost node or container: Caddy responds differently for a slow
+ * container or a missing certificate.
  */
-const CHECKED = [
+const CHECK_TIMING = [
   'timeout check 750ms',
   'default-server inter 800ms fastinter 250ms downinter 800ms fall 2 rise 1 on-marked-down shutdown-sessions',
 ];
 
 /**
- * Another node is tried where one does not take the connection. HAProxy counts these tries together
- * with those for a GET that a node took and did not answer, which is for one more node at most: it
- * may have ended who took it. What may have changed something is not asked twice.
+ * Retries on another node if a node does not accept the connection. HAProxy uses the same retry
+ * count for a GET that a node accepted but did not respond to. Such a GET is sent to at most one
+ * more node, because it may have crashed the first one. Requests that may have side effects are not
+ * resent.
  */
-const elsewhere = (retries: number) =>
+const redispatchLines = (retries: number) =>
   ['balance roundrobin', 'timeout connect 1s', `retries ${retries}`, 'option redispatch 1'] as const;
 
-/** The backends of an app that runs on several nodes, as seen from `node`. */
+/** Renders the backends of an app that runs on several nodes, for the HAProxy on `node`. */
 export function balanceSections(
   app: BalancedApp,
   members: readonly { readonly name: string; readonly address: string }[],
@@ -145,72 +154,82 @@ export function balanceSections(
   const { balance, master } = app;
   if (balance === undefined) return [];
   const backend = balancedBackend(app.name);
-  const there = members.filter(({ name }) => balance.nodes.includes(name));
-  const apart = hostBackends(app);
-  const target = ({ name, address }: (typeof there)[number], socket: string, port: number) =>
+  const balancedMembers = members.filter(({ name }) => balance.nodes.includes(name));
+  const perHostBackends = hostBackends(app);
+  const target = ({ name, address }: (typeof balancedMembers)[number], socket: string, port: number) =>
     name === node ? `unix@${socket} send-proxy-v2` : `${hostOf(address, name)}:${port} ${asNode(settings)}`;
-  const last = (socket: string, port: number) =>
-    there
+  const fallbackServer = (socket: string, port: number) =>
+    balancedMembers
       .filter(({ name }) => name === master)
-      .map((member) => `server ${LAST} ${target(member, socket, port)} backup`);
+      .map((member) => `server ${FALLBACK_SERVER} ${target(member, socket, port)} backup`);
   const servers = (socket: string, port: number) => {
-    const checked = there.map((member) => {
+    const checked = balancedMembers.map((member) => {
       const addr = member.name === node ? 'addr 127.0.0.1 ' : '';
       return `server ${member.name} ${target(member, socket, port)} check ${addr}port ${ports.peerHttp} check-send-proxy`;
     });
-    return [...checked, ...last(socket, port)];
+    return [...checked, ...fallbackServer(socket, port)];
   };
-  // HAProxy has each question of a check on a connection of its own.
-  const ask = (path: string) => [
+  // HAProxy needs a separate connection for each request of a check.
+  const checkRequest = (path: string) => [
     'http-check connect default',
     `http-check send meth HEAD uri ${path} ver HTTP/1.1 hdr Host ${checkHost(app.name)} hdr User-Agent covey`,
     'http-check expect status 204',
   ];
-  const asked = Array.from({ length: balance.checks }, (_, index) => ask(`/${index}`)).flat();
+  const containerChecks = Array.from({ length: balance.checks }, (_, index) =>
+    checkRequest(`/${index}`),
+  ).flat();
   const checks = ['option httpchk', 'http-check disable-on-404'];
-  // A node that lacks a certificate takes no part. Asked last: a 404 before another answer is
-  // forgotten.
-  const secure = (name: string, questions: readonly string[]) =>
+  // A node without a certificate gets no traffic. The certificate check comes last, because HAProxy
+  // ignores a 404 that is followed by another response.
+  const httpsBackend = (name: string, certificateChecks: readonly string[]) =>
     section(`backend ${name}-https`, [
       'mode tcp',
-      ...elsewhere(3),
-      `use-server ${LAST} if { req.ssl_alpn acme-tls/1 }`,
+      ...redispatchLines(3),
+      `use-server ${FALLBACK_SERVER} if { req.ssl_alpn acme-tls/1 }`,
       ...checks,
-      ...asked,
-      ...questions,
-      ...CHECKED,
+      ...containerChecks,
+      ...certificateChecks,
+      ...CHECK_TIMING,
       ...servers(paths.caddyHttps, ports.peerHttps),
     ]);
   return [
     section(`backend ${backend}-http`, [
       'mode http',
       GIVES_UP,
-      ...elsewhere(1),
+      ...redispatchLines(1),
       'retry-on conn-failure empty-response 502',
       'http-request disable-l7-retry unless METH_GET',
-      `use-server ${LAST} if { path_beg /.well-known/acme-challenge/ }`,
+      `use-server ${FALLBACK_SERVER} if { path_beg /.well-known/acme-challenge/ }`,
       ...checks,
-      ...asked,
-      ...CHECKED,
+      ...containerChecks,
+      ...CHECK_TIMING,
       ...servers(paths.caddyHttp, ports.peerHttp),
     ]),
-    ...(apart.size === 0
-      ? [secure(backend, balance.tlsHosts.length > 0 ? ask(TLS_CHECK) : [])]
-      : // What is left is for hosts that no node has a certificate for.
-        [section(`backend ${backend}-https`, ['mode tcp', ...last(paths.caddyHttps, ports.peerHttps)])]),
-    ...[...apart].map(([host, own]) => secure(own, ask(hostCheck(host)))),
+    ...(perHostBackends.size === 0
+      ? [httpsBackend(backend, balance.tlsHosts.length > 0 ? checkRequest(TLS_CHECK) : [])]
+      : // The shared backend remains for hosts that no node has a certificate for.
+        [
+          section(`backend ${backend}-https`, [
+            'mode tcp',
+            ...fallbackServer(paths.caddyHttps, ports.peerHttps),
+          ]),
+        ]),
+    ...[...perHostBackends].map(([host, hostBackend]) =>
+      httpsBackend(hostBackend, checkRequest(hostCheck(host))),
+    ),
   ];
 }
 
 /**
- * The state of servers of balanced apps for the next HAProxy: what it was, since a reload would
- * begin with all of them up; and one that is new begins as down, until its first check: its Caddy
- * may not know the app yet. Meanwhile the last one answers.
- * @param state as the runtime API prints it
- * @param targets `address:port` of each server of the next configuration, by `backend/server`
+ * Returns the initial state of the balanced servers for the next HAProxy process. An existing
+ * server retains its state, because a reload would otherwise mark all servers as up. A new server
+ * is down until its first check, because its Caddy may not have the app yet. The fallback server
+ * handles requests meanwhile.
+ * @param state the server state as the runtime API prints it
+ * @param targets the `address:port` of each server in the next configuration, by `backend/server`
  */
 export function balancedState(state: string, targets: ReadonlyMap<string, string>): string[] {
-  const before = new Map(
+  const previous = new Map(
     state.split('\n').flatMap((line): [string, string][] => {
       const fields = line.split(' ');
       return fields.length < 19 || !isBalancedBackend(fields[1]) ? [] : [[`${fields[1]}/${fields[3]}`, line]];
@@ -218,17 +237,17 @@ export function balancedState(state: string, targets: ReadonlyMap<string, string
   );
   return [...targets].flatMap(([key, target]) => {
     const [backend = '', server = ''] = key.split('/');
-    if (!isBalancedBackend(backend) || server === LAST) return [];
-    const { address, port } = placeOf(target);
-    const line = before.get(key);
+    if (!isBalancedBackend(backend) || server === FALLBACK_SERVER) return [];
+    const { address, port } = splitTarget(target);
+    const line = previous.get(key);
     const fields = line?.split(' ') ?? [];
     if (line !== undefined && fields[4] === address && fields[18] === port) return [line];
     return [`0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - ${port} - 0 0 - - 0`];
   });
 }
 
-/** As the state writes it: sockets have neither. */
-function placeOf(target: string): { address: string; port: string } {
+/** Splits a target as the state file writes it. A socket has neither an address nor a port. */
+function splitTarget(target: string): { address: string; port: string } {
   if (target.startsWith('unix@')) return { address: '-', port: '0' };
   const [, address = '', port = ''] = /^\[?([^\]]*)\]?:(\d+)$/.exec(target) ?? [];
   return { address, port };

@@ -1,30 +1,34 @@
 /**
- * A word by which a `bind` line is for IPv6 already, for one socket alone, or for those who say by
- * themselves who the visitor is.
+ * Options that exclude a `bind` line from IPv6 duplication: it already configures IPv6, has an ID
+ * that must be unique, or trusts senders to report the client's address.
  */
-const APART = /\s(v6only|v4v6|id|accept-proxy|accept-netscaler-cip)(\s|$)/;
-
-/** `*:2222` or `:2222`, also of several ports: all IPv4 addresses, where nobody thought of IPv6. */
-const EVERYWHERE = /^\*?:(\d+(?:-\d+)?)$/;
-
-/** The same for IPv6. */
-const EVERYWHERE_V6 = /^(?:ipv6@(?:\*|::|\[::\])?|::|\[::\]):(\d+(?:-\d+)?)$/;
+const IPV6_EXEMPT_OPTIONS = /\s(v6only|v4v6|id|accept-proxy|accept-netscaler-cip)(\s|$)/;
 
 /**
- * The arguments of further `bind` lines by which visitors with IPv6 reach what those with IPv4 do;
- * each keeps his address. `0.0.0.0:2222` stays with IPv4, and so does `accept-proxy`: who may reach
- * that port is said in a firewall, perhaps for IPv4 alone.
- * @param binds arguments of the `bind` lines of one frontend
- * @param all those of all frontends of its app: another one may have the port for IPv6, and the
- * kernel would deal visitors out among both
+ * Matches `*:2222` or `:2222`, also with a port range: all IPv4 addresses, with no mention of IPv6.
+ */
+const WILDCARD_V4 = /^\*?:(\d+(?:-\d+)?)$/;
+
+/** Matches the IPv6 wildcard addresses. */
+const WILDCARD_V6 = /^(?:ipv6@(?:\*|::|\[::\])?|::|\[::\]):(\d+(?:-\d+)?)$/;
+
+/**
+ * Returns the arguments of additional `bind` lines that open the same ports for IPv6. Separate
+ * sockets preserve the addresses of both IPv4 and IPv6 clients. `0.0.0.0:2222` stays IPv4-only. So
+ * does `accept-proxy`, because the firewall that protects such a port may cover only IPv4.
+ * @param binds the arguments of one frontend's `bind` lines
+ * @param all the same for all frontends of the app. Another frontend may already have the port for
+ * IPv6, and the kernel would then distribute clients across both.
  */
 export function bindsForIPv6(binds: readonly string[], all = binds): string[] {
   const addresses = (bind: string) => (bind.trim().split(/\s+/)[0] ?? '').split(',');
-  const has = new Set(all.flatMap(addresses).flatMap((address) => EVERYWHERE_V6.exec(address)?.[1] ?? []));
+  const ipv6Ports = new Set(
+    all.flatMap(addresses).flatMap((address) => WILDCARD_V6.exec(address)?.[1] ?? []),
+  );
   return binds.flatMap((bind) => {
-    if (APART.test(bind)) return [];
-    const ports = addresses(bind).flatMap((address) => EVERYWHERE.exec(address)?.[1] ?? []);
-    const missing = ports.filter((port) => !has.has(port)).map((port) => `[::]:${port}`);
+    if (IPV6_EXEMPT_OPTIONS.test(bind)) return [];
+    const ports = addresses(bind).flatMap((address) => WILDCARD_V4.exec(address)?.[1] ?? []);
+    const missing = ports.filter((port) => !ipv6Ports.has(port)).map((port) => `[::]:${port}`);
     const rest = /^\s*\S+(.*)$/s.exec(bind)?.[1]?.trim() ?? '';
     return missing.length === 0 ? [] : [[missing.join(','), rest, 'v6only'].filter(Boolean).join(' ')];
   });

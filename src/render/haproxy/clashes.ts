@@ -2,15 +2,15 @@ import { compare } from './domains.ts';
 import { type PortRange, readBind } from './line.ts';
 import { backendName, bindsOf, frontendName, type HaproxyDefinition, isBuiltIn } from './sections.ts';
 
-/** What one app, or one swarm key, claims for itself alone. */
+/** An app or a swarm key, with the resources that it claims exclusively. */
 export interface Claimant {
-  /** Name of the app, or `swarm/<key>`. */
+  /** The name of the app, or `swarm/<key>`. */
   readonly name: string;
-  /** Its site addresses in canonical form (`formatAddress`). */
+  /** Its site addresses in canonical form (`formatSiteAddress`). */
   readonly urls: readonly string[];
   /**
-   * Hosts of its domains (`hostsOf`). Two apps may share one by different addresses; with a swarm
-   * key nobody does.
+   * The hosts of its domains (`hostsOfDomains`). Apps can share a host through different addresses,
+   * but a swarm key cannot share one.
    */
   readonly hosts?: readonly string[];
   readonly haproxy?: HaproxyDefinition;
@@ -21,12 +21,13 @@ export interface Clash {
   readonly kind: 'address' | 'domain' | 'frontend' | 'backend' | 'bind';
   /** The address, the host, the rendered name, or the port. */
   readonly value: string;
-  /** The apps that claim it, sorted. */
+  /** The apps that claim the value, sorted. */
   readonly apps: readonly string[];
 }
 
 /**
- * Everything that two or more claim; sorted by kind and value. An app never clashes with itself.
+ * Returns everything that has two or more claimants, sorted by kind and value. An app never
+ * conflicts with itself.
  */
 export function findClashes(claimants: readonly Claimant[]): Clash[] {
   const swarm = new Set(claimants.flatMap((claimant) => (claimant.swarm ? [claimant.name] : [])));
@@ -47,7 +48,10 @@ export function findClashes(claimants: readonly Claimant[]): Clash[] {
     .sort((a, b) => compare(`${a.kind} ${a.value}`, `${b.kind} ${b.value}`));
 }
 
-/** @param withHosts which only swarm keys claim for themselves alone */
+/**
+ * Yields the claims of an app or swarm key.
+ * @param withHosts whether to include hosts, which only swarm keys claim exclusively
+ */
 function* claimsOf(claimant: Claimant, withHosts: boolean): Iterable<Pick<Clash, 'kind' | 'value'>> {
   const { urls, hosts = [], haproxy = {}, swarm = false } = claimant;
   for (const url of urls) yield { kind: 'address', value: withoutPort(url) };
@@ -64,7 +68,7 @@ function* claimsOf(claimant: Claimant, withHosts: boolean): Iterable<Pick<Clash,
   }
 }
 
-/** Sites are found by host alone, whatever port stands in their address (`claimOf`). */
+/** Removes the port, because sites are selected by host regardless of the port (`claimOf`). */
 function withoutPort(url: string): string {
   return url.replace(/^(https?:\/\/(?:\[[^\]]*\]|[^/:]*)):\d+/, '$1');
 }

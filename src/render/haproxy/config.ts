@@ -6,25 +6,37 @@ import { type HaproxyParts, hostOf, renderParts } from './parts.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
 
-/** What haproxy.cfg needs to know of an app. */
+/** The input for an app's part of haproxy.cfg. It is stored in `good-parts.json`. */
 export interface HaproxyApp extends RoutedApp, Hold {
-  /** Address of the master, as in the record. */
+  /** The address of the master, from the record. */
   readonly ip: string;
-  /** In maintenance the app's HAPROXY parts are left out; its domains stay. */
+  /**
+   * In maintenance mode, the app's HAPROXY sections are omitted but its domains are still routed.
+   */
   readonly maintenance: boolean;
   readonly haproxy?: HaproxyDefinition;
-  /** Requests that come to its sites on this node do that, and do not reach its containers. */
+  /**
+   * Whether requests for its sites on this node are held or forwarded instead of reaching its
+   * containers.
+   */
   readonly isAside?: boolean;
-  /** How much longer than the settings say its requests and connections wait, in seconds. */
+  /**
+   * The seconds by which its requests and connections are held longer than the settings specify.
+   */
   readonly longer?: number;
-  /** Whether new connections to its own ports wait; not always on the same node. */
+  /**
+   * The hold state of new connections to its own ports. They can be held on another node than its
+   * requests.
+   */
   readonly ports?: Waits;
   /**
-   * How many containers its services have on this node, its master, by the name that the record
-   * knows. Absent: one each
+   * The number of containers of each service on this node, its master, by the container name in the
+   * record. Default: one each.
    */
   readonly replicas?: Readonly<Record<string, number>>;
-  /** Containers that run on several nodes, and are reached by a port of each. */
+  /**
+   * The containers that run on several nodes and are reached through a port on each of those nodes.
+   */
   readonly spread?: {
     readonly containers: readonly string[];
     readonly nodes: readonly { readonly name: string; readonly address: string }[];
@@ -32,31 +44,34 @@ export interface HaproxyApp extends RoutedApp, Hold {
 }
 
 export interface HaproxySwarm extends RoutedSwarm {
-  /** As of an app: `maintenance/<key>` is there. */
+  /** True if `maintenance/<key>` exists. It has the same effect as for an app. */
   readonly maintenance?: boolean;
   readonly haproxy?: HaproxyDefinition;
 }
 
 export interface HaproxyInput {
-  /** The node that the text is for. */
+  /** The node being rendered. */
   readonly node: string;
   /**
-   * All nodes that may be a master, `node` included; failed ones too, so that a failure is no
-   * reload.
+   * All nodes that can be a master, including `node`. Failed nodes are included, so that a failure
+   * causes no reload.
    */
   readonly members: readonly { readonly name: string; readonly address: string }[];
   readonly apps: readonly HaproxyApp[];
   readonly swarm?: readonly HaproxySwarm[];
   readonly settings?: HaproxySettings;
-  /** What one app adds on this node: `renderHaproxyApp`, or what remembers it. */
+  /**
+   * Renders one app's part for this node. Default: `renderHaproxyApp`. A caller can pass a cached
+   * version.
+   */
   readonly part?: (app: HaproxyApp) => HaproxyParts;
 }
 
 /**
- * The text of haproxy.cfg on one node. It depends on no domain: those are in the map
- * (`renderDomainMap`), so a moved or a new domain needs no reload; but for those over TLS of an app
- * on several nodes, of which each has backends of its own.
- * @throws CoveyError `invalid` for a name that HAProxy can't take
+ * Renders haproxy.cfg for one node. Domains are in the map (`renderDomainMap`), so adding or moving
+ * one needs no reload. The exception is the TLS hosts of an app on several nodes, which have their
+ * own backends.
+ * @throws CoveyError `invalid` for a name that HAProxy does not accept
  */
 export function renderHaproxy(input: HaproxyInput): string {
   const settings = input.settings ?? haproxyDefaults;
@@ -91,16 +106,18 @@ export function renderHaproxy(input: HaproxyInput): string {
 }
 
 /**
- * What one app adds to haproxy.cfg of a node; in maintenance only where requests have waited.
- * Errors as `renderParts`.
+ * Renders one app's part of a node's haproxy.cfg. In maintenance mode, that is only its hold
+ * sections. Throws like `renderHaproxyParts`.
  */
 export function renderHaproxyApp(
   app: HaproxyApp,
   node: string,
-  given: HaproxySettings = haproxyDefaults,
+  baseSettings: HaproxySettings = haproxyDefaults,
 ): HaproxyParts {
-  const { hold } = given;
-  const settings = app.longer ? { ...given, hold: { ...hold, seconds: hold.seconds + app.longer } } : given;
+  const { hold } = baseSettings;
+  const settings = app.longer
+    ? { ...baseSettings, hold: { ...hold, seconds: hold.seconds + app.longer } }
+    : baseSettings;
   nodeBackend(app.leadsTo ?? app.master);
   if (app.balance) balancedBackend(app.name);
   for (const each of app.balance?.nodes ?? []) nodeBackend(each);
@@ -113,7 +130,7 @@ export function renderHaproxyApp(
     target: ({ ct, port, peer_port }) =>
       app.master === node ? `${ct}:${port}` : `${hostOf(app.ip, app.name)}:${peer_port}`,
     replicas: ({ ct = '' }) => app.replicas?.[ct] ?? 1,
-    places: ({ ct = '', peer_port }) =>
+    nodeTargets: ({ ct = '', peer_port }) =>
       app.spread?.containers.includes(ct)
         ? app.spread.nodes.map((each) => [each.name, `${hostOf(each.address, each.name)}:${peer_port}`])
         : [],
@@ -123,7 +140,7 @@ export function renderHaproxyApp(
   return { ...parts, sections: [...parts.sections, ...holdSections(name, app, settings)] };
 }
 
-/** What one swarm key adds to haproxy.cfg. Errors as `renderParts`. */
+/** Renders one swarm key's part of haproxy.cfg. Throws like `renderHaproxyParts`. */
 export function renderHaproxySwarm(
   { haproxy, maintenance = false }: HaproxySwarm,
   { ipv6 }: HaproxySettings = haproxyDefaults,

@@ -34,13 +34,10 @@ const name = z
     isIdentifier,
     'a name must have 1 to 255 characters and contain only letters, digits, "-", "_", "." and ":"',
   );
-// YAML takes a name of digits for a number
+// YAML parses a name that consists of digits as a number.
 const identifier = z.preprocess((value) => (typeof value === 'number' ? String(value) : value), name);
 
-/**
- * YAML leaves null where a key has no value; for all optional keys that, and an empty string, mean
- * "not there".
- */
+/** Makes a key optional. Null (a YAML key without a value) and an empty string also mean absent. */
 function optional<T extends z.ZodType>(schema: T) {
   return z.preprocess((value) => (value === null || value === '' ? undefined : value), schema.optional());
 }
@@ -71,27 +68,28 @@ function report(fault: string | undefined, context: z.RefinementCtx): void {
   if (fault !== undefined) context.addIssue({ code: 'custom', message: fault });
 }
 
-/** Of a release that ran before there were rules, which are for the next one. */
-interface Age {
+/** `isOld` marks a release that has already run. The allowlist applies only to new releases. */
+interface ReleaseOptions {
   isOld?: boolean | undefined;
 }
 
 /**
- * Reads the HAPROXY variable of one service: YAML or JSON.
- * @throws CoveyError `invalid` naming each path and what is wrong there
+ * Parses the HAPROXY variable of one service, which is YAML or JSON.
+ * @throws CoveyError `invalid`, listing each faulty path and its error
  */
-export function parseHaproxy(source: string, { isOld }: Age = {}): HaproxyPart {
-  const given = readPart(readYaml('HAPROXY', source), 'app');
-  if (isOld) return given;
-  const { part: written, faults } = judge(given, 'app', false);
+export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): HaproxyPart {
+  const declared = readPart(readYaml('HAPROXY', source), 'app');
+  if (isOld) return declared;
+  const { part: normalized, faults } = judge(declared, 'app', false);
   if (faults.length > 0) throw invalid(faults);
-  // What was in quotes may be something else by now, such as a condition that always holds.
-  return readPart(written, 'app');
+  // Parse again, because removing quotes can reveal an error, such as a condition that is always
+  // true.
+  return readPart(normalized, 'app');
 }
 
 /**
- * What a definition has that apps, or swarm keys, may not write, each with its path: a record may
- * be older than a rule. It is served all the same, until it is deployed anew.
+ * Returns the allowlist violations in a definition, each with its path. A record can be older than
+ * a rule, and is still served until a new commit is deployed.
  */
 export function refusedIn(definition: HaproxyDefinition, owner: HaproxyOwner = 'app'): string[] {
   return judge(definition, owner, true).faults.map((fault) => `HAPROXY ${fault}`);
@@ -133,13 +131,13 @@ function invalid(faults: readonly string[]): CoveyError {
 }
 
 /**
- * Reads the `haproxy` object of a KV record or swarm key, which may be older than the rules of
- * `parseHaproxy` (`refusedIn`).
- * @throws CoveyError `invalid` as `parseHaproxy`, and where a frontend is not complete or a backend
+ * Reads the `haproxy` object of a record or swarm key. It does not apply the allowlist, because the
+ * record may be older than that (see `haproxyViolations`).
+ * @throws CoveyError `invalid` like `parseHaproxy`, and if a frontend is incomplete or a backend
  * has no `ct`
  */
 export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): HaproxyDefinition {
-  const definition = complete(readPart(value, owner));
+  const definition = requireComplete(readPart(value, owner));
   const faults = Object.entries(definition).flatMap(([key, { backends }]) =>
     backends.flatMap(({ ct }, index) =>
       ct === undefined ? [`${key}.backends.${index}.ct: is required`] : [],
@@ -150,27 +148,28 @@ export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): Haprox
 }
 
 /**
- * One definition for an app: `ct` is each service's container, and what several services say of the
- * same frontend is joined in order, without duplicates.
- * @throws CoveyError `invalid` where services disagree on a mode, or nobody declares a frontend's
- * mode and bind, and for what refers to sections of others
+ * Merges the parts of an app's services into one definition, and sets `ct` to each service's
+ * container. If several services configure the same frontend, their entries are joined in order,
+ * without duplicates.
+ * @throws CoveyError `invalid` if services disagree on a mode, if no service declares a frontend's
+ * mode and bind, or if a line refers to a section of another app
  */
 export function mergeHaproxy(
   services: readonly { ct: string; part: HaproxyPart }[],
-  { isOld }: Age = {},
+  { isOld }: ReleaseOptions = {},
 ): HaproxyDefinition {
   const merged: Record<string, { frontend?: Partial<HaproxyFrontend>; backends: HaproxyBackend[] }> = {};
   for (const { ct, part: declared } of services) {
     for (const [key, entry] of Object.entries(declared)) {
       const backends = entry.backends.map((item) => ({ ...item, ct }));
-      const before = merged[key];
+      const existing = merged[key];
       merged[key] = {
-        ...joinFrontends(key, before?.frontend, entry.frontend),
-        backends: unique([...(before?.backends ?? []), ...backends]),
+        ...joinFrontends(key, existing?.frontend, entry.frontend),
+        backends: unique([...(existing?.backends ?? []), ...backends]),
       };
     }
   }
-  const definition = complete(merged);
+  const definition = requireComplete(merged);
   const { faults } = isOld ? { faults: [] } : judge(definition, 'app', true);
   if (faults.length > 0) throw invalid(faults);
   return definition;
@@ -203,14 +202,14 @@ function unique<T>(items: readonly T[]): T[] {
   return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }
 
-function complete(merged: HaproxyPart): HaproxyDefinition {
+function requireComplete(merged: HaproxyPart): HaproxyDefinition {
   const definition: Record<string, HaproxyEntry> = {};
-  for (const [key, { frontend: given, backends }] of Object.entries(merged)) {
+  for (const [key, { frontend: partial, backends }] of Object.entries(merged)) {
     if (isBuiltIn(key)) {
       definition[key] = { backends };
       continue;
     }
-    const { mode, bind: binds, options } = given ?? {};
+    const { mode, bind: binds, options } = partial ?? {};
     if (mode === undefined) throw invalid([`${key}.frontend.mode: is required (tcp or http)`]);
     if (binds === undefined) throw invalid([`${key}.frontend.bind: is required, for example ["*:2222"]`]);
     definition[key] = {

@@ -2,85 +2,92 @@ import { CoveyError } from '../../lib/errors.ts';
 import { type Balance, balancedBackend } from './balance.ts';
 import { isIdentifier } from './line.ts';
 
-/** What routing by domain needs to know of an app. */
+/** The input for routing an app's domains. */
 export interface RoutedApp {
   readonly name: string;
   readonly master: string;
-  /** `domains` of its record: host[:port]. */
+  /** The `domains` of its record, as host[:port]. */
   readonly domains: readonly string[];
-  /** Those of its sites that several nodes have. */
+  /** Set if several nodes serve some of its sites. */
   readonly balance?: Balance | undefined;
-  /** The node to which the domains lead on the one that is rendered. Default: the master. */
+  /** The node to which the rendered node routes the domains. Default: the master. */
   readonly leadsTo?: string;
-  /** The node to which it sends its own visitors on: only what other nodes bring comes here. */
+  /**
+   * The node to which the rendered node sends its direct clients. Only traffic from other nodes is
+   * then handled locally.
+   */
   readonly sendsTo?: string | undefined;
 }
 
-/** What routing by domain needs to know of a swarm key; `key` is its name behind `swarm/`. */
+/** The input for routing a swarm key's domains. `key` is its name after `swarm/`. */
 export interface RoutedSwarm {
   readonly key: string;
   readonly domains: readonly string[];
 }
 
 /**
- * The HAProxy map from host (no port, lower case) to the beginning of a backend's name; the same on
- * every node, but for apps that are at their cutover.
+ * The HAProxy map from a host (lower case, no port) to the prefix of a backend name. It is the same
+ * on every node, except for apps during a cutover.
  */
 export interface DomainMap {
-  /** Sorted by key, each key once. */
+  /** Sorted by host, with one entry per host. */
   readonly entries: readonly (readonly [host: string, backend: string])[];
-  /** The file's text: `key value` a line. */
+  /** The content of the map file, with one `key value` per line. */
   readonly text: string;
-  /** The app that has each host; those of swarm keys are not in it. */
+  /** The app that owns each host. The hosts of swarm keys are not included. */
   readonly owners: ReadonlyMap<string, string>;
 }
 
-/** Where a node's traffic goes: `<this>-http` and `<this>-https` are backends. */
+/** Returns the name prefix of a node's backends, `<prefix>-http` and `<prefix>-https`. */
 export function nodeBackend(node: string): string {
   if (!isIdentifier(node)) {
     throw new CoveyError(
       'invalid',
-      `The node name "${shortened(node)}" is longer than 255 characters or contains characters that HAProxy does not allow.`,
+      `The node name "${truncate(node)}" is longer than 255 characters or contains characters that HAProxy does not allow.`,
     );
   }
   return `node-${node}`;
 }
 
-/** So a value of the map begins that is for visitors alone (`sendsTo`). */
+/** The prefix of a map value that applies only to direct clients (`sendsTo`). */
 export const AWAY = 'away-';
 
-/** As `nodeBackend`, for domains of swarm keys. */
+/** Like `nodeBackend`, for the domains of swarm keys. */
 export const swarmBackend = 'swarm';
 
 /**
- * The hosts of a record's domains, each once.
- * @throws CoveyError `invalid` for what is no host name
+ * Returns the hosts of a record's domains, without duplicates.
+ * @throws CoveyError `invalid` for a domain that is not a valid hostname
  */
 export function hostsOf(owner: string, domains: readonly string[]): string[] {
-  // the original wrote "" where an address had no scheme
+  // covey's predecessor wrote "" for an address without a scheme.
   const hosts = domains
     .filter((domain) => domain !== '')
     .map((domain) => domain.toLowerCase().replace(/:\d+$/, ''));
   for (const host of hosts) {
-    // a longer one would be no name, and more than a command of HAProxy's runtime API can hold
+    // A longer name is not a valid hostname, and would not fit in a command of HAProxy's runtime
+    // API.
     if (/^(\[[0-9a-f:.]+\]|[a-z0-9_.-]+)$/.test(host) && host.length <= 253) continue;
-    throw new CoveyError('invalid', `The domain "${shortened(host)}" of ${owner} is not a valid hostname.`);
+    throw new CoveyError('invalid', `The domain "${truncate(host)}" of ${owner} is not a valid hostname.`);
   }
   return [...new Set(hosts)];
 }
 
 /**
- * The domain map of the cluster. Where two claim a host, the app that had it keeps it, else the
- * first in order of name has it, apps before swarm keys; `findClashes` and `refuseSplitHosts`
- * keep that from happening unseen.
- * @param input.held `owners` of the map that is live
- * @throws CoveyError `invalid` naming the app whose domains are not usable
+ * Renders the cluster's domain map. If two apps claim a host, its current owner retains it.
+ * Otherwise the first one by name gets it, and apps take precedence over swarm keys.
+ * `findProxyConflicts` and `refuseSplitHosts` ensure that such a conflict is reported.
+ * @param input.held the `owners` of the map that is currently live
+ * @throws CoveyError `invalid`, naming the app whose domains are not valid
  */
 export function renderDomainMap<App extends RoutedApp>(input: {
   apps: readonly App[];
   swarm?: readonly RoutedSwarm[];
   held?: ReadonlyMap<string, string>;
-  /** The hosts of an app's domains: `hostsOf`, or what remembers them. */
+  /**
+   * Returns the hosts of an app's domains. Default: `hostsOfDomains`. A caller can pass a cached
+   * version.
+   */
   hosts?: (app: App) => readonly string[];
 }): DomainMap {
   const { hosts = ({ name, domains }) => hostsOf(name, domains) } = input;
@@ -123,12 +130,12 @@ function backendOf({ name, master, leadsTo = master, sendsTo, balance }: RoutedA
   return sendsTo === undefined ? nodeBackend(leadsTo) : `${AWAY}${nodeBackend(sendsTo)}`;
 }
 
-/** What an error needs of a text that may be anything. */
-function shortened(text: string): string {
+/** Truncates arbitrary input for an error message. */
+function truncate(text: string): string {
   return text.length > 260 ? `${text.slice(0, 60)}…` : text;
 }
 
-/** Order by code units: the same everywhere, whatever the locale. */
+/** Compares by code units, so that the order is the same on every node regardless of its locale. */
 export function compare(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;

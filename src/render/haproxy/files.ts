@@ -1,31 +1,47 @@
 import { refusal } from './words.ts';
 
 /**
- * Folders of HAProxy's own container in which an operator may mount what apps need. Those of the
- * node that it sees hold sockets, the map of all domains and the configuration of all apps.
+ * Directories in HAProxy's container into which an operator can mount files for apps. The
+ * directories that it shares with the node are excluded: they contain sockets, the domain map and
+ * the configuration of all apps.
  */
-const ERRORS = '/usr/local/etc/haproxy/errors';
-const OWN = ['/usr/local/etc/haproxy', '/etc/haproxy'];
-const CERTIFICATES = [...OWN, '/etc/ssl', '/etc/letsencrypt', '/etc/pki', '/certs', '/ssl', '/run/secrets'];
+const ERROR_PAGES_DIR = '/usr/local/etc/haproxy/errors';
+const CONFIG_DIRS = ['/usr/local/etc/haproxy', '/etc/haproxy'];
+const CERTIFICATE_DIRS = [
+  ...CONFIG_DIRS,
+  '/etc/ssl',
+  '/etc/letsencrypt',
+  '/etc/pki',
+  '/certs',
+  '/ssl',
+  '/run/secrets',
+];
 
-const isBelow = (path: string, folder: string): boolean =>
-  `${path}/`.startsWith(`${folder}/`) && !path.split('/').includes('..');
+const isBelow = (path: string, directory: string): boolean =>
+  `${path}/`.startsWith(`${directory}/`) && !path.split('/').includes('..');
 
-/** Keys lie beside lists and pages, and are told by their names. */
-const TEXT = /\.(?:acl|html?|http|json|list|lst|map|txt)$/;
+/**
+ * Keys can be in the same directories as lists and pages, so only the file extension distinguishes
+ * them.
+ */
+const TEXT_EXTENSION = /\.(?:acl|html?|http|json|list|lst|map|txt)$/;
 
-/** A file whose content visitors may see: pages of errors, lists and maps. */
+/** Checks the path of a file whose content clients may see: an error page, a list or a map. */
 export function textFile(path: string): void {
-  if (isBelow(path, ERRORS) || (TEXT.test(path) && OWN.some((folder) => isBelow(path, folder)))) return;
+  if (
+    isBelow(path, ERROR_PAGES_DIR) ||
+    (TEXT_EXTENSION.test(path) && CONFIG_DIRS.some((directory) => isBelow(path, directory)))
+  )
+    return;
   throw refusal(
-    `the file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below ${ERRORS}, or below ${OWN.join(' or ')} if its name ends in .lst, .map, .txt, .http or similar)`,
+    `the file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below ${ERROR_PAGES_DIR}, or below ${CONFIG_DIRS.join(' or ')} if its name ends in .lst, .map, .txt, .http or similar)`,
   );
 }
 
-/** A file that is used, and shown to nobody. */
+/** Checks the path of a certificate or key, which HAProxy uses but never reveals. */
 export function certificateFile(path: string): void {
-  if (path === '@system-ca' || CERTIFICATES.some((folder) => isBelow(path, folder))) return;
+  if (path === '@system-ca' || CERTIFICATE_DIRS.some((directory) => isBelow(path, directory))) return;
   throw refusal(
-    `the certificate file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below /etc/ssl, or below one of ${CERTIFICATES.filter((folder) => folder !== '/etc/ssl').join(', ')})`,
+    `the certificate file "${path}" is outside the allowed directories (an operator can mount it in the HAProxy container below /etc/ssl, or below one of ${CERTIFICATE_DIRS.filter((directory) => directory !== '/etc/ssl').join(', ')})`,
   );
 }

@@ -7,24 +7,26 @@ import { asNode, refuseStrangers } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**
- * What HAProxy holds of a connection while data waits there, in bytes, and of each GET until it is
- * answered, to ask once more; the head of a request or an answer over HTTP has to fit, all but
- * 1 KiB. Caddy takes 1 MiB, which HTTPS may thus have. With that, each visitor who reads slowly
- * would cost 600 KiB, with this 50.
+ * HAProxy allocates a buffer while data is waiting on a connection, and for each GET until its
+ * response arrives, so that it can retry. The headers of a plain HTTP request or response must fit
+ * into the buffer minus 1 KiB. Caddy accepts 1 MiB of headers, which is therefore the limit for
+ * HTTPS. A buffer of that size would cost 600 KiB for each slow client, and this one costs 50 KiB.
  */
-const BUFFER = 64 * 1024;
+const BUFFER_BYTES = 64 * 1024;
 
-/** Lines of such a head. HAProxy's own bound is 101, Caddy has none. */
-const HEAD_LINES = 4_096;
+/** HAProxy's default limit is 101 header lines. Caddy has no limit. */
+const MAX_HEADER_LINES = 4_096;
 
 /**
- * Open files of one process: a visitor takes two. Without a bound they are as many as Docker
- * allows, often a million or more, and HAProxy has 66 bytes of memory for each of them, in each old
- * process again.
+ * The limit per process. Each client uses two files. Without a limit, Docker's applies, which is
+ * often a million or more. HAProxy allocates 66 bytes for each possible file, and so does each old
+ * process.
  */
-const FILES = 100_000;
+const MAX_OPEN_FILES = 100_000;
 
-/** What comes before all frontends: HAProxy's own settings, and what holds for each section. */
+/**
+ * Renders the sections before the frontends: the global settings, the resolver and the defaults.
+ */
 export function base({ nameserver, linger, paths }: HaproxySettings): string {
   return `# Written by covey from the records in Consul; changes made here are lost.
 global
@@ -32,9 +34,9 @@ global
     stats socket ${paths.socket} mode 600 level admin expose-fd listeners
     stats timeout 2m
     server-state-file ${paths.serverState}
-    tune.bufsize ${BUFFER}
-    tune.http.maxhdr ${HEAD_LINES}
-    fd-hard-limit ${FILES}
+    tune.bufsize ${BUFFER_BYTES}
+    tune.http.maxhdr ${MAX_HEADER_LINES}
+    fd-hard-limit ${MAX_OPEN_FILES}
     # Without this limit, the first health checks are spread over the longest check interval.
     max-spread-checks 800
     # After a reload, old processes continue to serve their connections for a limited time.
@@ -88,19 +90,20 @@ defaults
 }
 
 /**
- * What another node has passed on goes to this node's own Caddy or nowhere. A node that boots with
- * what it knew before may believe another one the master that believes it to be it, and a request
- * that goes round between the two takes all of their connections within a second. The listeners for
- * nodes are told from the others by this id.
+ * The listener ID that identifies traffic from other nodes. Such traffic goes to this node's own
+ * Caddy or is rejected. A node that boots with outdated records may consider another node the
+ * master while that node considers it the master. A request that loops between the two would use up
+ * all their connections within a second.
  */
-const FROM_NODE = 2;
-const isFromNode = `{ so_id ${FROM_NODE} }`;
-const goesRound = (node: string) =>
+const NODE_LISTENER_ID = 2;
+const isFromNode = `{ so_id ${NODE_LISTENER_ID} }`;
+const wouldLoop = (node: string) =>
   `${isFromNode} { var(txn.to) -m beg node- } !{ var(txn.to) -m str ${nodeBackend(node)} }`;
 
 /**
- * Visitors of an app that has just moved away go straight to where it is, so that nobody here ends
- * their TLS. What other nodes bring yet is for this one's own Caddy, which passes it on.
+ * Sends the clients of an app that has just moved directly to its new node, so that their TLS is
+ * not terminated here. Traffic that other nodes still send goes to this node's Caddy, which
+ * forwards it.
  */
 const sendAway = (action: string, node: string): string[] => [
   `${action} set-var(txn.to) str(${nodeBackend(node)}) if ${isFromNode} { var(txn.to) -m beg ${AWAY} }`,
@@ -108,14 +111,14 @@ const sendAway = (action: string, node: string): string[] => [
 ];
 
 /**
- * Where visitors come. Other nodes do so by IPv4 alone: who may reach their ports is for the
- * firewall to say.
+ * Returns the `bind` lines for clients. The ports for other nodes are IPv4-only, because access to
+ * them depends on the firewall.
  */
-const visitors = (port: number, ipv6: boolean): string[] =>
+const clientBinds = (port: number, ipv6: boolean): string[] =>
   [`*:${port}`, ...(ipv6 ? bindsForIPv6([`*:${port}`]) : [])].map((address) => `bind ${address}`);
 
-/** The built-in frontends take what HAProxy as a whole can take, which is less. */
-const ALL = 'maxconn 1000000';
+/** No limit in practice: HAProxy's global connection limit is lower. */
+const UNLIMITED_MAXCONN = 'maxconn 1000000';
 
 /**
  * Matches the complete Host header. A suffix match would accept `shop.example:.check.covey`, which
@@ -123,7 +126,10 @@ const ALL = 'maxconn 1000000';
  */
 const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECKS.replaceAll('.', '[.]')}$ }`;
 
-/** @param isBalancing some app runs on several nodes */
+/**
+ * Renders the built-in HTTP frontend.
+ * @param isBalancing whether any app runs on several nodes
+ */
 export function httpIn(
   settings: HaproxySettings,
   node: string,
@@ -133,25 +139,28 @@ export function httpIn(
   const { ports, paths, ipv6 } = settings;
   return section('frontend http-in', [
     'mode http',
-    ALL,
-    ...visitors(ports.http, ipv6),
-    `bind *:${ports.peerHttp} accept-proxy id ${FROM_NODE}`,
+    UNLIMITED_MAXCONN,
+    ...clientBinds(ports.http, ipv6),
+    `bind *:${ports.peerHttp} accept-proxy id ${NODE_LISTENER_ID}`,
     'option socket-stats',
     'option httplog',
     ...proxyProtocol(settings),
-    // HAProxy's own checks can't say it. They learn whether a site of an app is up.
+    // HAProxy's health checks cannot send the secret. They reveal only whether an app's site is up.
     ...refuseStrangers(settings, 'http-request reject', isFromNode, `!${IS_HEALTH_CHECK}`),
     `http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(${paths.domainMap})`,
     ...sendAway('http-request', node),
     ...(isBalancing ? [ownShare(nodeBackend(node), isFromNode).http] : []),
-    `http-request deny deny_status 503 if ${goesRound(node)}`,
+    `http-request deny deny_status 503 if ${wouldLoop(node)}`,
     ...forwardedFor(settings),
     'use_backend %[var(txn.to)]-http if { var(txn.to) -m found }',
     ...rules,
   ]);
 }
 
-/** @param balanced the apps that run on several nodes */
+/**
+ * Renders the built-in HTTPS frontend.
+ * @param balanced the apps that run on several nodes
+ */
 export function httpsIn(
   settings: HaproxySettings,
   node: string,
@@ -159,12 +168,12 @@ export function httpsIn(
   balanced: readonly BalancedApp[] = [],
 ): string {
   const { ports, paths, ipv6 } = settings;
-  const apart = hostRules(balanced);
+  const perHost = hostRules(balanced);
   return section('frontend https-in', [
     'mode tcp',
-    ALL,
-    ...visitors(ports.https, ipv6),
-    `bind *:${ports.peerHttps} accept-proxy id ${FROM_NODE}`,
+    UNLIMITED_MAXCONN,
+    ...clientBinds(ports.https, ipv6),
+    `bind *:${ports.peerHttps} accept-proxy id ${NODE_LISTENER_ID}`,
     'option socket-stats',
     'option tcplog',
     ...proxyProtocol(settings),
@@ -173,57 +182,63 @@ export function httpsIn(
     `tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
     ...sendAway('tcp-request content', node),
     ...(balanced.length > 0 ? [ownShare(nodeBackend(node), isFromNode).https] : []),
-    ...apart.before,
-    `tcp-request content reject if ${goesRound(node)}`,
+    ...perHost.before,
+    `tcp-request content reject if ${wouldLoop(node)}`,
     'tcp-request content accept if { req.ssl_hello_type 1 }',
-    ...apart.rules,
+    ...perHost.rules,
     'use_backend %[var(txn.to)]-https if { var(txn.to) -m found }',
     ...rules,
   ]);
 }
 
 /**
- * When Caddy takes a new configuration it ends connections that are idle, also one by which HAProxy
- * has just sent a request. Such a request is asked once more, unless it may have changed something.
+ * A Caddy reload closes idle connections, including one on which HAProxy has just sent a request.
+ * Such a request is retried, unless it may have side effects.
  */
-const ASK_AGAIN = ['http-request disable-l7-retry unless METH_GET', 'retry-on conn-failure empty-response'];
+const RETRY_GET = ['http-request disable-l7-retry unless METH_GET', 'retry-on conn-failure empty-response'];
 
 /**
- * Who comes while Caddy starts again waits for it, as long as for an app at its cutover. A socket
- * that is not there fails at once, and all tries with it. So the first failure takes Caddy out, and
- * what is tried instead until it is back is a port of loopback where nobody listens: HAProxy waits
- * before it asks there again, as long as it would for a connection.
+ * Makes requests wait while Caddy restarts, for as long as they would be held during a cutover. A
+ * missing socket fails immediately, which would use up all retries at once. The first failure
+ * therefore marks Caddy as down, and until it is back, HAProxy tries a loopback port on which
+ * nothing listens. Between those attempts, it waits for the duration of the connect timeout.
  */
 const awaitCaddy = (socket: string, { hold }: HaproxySettings): string[] => [
   `timeout connect ${RETRY}ms`,
   `retries ${retriesFor(hold)}`,
   'option redispatch 1',
-  caddyAt(socket),
+  caddyServer(socket),
   'server nobody 127.0.0.1:1 backup',
 ];
-const caddyAt = (socket: string): string =>
+const caddyServer = (socket: string): string =>
   `server caddy unix@${socket} send-proxy-v2 check inter 60s fastinter 100ms downinter 100ms fall 1 rise 1 observe layer4 error-limit 1 on-error mark-down`;
 
 /**
- * Traffic for this node's apps, to its Caddy. HTTP waits by a way of its own: HAProxy has one
- * number of tries, and would ask as often again for an answer that breaks off before it has begun,
- * as that of an app that dies of the request.
+ * Renders the sections that send traffic for this node's apps to its Caddy. HTTP waits for Caddy in
+ * a separate frontend and backend, because HAProxy has a single retry count. With the high count
+ * for waiting, it would resend a request just as often after an empty response, for example if the
+ * request crashes the app.
  */
-function ownSections(backend: string, settings: HaproxySettings): string[] {
+function localSections(backend: string, settings: HaproxySettings): string[] {
   const { caddyHttp, caddyHttps, run } = settings.paths;
   const waiting = `unix@${run}/wait-http.sock`;
   return [
     section(`backend ${backend}-http`, [
       'mode http',
       GIVES_UP,
-      ...ASK_AGAIN,
+      ...RETRY_GET,
       'retries 3',
       'option redispatch 1',
-      caddyAt(caddyHttp),
+      caddyServer(caddyHttp),
       `server waiting ${waiting} send-proxy-v2 backup`,
     ]),
     section('frontend wait-http', [
-      ...['mode http', ALL, `bind ${waiting} mode 600 accept-proxy`, 'default_backend wait-http'],
+      ...[
+        'mode http',
+        UNLIMITED_MAXCONN,
+        `bind ${waiting} mode 600 accept-proxy`,
+        'default_backend wait-http',
+      ],
     ]),
     section('backend wait-http', ['mode http', GIVES_UP, ...awaitCaddy(caddyHttp, settings)]),
     section(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
@@ -231,8 +246,8 @@ function ownSections(backend: string, settings: HaproxySettings): string[] {
 }
 
 /**
- * Traffic for a node's apps: on that node to its Caddy, elsewhere to its HAProxy. The visitor's
- * address goes along.
+ * Renders the backends for a node's apps. They connect to Caddy on that node itself, and to that
+ * node's HAProxy on all others. Both preserve the client's address.
  */
 export function nodeSections(
   { name, address }: { name: string; address: string },
@@ -241,7 +256,7 @@ export function nodeSections(
 ): string[] {
   const backend = nodeBackend(name);
   const host = hostOf(address, name);
-  if (name === node) return ownSections(backend, settings);
+  if (name === node) return localSections(backend, settings);
   const { peerHttp, peerHttps } = settings.ports;
   const server = (port: number) => `server ${name} ${host}:${port} ${asNode(settings)}`;
   return [
@@ -250,7 +265,7 @@ export function nodeSections(
   ];
 }
 
-/** §6: the proxy of a swarm, which finds the service by host itself. */
+/** Renders the backends for a swarm's reverse proxy, which selects the service by host. */
 export function swarmSections(): string[] {
   const checks = 'resolvers dns check inter 3s';
   return [
@@ -266,47 +281,59 @@ export function swarmSections(): string[] {
   ];
 }
 
-/** Words of one line: HAProxy takes 64, in 2,048 characters. */
-const WORDS = 30;
+/** HAProxy accepts at most 64 words and 2,048 characters on a line. */
+const MAX_NETWORKS_PER_LINE = 30;
 
-/** Proxies behind each other that are looked through. */
-const HOPS = 5;
+/** The number of chained proxies that are skipped to find the client's address. */
+const MAX_PROXY_HOPS = 5;
 
-/** A name for these senders, in as many lines as they need; lines of the same name add up. */
-const senders = (name: string, networks: readonly string[]): string[] =>
+/**
+ * Defines an ACL for these source networks, on as many lines as needed. Lines with the same name
+ * add up.
+ */
+const sourceAcl = (name: string, networks: readonly string[]): string[] =>
   Array.from(
-    { length: Math.ceil(networks.length / WORDS) },
-    (_, index) => `acl ${name} src ${networks.slice(index * WORDS, (index + 1) * WORDS).join(' ')}`,
+    { length: Math.ceil(networks.length / MAX_NETWORKS_PER_LINE) },
+    (_, index) =>
+      `acl ${name} src ${networks.slice(index * MAX_NETWORKS_PER_LINE, (index + 1) * MAX_NETWORKS_PER_LINE).join(' ')}`,
   );
 
 /**
- * For the built-in frontends: whose connections begin with the visitor's address. From anybody else
- * that is a bad request.
+ * Makes a built-in frontend expect a PROXY header from the configured load balancers. From any
+ * other source, that header is a bad request.
  */
 const proxyProtocol = ({ proxyProtocol: networks }: HaproxySettings): string[] =>
   networks.length === 0
     ? []
-    : [...senders('tells-visitor', networks), 'tcp-request connection expect-proxy layer4 if tells-visitor'];
+    : [
+        ...sourceAcl('tells-visitor', networks),
+        'tcp-request connection expect-proxy layer4 if tells-visitor',
+      ];
 
 /**
- * For HTTP that does not go to Caddy: rules of an app's HAPROXY, and its containers, get the
- * visitor's address as `src`. It is the last one of `X-Forwarded-For` that is not itself trusted:
- * what stands before that anybody can write. Caddy finds it by itself, and has to see who brings
- * the request, or it would not believe him the rest, such as `X-Forwarded-Proto`. Some say
- * `unknown`, or an IPv6 address with a port, which HAProxy can't read: then it is the one who says
- * so, and what stands before that is not looked at.
+ * Sets `src` to the client's address for HTTP that does not go to Caddy, for use by an app's
+ * HAPROXY rules and its containers. The client is the last address in `X-Forwarded-For` that is not
+ * trusted, because anyone can forge the entries before it. Caddy determines the client itself, and
+ * must see the trusted proxy as the source to accept other headers such as `X-Forwarded-Proto`.
+ * Some proxies write `unknown`, or an IPv6 address with a port, which HAProxy cannot parse. That
+ * proxy is then treated as the client, and earlier entries are ignored.
  */
 export const forwardedFor = ({ trusted }: HaproxySettings): string[] =>
   trusted.length === 0
     ? []
     : [
-        ...senders('is-trusted', trusted),
-        ...Array.from({ length: HOPS }, (_, hop) => {
-          const behind = Array.from({ length: hop }, (_, index) => `{ ${forwarded(index)} -m found }`);
-          const conditions = ['is-trusted', '!{ var(txn.to) -m beg node- app- }', ...behind];
+        ...sourceAcl('is-trusted', trusted),
+        ...Array.from({ length: MAX_PROXY_HOPS }, (_, hop) => {
+          const laterEntriesValid = Array.from(
+            { length: hop },
+            (_, index) => `{ ${forwarded(index)} -m found }`,
+          );
+          const conditions = ['is-trusted', '!{ var(txn.to) -m beg node- app- }', ...laterEntriesValid];
           return `http-request set-src ${forwarded(hop)} if ${conditions.join(' ')}`;
         }),
       ];
 
-/** The address that stands so far from the end. */
+/**
+ * Returns the fetch for the `X-Forwarded-For` address that is `hop` entries before the last one.
+ */
 const forwarded = (hop: number): string => `req.hdr_ip(x-forwarded-for,-${hop + 1})`;

@@ -4,65 +4,77 @@ import { asNode } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**
- * Whether the requests of an app that wait on a node, or the connections to its ports, may go on.
+ * Whether an app's held requests, or the connections to its ports, must wait (`closed`) or may
+ * continue.
  */
 export type Waits = 'closed' | 'open';
 
 /**
- * From one try to the next of who waits and finds nobody, in milliseconds: HAProxy waits as long as
- * it would for a connection.
+ * The interval between connection attempts while nothing listens. It is set as the connect timeout,
+ * which HAProxy also uses as its retry delay.
  */
 export const RETRY = 200;
 
-/** How often it is tried until the time is over. */
+/** Returns the number of retries that covers the hold time. */
 export const retriesFor = ({ seconds }: HaproxySettings['hold']): number =>
   Math.ceil((seconds * 1_000) / RETRY);
 
-/** So many may be on their way out at a time, beyond those that wait. */
-const TURNING_AWAY = 1_000;
+/** Extra connections beyond the hold queue, for requests that are being rejected. */
+const MAX_REJECTING_CONNECTIONS = 1_000;
 
 const SCHEMES = ['http', 'https'] as const;
 type Scheme = (typeof SCHEMES)[number];
 
-/** What stands for an app in names of sockets: short, since their paths have a limit. */
+/** Returns the app's ID in socket names. It is short because socket paths have a length limit. */
 export const holdId = (app: string): string =>
   createHash('sha256').update(app).digest().toString('hex', 0, 6);
 
-/** Where Caddy asks whether a request may go on. @param id `holdId` of the app */
+/**
+ * Returns the socket on which Caddy asks whether a held request may continue.
+ * @param id the app's `holdId`
+ */
 export const holdSocket = (run: string, id: string, scheme: Scheme): string =>
   `${run}/hold-${id}-${scheme}.sock`;
 
 /**
- * Where Caddy brings requests whose site is another one by now, or on another node. @param id as of
- * `holdSocket`
+ * Returns the socket to which Caddy forwards requests whose site has changed or moved to another
+ * node.
+ * @param id the app's `holdId`
  */
 export const passSocket = (run: string, id: string, scheme: Scheme): string =>
   `${run}/pass-${id}-${scheme}.sock`;
 
-/** What becomes of requests for an app's sites that its containers on this node are not to get. */
+/** How a node handles requests for an app's sites that must not reach its local containers. */
 export interface Hold {
-  /** They wait on this node, or have waited a moment ago. */
+  /** Set if requests are held on this node, or were until a moment ago. */
   readonly waits?: Waits;
-  /** Address of the node to which those that come are passed on. */
+  /** The address of the node to which incoming requests are forwarded. */
   readonly passesTo?: string;
 }
 
-/** What Caddy is answered where a request need not wait any more. */
+/** The status that Caddy receives when a held request may continue. */
 export const GOES_ON = 204;
 
-/** The built-in frontends take what HAProxy as a whole can take, which is less. */
-const ALL = 'maxconn 1000000';
+/** No limit in practice: HAProxy's global connection limit is lower. */
+const UNLIMITED_MAXCONN = 'maxconn 1000000';
 
 /**
- * Where requests of an app wait. They stay in Caddy, whole and untouched; what waits is its
- * question whether they may go on, which the peer answers (`proxy/cutover/questions.ts`). It goes
- * by HAProxy, since an old process of that keeps its connections over a reload, while each load of
- * Caddy ends the tries of what waits there. The peer answers by a port: while it is away HAProxy
- * tries again and again, and at the path of a socket it would use up all its tries in a moment. Of
- * a peer that goes while it is asked HAProxy tells Caddy (502), which asks again: HAProxy would
- * have to keep each question for that. Bounded in number and in time; then Caddy answers with the
- * maintenance page. What is passed on goes to the other node, or to this one's Caddy as it is now,
- * with the visitor's address, and its TLS goes through.
+ * Renders the sections that hold and forward an app's requests.
+ *
+ * A held request stays in Caddy, unmodified. Only Caddy's subrequest waits here, until the peer
+ * responds that the request may continue (`proxy/cutover/questions.ts`). It waits in HAProxy
+ * because an old HAProxy process retains its connections across a reload, whereas every Caddy
+ * reload would abort the retries.
+ *
+ * The peer listens on a TCP port. While the peer is down, HAProxy retries at intervals, but on a
+ * missing Unix socket it would use up all retries at once. If the peer stops during a subrequest,
+ * HAProxy returns 502 and Caddy resends it, so HAProxy does not have to buffer each subrequest.
+ *
+ * The number of held requests and the hold time are limited. Beyond either limit, Caddy responds
+ * with the maintenance page.
+ *
+ * Forwarded requests go to the other node, or to the current configuration of this node's Caddy.
+ * The client's address is preserved, and TLS is passed through.
  */
 export function holdSections(
   app: string,
@@ -82,10 +94,10 @@ export function holdSections(
     const waiting = [
       make('frontend', name, [
         ...http,
-        // Turned away by a rule: what the kernel would keep of those beyond a `maxconn` waits
-        // without an end that anybody knows, and with a short queue there it turns away who comes
-        // while HAProxy has no processor for a moment.
-        `maxconn ${hold.queue + TURNING_AWAY}`,
+        // A rule rejects excess requests instead of `maxconn`. Connections beyond `maxconn` would
+        // wait in the kernel's backlog for an unknown time, and a short backlog would reject
+        // connections whenever HAProxy briefly gets no CPU time.
+        `maxconn ${hold.queue + MAX_REJECTING_CONNECTIONS}`,
         `http-request deny deny_status 503 if { fe_conn gt ${hold.queue} }`,
         `default_backend ${name}`,
       ]),
@@ -108,9 +120,13 @@ export function holdSections(
     return [
       ...(passesTo === undefined
         ? waiting
-        : [make('frontend', name, [...http, ALL, `http-request return status ${GOES_ON}`])]),
+        : [make('frontend', name, [...http, UNLIMITED_MAXCONN, `http-request return status ${GOES_ON}`])]),
       make('frontend', pass, [
-        ...['mode tcp', `bind unix@${passSocket(paths.run, id, scheme)} mode 600 accept-proxy`, ALL],
+        ...[
+          'mode tcp',
+          `bind unix@${passSocket(paths.run, id, scheme)} mode 600 accept-proxy`,
+          UNLIMITED_MAXCONN,
+        ],
         `default_backend ${pass}`,
       ]),
       make('backend', pass, ['mode tcp', `server ${server}`]),
@@ -118,21 +134,23 @@ export function holdSections(
   });
 }
 
-/** Lines of a backend that are about its servers, which the exit has. */
-const OF_SERVERS =
+/** Matches the backend lines that concern its servers. They are copied to the exit backend. */
+const SERVER_LINES =
   /^\s*(timeout|default-server|source|balance|hash-type|(no\s+)?option\s+(redispatch|abortonclose))(\s|$)/;
 
 /**
- * Who goes on before HAProxy has asked where a container's name leads, as a new configuration
- * begins, waits so long for it.
+ * How long a released connection waits for a new HAProxy process to resolve the container's name.
  */
-const LOOK_UP = '1s';
+const DNS_WAIT = '1s';
 
 /**
- * What a backend of an app's own ports is while they are closed, and what lets go on those that
- * have waited once they are open. They wait as requests do (`holdSections`), but in the backend
- * itself: its rules are applied there, and once. What is about the server belongs to the exit:
- * `send-proxy`, TLS and checks are for the container, which gets the visitor's address as ever.
+ * Renders a backend of an app's own ports during a cutover. While the ports are `closed`, the
+ * backend retries a loopback address on which nothing listens. Once they are `open`, an exit
+ * frontend listens there and lets the held connections continue.
+ *
+ * Connections wait like requests (`holdSections`), but in the backend itself, so its rules are
+ * applied exactly once. Server options belong to the exit: `send-proxy`, TLS and checks are meant
+ * for the container, which still receives the client's address.
  */
 export function heldPort(
   backend: PortBackend,
@@ -142,22 +160,22 @@ export function heldPort(
   const { name, mode, choice, options, servers } = backend;
   const digest = createHash('sha256').update(`${app} ${name}`).digest();
   const exit = `exit-${digest.toString('hex', 0, 6)}-port`;
-  const at = `127.${digest.readUInt8(0)}.${digest.readUInt8(1)}.${1 + (digest.readUInt8(2) % 254)}:${exits.port}`;
+  const exitAddress = `127.${digest.readUInt8(0)}.${digest.readUInt8(1)}.${1 + (digest.readUInt8(2) % 254)}:${exits.port}`;
   const make = (kind: Section['kind'], title: string, lines: readonly string[]): Section => ({
     kind,
     name: title,
     text: section(`${kind} ${title}`, [`mode ${mode}`, ...lines]),
   });
-  const beyond = `if { be_conn gt ${hold.queue} }`;
+  const ifQueueFull = `if { be_conn gt ${hold.queue} }`;
   if (ports === 'closed') {
     return [
       make('backend', name, [
         mode === 'http'
-          ? `http-request deny deny_status 503 ${beyond}`
-          : `tcp-request content reject ${beyond}`,
-        // Before the app's lines, whose defaults are for its own server; and by the same name,
-        // which they may use.
-        `server ${servers[0]?.split(' ')[1]} ${at} send-proxy-v2`,
+          ? `http-request deny deny_status 503 ${ifQueueFull}`
+          : `tcp-request content reject ${ifQueueFull}`,
+        // The server comes before the app's lines, whose `default-server` is meant for the real
+        // server. It has the real server's name, because those lines may refer to it.
+        `server ${servers[0]?.split(' ')[1]} ${exitAddress} send-proxy-v2`,
         ...options,
         `timeout connect ${RETRY}ms`,
         `retries ${retriesFor(hold)}`,
@@ -167,15 +185,15 @@ export function heldPort(
   return [
     make('backend', name, [...choice, ...options, ...servers]),
     make('frontend', exit, [
-      // Who waited was bounded where he came in.
+      // Held connections were already limited in the frontend that accepted them.
       'maxconn 1000000',
-      `bind ${at} accept-proxy`,
-      `tcp-request inspect-delay ${LOOK_UP}`,
+      `bind ${exitAddress} accept-proxy`,
+      `tcp-request inspect-delay ${DNS_WAIT}`,
       `tcp-request content accept if { nbsrv(${exit}) gt 0 } || WAIT_END`,
       `default_backend ${exit}`,
     ]),
-    // HAProxy speaks the app's own protocol with the exit: its server may want another HTTP than
-    // that.
-    make('backend', exit, [...choice, ...options.filter((line) => OF_SERVERS.test(line)), ...servers]),
+    // The exit uses the backend's mode, because the real server may need another HTTP version than
+    // the connection to the exit.
+    make('backend', exit, [...choice, ...options.filter((line) => SERVER_LINES.test(line)), ...servers]),
   ];
 }

@@ -67,7 +67,9 @@ const NUMBERS =
   'hash-balance-factor hash-key http-reuse http-send-name-header dynamic-cookie-key log-tag retries unique-id-header ' +
   'max-keep-alive-queue max-session-srv-conns monitor-uri disabled enabled';
 
-/** What may stand in a frontend or a backend, by the first word (HAProxy 3.0, its manual, 4.2). */
+/**
+ * The lines that a frontend or backend may contain, by keyword (HAProxy 3.0 manual, section 4.2).
+ */
 const LINES = table({
   [NUMBERS]: word,
   'capture compression cookie declare description hash-type persist rate-limit retry-on timeout': rest,
@@ -148,7 +150,7 @@ const LINES = table({
   'use-server': inOrder(format, condition),
 });
 
-/** What a text is of: a whole line, or what stands in one that covey writes. */
+/** The reader for each kind of text: a complete line, or a part of a line that covey generates. */
 const KINDS = {
   line: (line: Line) => {
     const first = line.next();
@@ -164,15 +166,16 @@ const KINDS = {
 export type Kind = keyof typeof KINDS;
 
 /**
- * A text of HAPROXY as it stands in haproxy.cfg: written anew from the words that HAProxy would
- * read.
- * @throws CoveyError `invalid` for what is not known to be safe for the node and its other apps
+ * Validates a text from HAPROXY and returns it as it will appear in haproxy.cfg, regenerated from
+ * the words that HAProxy would read.
+ * @throws CoveyError `invalid` for anything that is not known to be safe for the node and its other
+ * apps
  */
-export function readText(kind: Kind, text: string, about: About): string {
+export function readText(kind: Kind, text: string, context: About): string {
   const words = readWords(text);
-  const line = lineOf(words, about);
+  const line = lineOf(words, context);
   KINDS[kind](line);
-  const left = line.peek();
-  if (left !== undefined) throw unknown(left);
+  const leftover = line.peek();
+  if (leftover !== undefined) throw unknown(leftover);
   return writeWords(words);
 }

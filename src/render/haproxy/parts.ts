@@ -12,22 +12,28 @@ import {
 } from './sections.ts';
 import { withoutTlvConditions } from './tlv.ts';
 
-/** Whose definition it is: that decides prefixes and server lines. */
+/** A definition and the details of its owner that determine name prefixes and server lines. */
 export interface PartOwner {
   readonly definition: HaproxyDefinition;
-  /** Name prefix of what a swarm key brings. */
+  /** Whether the owner is a swarm key, whose section names get a prefix. */
   readonly swarm: boolean;
   /** The server's name: the master node, or `swarm_service`. */
   readonly server: string;
-  /** Whether the node that is rendered takes visitors by IPv6. */
+  /** Whether the rendered node accepts clients over IPv6. */
   readonly ipv6: boolean;
-  /** `host:port` of a backend, as seen from the node that is rendered. */
+  /** Returns the `host:port` of a backend, as seen from the rendered node. */
   readonly target: (backend: HaproxyBackend) => string;
-  /** How many containers there are behind that. Default: one */
+  /** Returns the number of containers behind the target. Default: one. */
   readonly replicas?: (backend: HaproxyBackend) => number;
-  /** Name and `host:port` of each node that has it; none: `target` says where it is. */
-  readonly places?: (backend: HaproxyBackend) => readonly (readonly [name: string, target: string])[];
-  /** What stands for a backend of a frontend of its own. Undefined: the backend. */
+  /**
+   * Returns the name and `host:port` of each node that runs the backend. If empty, `target` is
+   * used.
+   */
+  readonly nodeTargets?: (backend: HaproxyBackend) => readonly (readonly [name: string, target: string])[];
+  /**
+   * Returns the sections that replace a backend of one of the app's own frontends. Default: the
+   * plain backend.
+   */
   readonly port?: (backend: PortBackend) => readonly Section[];
 }
 
@@ -35,19 +41,22 @@ export interface PartOwner {
 export interface PortBackend {
   readonly name: string;
   readonly mode: string;
-  /** How one of several servers is chosen; its `options` come later, and count. */
+  /** The lines that select among several servers. `options` come later and override them. */
   readonly choice: readonly string[];
-  /** Its lines before the servers'. */
+  /** The lines before the server lines. */
   readonly options: readonly string[];
-  /** The servers' lines. */
+  /** The server lines. */
   readonly servers: readonly string[];
 }
 
-/** What one owner adds to haproxy.cfg; each string is one whole line or section. */
+/**
+ * The contribution of one app or swarm key to haproxy.cfg. Each string is a complete line or
+ * section.
+ */
 export interface HaproxyParts {
   readonly httpRules: readonly string[];
   readonly httpsRules: readonly string[];
-  /** Sections in order: each frontend with its backends behind it. */
+  /** The sections in order: each frontend, followed by its backends. */
   readonly sections: readonly {
     readonly kind: 'frontend' | 'backend';
     readonly name: string;
@@ -58,15 +67,15 @@ export interface HaproxyParts {
 export type Section = HaproxyParts['sections'][number];
 
 /**
- * Renders a definition as §5 says, to the letter.
- * @throws CoveyError `invalid` if one backend name would stand for two different things
+ * Renders the rules and sections of a definition.
+ * @throws CoveyError `invalid` if two different backends have the same name
  */
 export function renderParts(owner: PartOwner): HaproxyParts {
   const sections = new Map<string, Section>();
   const add = (section: Section) => {
     const key = `${section.kind} ${section.name}`;
-    const before = sections.get(key);
-    if (before !== undefined && before.text !== section.text) {
+    const existing = sections.get(key);
+    if (existing !== undefined && existing.text !== section.text) {
       throw new CoveyError(
         'invalid',
         `HAPROXY ${section.name}: two different backends of this app have this name`,
@@ -80,19 +89,26 @@ export function renderParts(owner: PartOwner): HaproxyParts {
   );
   for (const [key, { frontend, backends }] of Object.entries(owner.definition)) {
     const names = backends.map((backend) => backendName(key, backend, owner.swarm));
-    const used = backends.map((backend, index) =>
+    const useBackendLines = backends.map((backend, index) =>
       join('use_backend', names[index], backend.use_backend_option),
     );
-    if (isBuiltIn(key)) rules[key].push(...used);
+    if (isBuiltIn(key)) rules[key].push(...useBackendLines);
     else if (frontend !== undefined)
-      add(frontendSection(frontendName(key, owner.swarm), frontend, used, owner.ipv6 ? binds : undefined));
+      add(
+        frontendSection(
+          frontendName(key, owner.swarm),
+          frontend,
+          useBackendLines,
+          owner.ipv6 ? binds : undefined,
+        ),
+      );
     backends.forEach((backend, index) => {
       const mode = modeOf(key, frontend);
       const servers = serversOf(backend, owner, isBuiltIn(key));
       const port: PortBackend = {
         name: names[index] ?? '',
         mode,
-        choice: servers.length > 1 ? AMONG_SEVERAL : [],
+        choice: servers.length > 1 ? MULTI_SERVER_LINES : [],
         options: [...(mode === 'http' ? [GIVES_UP] : []), ...(backend.options ?? [])],
         servers,
       };
@@ -104,38 +120,48 @@ export function renderParts(owner: PartOwner): HaproxyParts {
 }
 
 /**
- * One of several containers may go at any moment: who finds it gone is sent to another one. Or none
- * listens yet: then HAProxy has to wait between its tries, as it does for one alone, and where it
- * balances by turns it never does. So it balances by something that is never there, for which it
- * takes turns all the same, and tries each container twice, a second apart.
+ * Any of several containers can stop at any moment, so a failed connection is retried on another
+ * one. If none listens yet, HAProxy must pause between attempts, as it does for a single server.
+ * With `roundrobin` it never pauses. These lines therefore hash a variable that is never set, which
+ * still rotates the servers, and try each container twice, one second apart.
  */
-const AMONG_SEVERAL = [
+const MULTI_SERVER_LINES = [
   'balance hash var(txn.none)',
   'option redispatch 2',
   'retries 5',
   'timeout connect 1s',
 ];
 
-/** Servers come in so many: one container more is not always another configuration. */
-const STEP = 4;
+/**
+ * Servers are added in groups of this size, so that one more container rarely changes the
+ * configuration.
+ */
+const SERVER_GROUP_SIZE = 4;
 
 /**
- * A line for each container. They have one name, of which the peer tells the addresses of those
- * that can answer: HAProxy gives each server another one, and takes out who is left without.
+ * Returns a server line for each container. All lines use the same DNS name, which the peer
+ * resolves to the containers that can accept requests. HAProxy assigns a different address to each
+ * server and disables the servers that get none.
  */
 function serversOf(backend: HaproxyBackend, owner: PartOwner, isChecked: boolean): string[] {
   const { server_option: option = '' } = backend;
-  const places = owner.places?.(backend) ?? [];
-  if (places.length > 0)
-    return places.map((place) => join('server', ...place, option, isChecked ? 'check inter 3s' : undefined));
+  const nodeTargets = owner.nodeTargets?.(backend) ?? [];
+  if (nodeTargets.length > 0)
+    return nodeTargets.map((nodeTarget) =>
+      join('server', ...nodeTarget, option, isChecked ? 'check inter 3s' : undefined),
+    );
   const replicas = owner.replicas?.(backend) ?? 1;
-  // No two servers have one id, and a cookie has to lead back to the same container.
-  const isAlone = replicas < 2 || /(^|\s)(id|guid|cookie)\s/.test(option);
+  // Use a single server if IDs are set, which must be unique, or a cookie, which must lead back to
+  // the same container.
+  const isSingleServer = replicas < 2 || /(^|\s)(id|guid|cookie)\s/.test(option);
   const checks = isChecked ? 'resolvers dns check inter 3s' : undefined;
-  return Array.from({ length: isAlone ? 1 : Math.ceil(replicas / STEP) * STEP }, (_, index) => {
-    const name = index === 0 ? owner.server : `${owner.server}:${index + 1}`;
-    return join('server', name, owner.target(backend), option, checks);
-  });
+  return Array.from(
+    { length: isSingleServer ? 1 : Math.ceil(replicas / SERVER_GROUP_SIZE) * SERVER_GROUP_SIZE },
+    (_, index) => {
+      const name = index === 0 ? owner.server : `${owner.server}:${index + 1}`;
+      return join('server', name, owner.target(backend), option, checks);
+    },
+  );
 }
 
 function modeOf(key: string, frontend: HaproxyFrontend | undefined): string {
@@ -143,7 +169,10 @@ function modeOf(key: string, frontend: HaproxyFrontend | undefined): string {
   return frontend?.mode ?? 'tcp';
 }
 
-/** @param all `bindsOf` all frontends of the app; undefined: the host has no IPv6 */
+/**
+ * Renders one of an app's own frontends.
+ * @param all the `bind` arguments of all the app's frontends, or undefined if the host has no IPv6
+ */
 function frontendSection(
   name: string,
   frontend: HaproxyFrontend,
@@ -162,9 +191,9 @@ function backendSection({ name, mode, choice, options, servers }: PortBackend): 
 }
 
 /**
- * In each backend for HTTP: who gives up is gone for the app too, as he is over HTTPS. Else HAProxy
- * does not look after him until the app says something, and what hangs keeps its place for as long
- * as HAProxy can wait.
+ * Used in every HTTP backend, so that the app notices a client's disconnect as it does over HTTPS.
+ * Otherwise HAProxy ignores the disconnect until the app responds, and a hanging request occupies
+ * its connection until HAProxy's maximum timeout.
  */
 export const GIVES_UP = 'option abortonclose';
 
@@ -181,7 +210,7 @@ function join(...words: readonly (string | undefined)[]): string {
     .join(' ');
 }
 
-/** An IP address as it stands before a port. */
+/** Formats an IP address for use before a port, with brackets for IPv6. */
 export function hostOf(address: string, owner: string): string {
   const version = isIP(address);
   if (version === 0)

@@ -2,23 +2,33 @@ import type { HaproxySettings } from './settings.ts';
 
 type Settings = Pick<HaproxySettings, 'proof'>;
 
-/** What the PROXY protocol leaves to its users: there a node says that it is one. */
-const TYPE = 0xe5;
+/**
+ * The type of the PROXY protocol field that carries the secret. It is in the range for custom use.
+ */
+const TLV_TYPE = 0xe5;
 
 /**
- * Options of a server that is another node: the visitor's address goes along, and what makes it
- * believed there.
+ * Returns the options of a server that is another node. They send the client's address, and the
+ * secret that makes the other node trust it.
  */
 export const asNode = ({ proof }: Settings): string =>
-  `send-proxy-v2${proof ? ` set-proxy-v2-tlv-fmt(${TYPE}) ${proof.secret}` : ''}`;
+  `send-proxy-v2${proof ? ` set-proxy-v2-tlv-fmt(${TLV_TYPE}) ${proof.secret}` : ''}`;
 
 /**
- * Who claims to be a node and is none could come with any visitor's address. The rule is safe only
- * inside `section`, which rewrites the fetch (`tlv.ts`).
- * @param claim condition of a connection to the port for nodes
- * @param but condition of what is let through all the same
+ * Returns the rule that rejects connections to a node port without the secret, because they could
+ * claim any client address. The rule is safe only inside `formatHaproxySection`, which rewrites the
+ * fetch (`tlv.ts`).
+ * @param isFromNode the condition that matches connections to the port for nodes
+ * @param extraCondition a further condition for rejection, which exempts some traffic
  */
-export const refuseStrangers = ({ proof }: Settings, action: string, claim: string, but = ''): string[] =>
+export const refuseStrangers = (
+  { proof }: Settings,
+  action: string,
+  isFromNode: string,
+  extraCondition = '',
+): string[] =>
   proof?.isAsked
-    ? [`${action} if ${claim} !{ fc_pp_tlv(${TYPE}) -m str ${proof.secret} } ${but}`.trim()]
+    ? [
+        `${action} if ${isFromNode} !{ fc_pp_tlv(${TLV_TYPE}) -m str ${proof.secret} } ${extraCondition}`.trim(),
+      ]
     : [];

@@ -3,7 +3,7 @@ import { condition, format, ownVariable, sample } from './samples.ts';
 import { type Line, type Reader, refusal } from './words.ts';
 
 export const none: Reader = () => undefined;
-/** A word that HAProxy takes as it is, such as a number, a name or a pattern. */
+/** Reads a word that HAProxy does not interpret further, such as a number, a name or a pattern. */
 export const word: Reader = (line) => void line.next();
 export const rest: Reader = (line) => {
   while (line.peek() !== undefined) line.next();
@@ -13,26 +13,26 @@ export const inOrder =
   (line) => {
     for (const read of readers) read(line);
   };
-/** A table, a frontend or a backend, which has to be the owner's. */
+/** Reads the name of a table, frontend or backend, which must belong to the owner. */
 export const own: Reader = (line) => line.refer(line.next());
 
-/** Readers by names, each of which may stand for several: `'one two': reader`. */
+/** Builds a map from keyword to reader. A key can list several keywords: `'one two': reader`. */
 export const table = (entries: Readonly<Record<string, Reader>>): ReadonlyMap<string, Reader> =>
   new Map(Object.entries(entries).flatMap(([names, read]) => names.split(' ').map((name) => [name, read])));
 
-/** Any of these, in any order. */
+/** Returns a reader for any number of these options, in any order. */
 export const options = (entries: Readonly<Record<string, Reader>>): Reader => {
-  const known = table(entries);
+  const readers = table(entries);
   return (line) => {
-    for (let read = known.get(line.peek() ?? ''); read; read = known.get(line.peek() ?? '')) {
+    for (let read = readers.get(line.peek() ?? ''); read; read = readers.get(line.peek() ?? '')) {
       line.next();
       read(line);
     }
   };
 };
 
-/** How an honest user gets what he is refused. */
-const INSTEAD: readonly (readonly [names: RegExp, what: string])[] = [
+/** The alternatives that errors suggest for rejected keywords. */
+const ALTERNATIVES: readonly (readonly [names: RegExp, what: string])[] = [
   [/^lua\b/, 'run the program in a container instead'],
   [/^(?:add|del|set)-(?:map|acl)$/, 'store changing data in your own stick-table with `sc-set-gpt0`'],
   [/^(?:option )?(?:transparent|http_proxy|dispatch)$/, 'list the servers in `server` lines'],
@@ -42,28 +42,28 @@ const INSTEAD: readonly (readonly [names: RegExp, what: string])[] = [
   [/^errorfiles$/, 'specify each page with `errorfile`'],
 ];
 
-export function unknown(what: string): Error {
-  const [, instead] = INSTEAD.find(([names]) => names.test(what)) ?? [];
-  return refusal(`"${what}" is unknown or not allowed${instead ? ` (${instead})` : ''}`);
+export function unknown(keyword: string): Error {
+  const [, alternative] = ALTERNATIVES.find(([names]) => names.test(keyword)) ?? [];
+  return refusal(`"${keyword}" is unknown or not allowed${alternative ? ` (${alternative})` : ''}`);
 }
 
 /**
- * One of these, by the word that stands next, which may have something in brackets.
- * @param of the line's word before it
+ * Returns a reader for exactly one of these keywords, which may have arguments in parentheses.
+ * @param prefix the preceding word of the line, for the error message
  */
-export function oneOf(entries: Readonly<Record<string, Reader>>, of = ''): Reader {
-  const known = table(entries);
+export function oneOf(entries: Readonly<Record<string, Reader>>, prefix = ''): Reader {
+  const readers = table(entries);
   return (line) => {
-    const said = line.next();
-    const [name = ''] = said.split('(', 1);
-    const read = known.get(name);
-    if (read === undefined) throw unknown(`${of}${name}`);
-    if (/^(?:un)?set-var(?:-fmt)?$|^do-resolve$/.test(name)) ownVariable(/\(([^,)]*)/.exec(said)?.[1] ?? '');
+    const token = line.next();
+    const [name = ''] = token.split('(', 1);
+    const read = readers.get(name);
+    if (read === undefined) throw unknown(`${prefix}${name}`);
+    if (/^(?:un)?set-var(?:-fmt)?$|^do-resolve$/.test(name)) ownVariable(/\(([^,)]*)/.exec(token)?.[1] ?? '');
     read(line);
   };
 }
 
-/** An answer of HAProxy's own. */
+/** Reads the options of a response that HAProxy generates itself. */
 export const reply = options({
   'status deny_status content-type string': word,
   'default-errorfiles': none,
@@ -80,7 +80,7 @@ export const redirect = options({
 
 const stick = inOrder(sample, options({ table: own }));
 
-/** Rules that there are for connections, requests and answers alike. */
+/** The actions that exist for connections, requests and responses alike. */
 const COMMON: Readonly<Record<string, Reader>> = {
   'accept allow reject close': none,
   'set-var set-src set-src-port set-dst set-dst-port set-priority-class set-priority-offset': sample,

@@ -13,35 +13,36 @@ import {
   isBuiltIn,
 } from './sections.ts';
 
-interface Judged {
-  /** With each text as `readText` writes it, or as it was where that is refused. */
+interface ValidationResult {
+  /** The part with each text normalized by `normalizeHaproxyText`. Rejected texts are unchanged. */
   part: HaproxyPart;
-  /** What is refused, each behind its path. */
+  /** The violations, each prefixed with its path. */
   faults: string[];
 }
 
 /**
- * Judges what an app or a swarm key wants of the HAProxy that all apps of a node share.
- * @param isWhole all of its services: only then it is known which sections are its own
+ * Validates the HAPROXY configuration of an app or swarm key for the HAProxy that all apps of a
+ * node share.
+ * @param isMerged whether `input` includes all services. Only then are the owner's sections known.
  */
-export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean): Judged {
+export function judge(input: HaproxyPart, owner: HaproxyOwner, isMerged: boolean): ValidationResult {
   const faults: string[] = [];
-  const own = isWhole ? ownSections(given, owner) : undefined;
-  /** Whoever listens there for visitors is the app itself. */
-  const isBound = (port: number) => Object.values(given).some(({ frontend }) => bindsPort(frontend, port));
+  const ownNames = isMerged ? ownSections(input, owner) : undefined;
+  /** Returns whether the app itself listens on the port, which then cannot belong to the node. */
+  const isBound = (port: number) => Object.values(input).some(({ frontend }) => bindsPort(frontend, port));
 
-  const attempt = <T>(path: string, otherwise: T, work: () => T): T => {
+  const attempt = <T>(path: string, fallback: T, work: () => T): T => {
     try {
       return work();
     } catch (thrown) {
       faults.push(`${path}: ${(thrown as Error).message}`);
-      return otherwise;
+      return fallback;
     }
   };
   const read = (kind: Kind, path: string, text: string, server?: string): string => {
     const refer = (name: string) => {
-      if (own === undefined || own.has(name)) return;
-      const names = [...own].join(', ');
+      if (ownNames === undefined || ownNames.has(name)) return;
+      const names = [...ownNames].join(', ');
       faults.push(`${path}: refers to "${name}", which is not one of its own sections (${names})`);
     };
     return attempt(path, text, () => readText(kind, text, { owner, refer, server }));
@@ -52,30 +53,31 @@ export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean)
   const readBackend = (key: string, index: number, backend: HaproxyBackend): HaproxyBackend => {
     const path = `${key}.backends.${index}`;
     const { use_backend_option: condition, server_option: server, options, ct, port, peer_port } = backend;
-    const door = doorOf(peer_port ?? 0);
-    // A rule of the shared frontends is there on the master too, at the ports for other nodes.
+    const reservedFor = doorOf(peer_port ?? 0);
+    // A rule in a shared frontend also exists on the master, where it applies to the ports for
+    // other nodes.
     const isShared = isBuiltIn(key) && [1080, 1443].includes(peer_port ?? 0);
-    if (isWhole && door !== undefined && !isShared && !isBound(peer_port ?? 0))
-      faults.push(`${path}.peer_port: port ${peer_port} is reserved on the node for ${door}`);
-    // Which container it is shows once all services are joined.
-    const at = `${ct ?? 'container'}:${port}`;
-    attempt(`${path}.ct`, undefined, () => serverAt(at, owner, false));
+    if (isMerged && reservedFor !== undefined && !isShared && !isBound(peer_port ?? 0))
+      faults.push(`${path}.peer_port: port ${peer_port} is reserved on the node for ${reservedFor}`);
+    // The container's name is only known after the services are merged.
+    const address = `${ct ?? 'container'}:${port}`;
+    attempt(`${path}.ct`, undefined, () => serverAt(address, owner, false));
     return {
       ...backend,
       ...(condition && { use_backend_option: read('condition', `${path}.use_backend_option`, condition) }),
-      ...(server && { server_option: read('server', `${path}.server_option`, server, at) }),
+      ...(server && { server_option: read('server', `${path}.server_option`, server, address) }),
       ...(options && { options: readAll('line', `${path}.options`, options) }),
     };
   };
-  const part = Object.entries(given).map(([key, { frontend, backends }]) => {
+  const part = Object.entries(input).map(([key, { frontend, backends }]) => {
     const { bind, options } = frontend ?? {};
-    // A swarm key is exempt: a fault would stop it from being served.
+    // A swarm key is exempt: a violation would stop it from being served.
     if (owner === 'app' && bindsPort(frontend, CONSUL_GRPC_PORT))
       faults.push(`${key}.frontend: port ${CONSUL_GRPC_PORT} is reserved on the node for Consul`);
     return [
       key,
       {
-        // Nothing is made of what is said of a built-in one.
+        // The settings of a built-in frontend are ignored, so they need no validation.
         ...(frontend && {
           frontend: isBuiltIn(key)
             ? frontend
@@ -95,14 +97,16 @@ export function judge(given: HaproxyPart, owner: HaproxyOwner, isWhole: boolean)
 function bindsPort(frontend: Partial<HaproxyFrontend> | undefined, port: number): boolean {
   return bindsOf(frontend ?? {})
     .map(readBind)
-    .some((all) => typeof all !== 'string' && all.some(([first, last]) => first <= port && port <= last));
+    .some(
+      (ranges) => typeof ranges !== 'string' && ranges.some(([first, last]) => first <= port && port <= last),
+    );
 }
 
-/** The names of its frontends and backends as they stand in haproxy.cfg. */
-function ownSections(given: HaproxyPart, owner: HaproxyOwner): Set<string> {
+/** Returns the names of the owner's frontends and backends as they appear in haproxy.cfg. */
+function ownSections(input: HaproxyPart, owner: HaproxyOwner): Set<string> {
   const isSwarm = owner === 'swarm';
   return new Set(
-    Object.entries(given).flatMap(([key, { backends }]) => [
+    Object.entries(input).flatMap(([key, { backends }]) => [
       ...(isBuiltIn(key) ? [] : [frontendName(key, isSwarm)]),
       ...backends.map((backend) => backendName(key, backend, isSwarm)),
     ]),

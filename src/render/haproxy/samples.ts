@@ -1,22 +1,24 @@
 import { certificateFile, textFile } from './files.ts';
 import { type Line, lineOf, type Reader, refusal } from './words.ts';
 
-/** A name out of some: `one` or `two`. */
-const named = (...names: readonly string[]) => new RegExp(`^(?:${names.join('|').replace(/\s+/g, '|')})$`);
+/** Builds a regular expression that matches any of these space-separated names. */
+const anyName = (...names: readonly string[]) => new RegExp(`^(?:${names.join('|').replace(/\s+/g, '|')})$`);
 
-/** What HAProxy counts in a stick table. */
-const COUNTED =
+/** The counters of a stick table. */
+const COUNTERS =
   '(?:bytes_in_rate|bytes_out_rate|conn_cnt|conn_cur|conn_rate|gpc[01]?_rate|glitch_cnt|glitch_rate|kbytes_in|kbytes_out|sess_cnt|sess_rate|http_(?:req|err|fail)_(?:cnt|rate))';
 
-/** What one may ask of a request, a connection and HAProxy itself (its manual, 7.3.2 to 7.3.6). */
-const FETCHES = named(
+/**
+ * The allowed sample fetches for requests, connections and HAProxy itself (manual, 7.3.2 to 7.3.6).
+ */
+const FETCHES = anyName(
   'always_true always_false bool bin int ipv4 ipv6 meth str acl var uuid rand date date_us stopping',
   'hostname nbproc pid proc thread uptime act_conn quic_enabled wait_end prio_class prio_offset',
   'nbsrv queue avg_queue connslots cur_(?:client|server|tunnel)_timeout last_rule_(?:file|line)',
   'be_(?:id|name|conn|conn_free|sess_rate|server_timeout|tunnel_timeout) bc_be_queue bc_srv_queue',
   'fe_(?:id|name|conn|req_rate|sess_rate|client_timeout|defbe)',
   'srv_(?:id|name|is_up|conn|conn_free|queue|sess_rate|weight|iweight|uweight)',
-  `sc[012]?_(?:${COUNTED}|get_gp[tc][01]?|tracked|trackers) src_(?:${COUNTED}|get_gp[tc][01]?)`,
+  `sc[012]?_(?:${COUNTERS}|get_gp[tc][01]?|tracked|trackers) src_(?:${COUNTERS}|get_gp[tc][01]?)`,
   '(?:sc[012]?|src)_(?:clr|inc)_gpc[01]? src_updt_conn_cnt table_avl table_cnt',
   '(?:src|dst|(?:fc|bc)_(?:src|dst))(?:_port|_is_local)? dst_conn so_id so_name accept_date request_date',
   '[fb]c_(?:err|err_str|glitches|http_major|nb_streams|settings?_streams_limit|rtt|rttvar)',
@@ -33,8 +35,8 @@ const FETCHES = named(
   'http_auth_(?:type|user|pass|bearer)',
 );
 
-/** What may be made of that (7.3.1). */
-const CONVERTERS = named(
+/** The allowed converters (manual, 7.3.1). */
+const CONVERTERS = anyName(
   'add and bool cpl div even mod mul neg not odd or sub xor iif strcmp secure_memcmp',
   'add_item b64dec base64 ub64dec ub64enc be2dec be2hex hex hex2i bytes concat cut_crlf field word',
   'host_only port_only http_date language length lower upper ltrim rtrim param regsub json json_query',
@@ -42,32 +44,35 @@ const CONVERTERS = named(
   'aes_gcm_dec aes_gcm_enc crc32 crc32c digest djb2 hmac sdbm sha1 sha2 wt6 xxh3 xxh32 xxh64',
   'fix_is_valid fix_tag_value mqtt_is_valid mqtt_field_value protobuf ungrpc rfc7239_[a-z0-9_]+',
   'jwt_header_query jwt_payload_query jwt_verify nbsrv srv_queue set-var unset-var map(?:_[a-z]+)*',
-  `in_table table_(?:${COUNTED}|expire|gpt0?|gpc[01]?|idle|server_id|trackers)`,
+  `in_table table_(?:${COUNTERS}|expire|gpt0?|gpc[01]?|idle|server_id|trackers)`,
 );
 
-/** Old criteria of conditions have their way to compare in their name. */
-const COMPARED = /_(?:beg|dir|dom|end|len|reg|sub)$/;
+/** Legacy ACL criteria have the match method as a suffix of their name. */
+const MATCH_SUFFIX = /_(?:beg|dir|dom|end|len|reg|sub)$/;
 
-/** Variables end with what they are of; those of the whole process are shared by all apps. */
+/**
+ * Requires a variable scope that ends with the connection, request or check. Process-wide variables
+ * would be shared by all apps.
+ */
 export function ownVariable(name: string): void {
   if (/^(?:sess|txn|req|res|check)\.[\w.]+$/.test(name)) return;
   throw refusal(`the variable "${name}" could be shared with other apps (use the scope txn or sess)`);
 }
 
-/** Where the arguments of `name(…)` end, and what they are, as in HAProxy's `src/arg.c`. */
+/** Returns the end position and the arguments of `name(…)`, parsed as in HAProxy's `src/arg.c`. */
 function readArguments(text: string, start: number): [end: number, args: string[]] {
   if (text.charAt(start) !== '(') return [start, []];
   const args = [''];
   let quote = '';
   for (let at = start + 1; at < text.length; at += 1) {
-    const sign = text.charAt(at);
+    const char = text.charAt(at);
     const next = text.charAt(at + 1);
-    if ((sign === '"' || sign === "'") && (quote === '' || quote === sign)) quote = quote === '' ? sign : '';
-    else if (quote === '' && sign === ')') return [at + 1, args];
-    else if (quote === '' && sign === ',') args.push('');
+    if ((char === '"' || char === "'") && (quote === '' || quote === char)) quote = quote === '' ? char : '';
+    else if (quote === '' && char === ')') return [at + 1, args];
+    else if (quote === '' && char === ',') args.push('');
     else {
-      const isEscaped = sign === '\\' && quote !== "'" && next !== '' && ' \\"\''.includes(next);
-      args.push(`${args.pop()}${isEscaped ? next : sign}`);
+      const isEscaped = char === '\\' && quote !== "'" && next !== '' && ' \\"\''.includes(next);
+      args.push(`${args.pop()}${isEscaped ? next : char}`);
       if (isEscaped) at += 1;
     }
   }
@@ -76,28 +81,28 @@ function readArguments(text: string, start: number): [end: number, args: string[
 
 const nameAt = (text: string, start: number): string => /^[\w.:+-]*/.exec(text.slice(start))?.[0] ?? '';
 
-/** Checks one `name(…)`, and says where it ends. */
-function readCall(text: string, start: number, names: (name: string) => boolean, line: Line): number {
+/** Validates one `name(…)` and returns its end position. */
+function readCall(text: string, start: number, isAllowed: (name: string) => boolean, line: Line): number {
   const name = nameAt(text, start);
   const [end, args] = readArguments(text, start + name.length);
-  if (!names(name)) throw unknown(name);
+  if (!isAllowed(name)) throw unknownSampleError(name);
   const [first = '', second = ''] = args;
   if (name.startsWith('map')) textFile(first);
   if (/^(?:un)?set-var$/.test(name)) ownVariable(first);
   if (name === 'jwt_verify' && !/^HS\d+$/.test(first) && !/^[a-z]+\.\w+$/.test(second))
     certificateFile(second);
-  // They change what a table counts.
-  if (/(?:inc|clr)_gpc|updt_conn/.test(name)) for (const one of args) if (/\D/.test(one)) line.refer(one);
+  // These fetches modify a table's counters, so the table must belong to the owner.
+  if (/(?:inc|clr)_gpc|updt_conn/.test(name)) for (const arg of args) if (/\D/.test(arg)) line.refer(arg);
   return end;
 }
 
-function unknown(name: string): Error {
+function unknownSampleError(name: string): Error {
   if (name === 'env')
     return refusal('reading environment variables of HAProxy is not allowed (use a literal value)');
   return refusal(`the sample fetch or converter "${name}" is unknown or not allowed`);
 }
 
-/** An expression such as `hdr(host),lower`. @returns where it ends in the text */
+/** Validates an expression such as `hdr(host),lower` and returns its end position. */
 function readExpression(text: string, start: number, line: Line, isName = isFetch): number {
   return readConverters(text, readCall(text, start, isName, line), line);
 }
@@ -118,8 +123,8 @@ function assertEnd(text: string, end: number): void {
   if (end < text.length) throw refusal(`unexpected "${text.slice(end)}" after "${text.slice(0, end)}"`);
 }
 
-/** HAProxy takes the next words for converters too, as far as they are some. */
-function readFurther(line: Line): void {
+/** Reads the following words that are converters, because HAProxy adds them to the expression. */
+function readTrailingConverters(line: Line): void {
   for (let word = line.peek(); word !== undefined; word = line.peek()) {
     const name = nameAt(word, 0);
     if (name === '' || (!isConverter(name) && word.charAt(name.length) !== '(')) return;
@@ -128,39 +133,42 @@ function readFurther(line: Line): void {
   }
 }
 
-/** An expression of one word. */
+/** Reads an expression that consists of one word. */
 export const oneSample: Reader = (line) => {
   const word = line.next();
   assertEnd(word, readExpression(word, 0, line));
 };
 
-/** An expression. */
+/** Reads an expression, including converters in the following words. */
 export const sample: Reader = (line) => {
   oneSample(line);
-  readFurther(line);
+  readTrailingConverters(line);
 };
 
-/** What a log line, a header and other texts are made of: `%[…]` in it is an expression. */
+/**
+ * Reads a format string for a log line, a header or another text. Each `%[…]` in it is an
+ * expression.
+ */
 export const format: Reader = (line) => {
   const text = line.next();
   for (let at = text.indexOf('%'); at !== -1; at = text.indexOf('%', at)) {
-    const [begin = '%'] = /^%(?:\([^)]*\))?(?:\{[^}]*\}|%)?/.exec(text.slice(at)) ?? [];
-    at += begin.length;
-    if (text.charAt(at) !== '[' || /%.*%$/.test(begin)) continue;
+    const [marker = '%'] = /^%(?:\([^)]*\))?(?:\{[^}]*\}|%)?/.exec(text.slice(at)) ?? [];
+    at += marker.length;
+    if (text.charAt(at) !== '[' || /%.*%$/.test(marker)) continue;
     at = readExpression(text, at + 1, line);
     if (text.charAt(at) !== ']') throw refusal(`"${text}" has a "%[" that is not closed`);
   }
 };
 
-/** `hdr(host) -i a.example.com`: what is asked, how it is compared, and with what. */
+/** Reads an ACL criterion such as `hdr(host) -i a.example.com`: a sample, flags and patterns. */
 export const criterion: Reader = (line) => {
   const word = line.next();
-  const isOld = !isFetch(nameAt(word, 0));
+  const isLegacy = !isFetch(nameAt(word, 0));
   assertEnd(
     word,
-    readExpression(word, 0, line, (name) => isFetch(isOld ? name.replace(COMPARED, '') : name)),
+    readExpression(word, 0, line, (name) => isFetch(isLegacy ? name.replace(MATCH_SUFFIX, '') : name)),
   );
-  if (!isOld) readFurther(line);
+  if (!isLegacy) readTrailingConverters(line);
   while (line.peek()?.startsWith('-')) {
     const flag = line.next();
     if (flag === '--') break;
@@ -174,13 +182,13 @@ export const criterion: Reader = (line) => {
   while (line.peek() !== undefined) line.next();
 };
 
-/** `if …` or `unless …` to the end of the line; or nothing. */
+/** Reads an optional `if …` or `unless …` up to the end of the line. */
 export const condition: Reader = (line) => {
   if (line.peek() !== 'if' && line.peek() !== 'unless') return;
   line.next();
   while (line.peek() !== undefined) {
     const word = line.next().replace(/^!+/, '');
-    if (word !== '{') continue; // the name of an acl, "or", or the sign alone
+    if (word !== '{') continue; // An ACL name, "or", or a lone "!".
     const inner: string[] = [];
     while (line.peek() !== undefined && line.peek() !== '}') inner.push(line.next());
     if (line.next() !== '}') throw refusal('a "{" in the condition is not closed');

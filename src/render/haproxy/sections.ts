@@ -1,22 +1,22 @@
 import { CoveyError } from '../../lib/errors.ts';
 
-/**
- * One way from a frontend to a container (§5). Keys are those of the readme, and of the KV record.
- */
+/** A route from a frontend to a container. The keys are those of HAPROXY and of the record. */
 export interface HaproxyBackend {
   /** Defaults to `ct`. */
   readonly name?: string;
-  /** What stands behind `use_backend NAME`, such as `if { hdr(host) -i a.example.com }`. */
+  /** The text after `use_backend NAME`, such as `if { hdr(host) -i a.example.com }`. */
   readonly use_backend_option?: string;
-  /** Where the container listens. */
+  /** The port on which the container listens. */
   readonly port: number;
-  /** Where HAProxy listens on the master, for the other nodes. Always there but in swarm keys. */
+  /**
+   * The port on which the master's HAProxy listens for other nodes. Required, except in swarm keys.
+   */
   readonly peer_port?: number;
-  /** What stands at the end of the server line. */
+  /** The text at the end of the server line. */
   readonly server_option?: string;
-  /** Further lines of the backend. */
+  /** Additional lines of the backend. */
   readonly options?: readonly string[];
-  /** Name of the container or swarm service. In an app it is filled in by `mergeHaproxy`. */
+  /** The name of the container or swarm service. For an app, `mergeHaproxy` sets it. */
   readonly ct?: string;
 }
 
@@ -33,43 +33,45 @@ export interface HaproxyEntry {
   readonly backends: readonly HaproxyBackend[];
 }
 
-/** The `haproxy` object of a record: by name of the frontend, in the order of the file. */
+/** The `haproxy` object of a record, by frontend name, in file order. */
 export type HaproxyDefinition = Readonly<Record<string, HaproxyEntry>>;
 
 /**
- * What one service says: a frontend that another service of the app declares may be left out or
- * given in part.
+ * The HAPROXY of one service. It can omit all or part of a frontend that another service declares.
  */
 export type HaproxyPart = Readonly<
   Record<string, { frontend?: Partial<HaproxyFrontend>; backends: readonly HaproxyBackend[] }>
 >;
 
-/** Who declares it: a service of an app, or a `swarm/…` key (where `peer_port` is of no use). */
+/**
+ * The source of a definition: a service of an app, or a `swarm/…` key, which does not use
+ * `peer_port`.
+ */
 export type HaproxyOwner = 'app' | 'swarm';
 
-/** The built-in frontends, which an app may only add rules to. */
+/** Returns whether a key names a built-in frontend, to which an app can only add rules. */
 export function isBuiltIn(key: string): key is 'http-in' | 'https-in' {
   return key === 'http-in' || key === 'https-in';
 }
 
-/** Arguments of all `bind` lines, also of those among its options. */
+/** Returns the arguments of all `bind` lines of a frontend, including those in its options. */
 export function bindsOf({ bind = [], options = [] }: Partial<HaproxyFrontend>): string[] {
   return [...bind, ...options.flatMap((option) => /^\s*bind\s+(.*)$/.exec(option)?.[1] ?? [])];
 }
 
-/** `front-<name>`, or `swarm-front-<name>`. */
+/** Returns `front-<name>`, or `swarm-front-<name>` for a swarm key. */
 export function frontendName(key: string, swarm: boolean): string {
   return `${swarm ? 'swarm-' : ''}front-${key}`;
 }
 
 /**
- * `http-<name>`, `https-<name>` or `backend-<name>`; of swarm keys `http-swarm-<name>`, …,
- * `swarm-backend-<name>`.
+ * Returns `http-<name>`, `https-<name>` or `backend-<name>`. For a swarm key, returns
+ * `http-swarm-<name>`, `https-swarm-<name>` or `swarm-backend-<name>`.
  */
 export function backendName(key: string, { name, ct }: HaproxyBackend, swarm: boolean): string {
-  const own = name ?? ct;
-  if (own === undefined)
+  const baseName = name ?? ct;
+  if (baseName === undefined)
     throw new CoveyError('invalid', `HAPROXY ${key}: a backend needs either "name" or "ct"`);
-  if (isBuiltIn(key)) return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${own}`;
-  return `${swarm ? 'swarm-' : ''}backend-${own}`;
+  if (isBuiltIn(key)) return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${baseName}`;
+  return `${swarm ? 'swarm-' : ''}backend-${baseName}`;
 }

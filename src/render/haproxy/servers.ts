@@ -13,7 +13,7 @@ const TLS = {
   'crt ca-file crl-file': certificate,
 };
 
-/** What may stand behind a server's address, and what follows each. */
+/** The options that may follow a server's address, with the reader for their arguments. */
 const SERVER = table({
   ...TLS,
   'no-ssl no-ssl-reuse ssl-reuse tls-tickets check-ssl no-check-ssl tfo no-tfo stick non-stick': none,
@@ -37,40 +37,41 @@ const SERVER = table({
   },
 });
 
-/** Whether the ways to the first address of a name have one by the node's resolver. */
-function asksNode(ways: string): boolean {
-  const all = ways.split(',');
-  const other = all.find((way) => !['last', 'libc', 'none', ''].includes(way));
+/** Returns whether the methods of `init-addr` include the node's resolver. */
+function usesNodeResolver(methodList: string): boolean {
+  const methods = methodList.split(',');
+  const other = methods.find((method) => !['last', 'libc', 'none', ''].includes(method));
   if (other !== undefined)
     throw refusal(
       `init-addr cannot use the fixed address "${other}" (put the address in place of the server's hostname)`,
     );
-  return all.includes('libc');
+  return methods.includes('libc');
 }
 
 /**
- * What stands behind the address of a server.
- * @returns whether the names of its servers are asked of somebody else than the peer
+ * Reads the options after a server's address.
+ * @returns whether a resolver other than the peer looks up the server's name
  */
 function readServer(line: Line): boolean {
-  let isResolved = false;
+  let hasOtherResolver = false;
   while (line.peek() !== undefined) {
-    const said = line.next();
-    const name = said.replace(/\(\w*\)$/, '');
-    if (name === 'resolvers') isResolved = line.next() !== 'dns' || isResolved;
-    else if (name === 'init-addr') isResolved = asksNode(line.next()) || isResolved;
+    const token = line.next();
+    const name = token.replace(/\(\w*\)$/, '');
+    if (name === 'resolvers') hasOtherResolver = line.next() !== 'dns' || hasOtherResolver;
+    else if (name === 'init-addr') hasOtherResolver = usesNodeResolver(line.next()) || hasOtherResolver;
     else {
       const read = SERVER.get(name);
-      if (read === undefined) throw refusal(`the server option "${said}" is unknown or not allowed`);
+      if (read === undefined) throw refusal(`the server option "${token}" is unknown or not allowed`);
       read(line);
     }
   }
-  return isResolved;
+  return hasOtherResolver;
 }
 
 /**
- * What is said of the server that covey writes itself: its name is that of a container, unless
- * others than the peer are asked for it too. For all servers of a backend they can't be.
+ * Reads `server_option` or `default-server`. The server that covey generates is a container, unless
+ * another resolver also looks up its name. `default-server` must not enable that, because it
+ * applies to all servers of the backend.
  */
 export const serverOptions: Reader = (line) => {
   if (!readServer(line)) return;
@@ -81,20 +82,23 @@ export const serverOptions: Reader = (line) => {
   serverAt(line.server, line.owner, true);
 };
 
-/** `NAME ADDRESS …`. */
+/** Reads `NAME ADDRESS …`. */
 export const server: Reader = (line) => {
   line.next();
   const address = line.next();
   serverAt(address, line.owner, readServer(line));
 };
 
-/** `PREFIX COUNT ADDRESS …`. */
+/** Reads `PREFIX COUNT ADDRESS …`. */
 export const serverTemplate: Reader = (line) => {
   line.next();
   server(line);
 };
 
-/** What may stand behind the address of a `bind`, which `readBind` reads. */
+/**
+ * The options that may follow the address of a `bind`. `parseBindPorts` validates the address
+ * itself.
+ */
 const BIND = table({
   ...TLS,
   'no-alpn no-ca-names strict-sni prefer-client-ciphers defer-accept tfo transparent v4v6 v6only': none,

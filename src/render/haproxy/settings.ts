@@ -1,30 +1,36 @@
-/** A word that all nodes know, and nobody else: letters and digits. */
+/**
+ * The secret by which the nodes' HAProxies authenticate each other. It consists of letters and
+ * digits.
+ */
 export interface Proof {
   readonly secret: string;
-  /** All others say it by now: who does not is cut off. */
+  /** True once all nodes send the secret. Connections without it are then rejected. */
   readonly isAsked: boolean;
 }
 
-/** Where HAProxy finds what it needs on a node, and its ports. */
+/** The addresses, paths, ports and limits that HAProxy uses on a node. */
 export interface HaproxySettings {
-  /** Where the peer answers names of containers, `address:port`. */
+  /** The `address:port` at which the peer resolves container names. */
   readonly nameserver: string;
   /**
-   * What becomes of connections after a reload: an old process keeps them for so long, as HAProxy
-   * writes times. Of more such processes than this the oldest ends before, and its connections with
-   * it.
+   * After a reload, an old process serves its connections for at most `time`, in HAProxy's duration
+   * format. If there are more than `processes` old processes, the oldest is stopped early and its
+   * connections are closed.
    */
   readonly linger: { readonly time: string; readonly processes: number };
-  /** Whether the host has IPv6: without it HAProxy cannot start with a line that binds it. */
+  /**
+   * Whether the host has IPv6. Without it, HAProxy cannot start if a line binds an IPv6 address.
+   */
   readonly ipv6: boolean;
   /**
-   * Addresses and networks (CIDR) whose `X-Forwarded-For` says who the visitor is, and those who
-   * say it by the PROXY protocol.
+   * The addresses and networks (CIDR) that are trusted to report the client's address: `trusted` in
+   * `X-Forwarded-For`, and `proxyProtocol` with the PROXY protocol.
    */
   readonly trusted: readonly string[];
   readonly proxyProtocol: readonly string[];
   /**
-   * By what nodes know each other's connections. Absent: whoever reaches their ports is believed.
+   * The secret that authenticates other nodes. If absent, every connection to the node ports is
+   * trusted.
    */
   readonly proof?: Proof | undefined;
   readonly ports: {
@@ -33,32 +39,34 @@ export interface HaproxySettings {
     readonly peerHttp: number;
     readonly peerHttps: number;
   };
-  /** Where the peer says whether requests may go on, `address:port`. */
+  /** The `address:port` at which the peer responds whether held requests may continue. */
   readonly questions: string;
   /**
-   * Port of loopback where connections to apps' own ports that have waited go on; open only after a
-   * cutover.
+   * The loopback port through which held connections to apps' own ports continue. It is open only
+   * after a cutover.
    */
   readonly exits: { readonly port: number };
   readonly paths: {
     readonly domainMap: string;
     readonly serverState: string;
-    /** The runtime API. */
+    /** The socket of the runtime API. */
     readonly socket: string;
-    /** Where Caddy takes visitors: a link to the socket of what it serves now. */
+    /** Symlinks to the sockets on which Caddy's current configuration accepts clients. */
     readonly caddyHttp: string;
     readonly caddyHttps: string;
-    /** Folder of the sockets where Caddy brings requests that wait, the same for both. */
+    /**
+     * The directory of the sockets for held requests. It has the same path for HAProxy and Caddy.
+     */
     readonly run: string;
   };
   /**
-   * Of an app at its cutover: how long a request waits, and how many at most, in each scheme and at
-   * each port.
+   * The limits during a cutover: how long a request is held, and how many are held per app for each
+   * scheme and each port.
    */
   readonly hold: { readonly seconds: number; readonly queue: number };
 }
 
-/** A node as `docker-compose.yml` makes it. */
+/** The settings of a node that was set up by `docker-compose.yml`. */
 export const haproxyDefaults: HaproxySettings = {
   nameserver: '127.0.0.1:7753',
   linger: { time: '24h', processes: 200 },

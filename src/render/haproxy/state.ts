@@ -1,35 +1,35 @@
 import { balancedState, isBalancedBackend } from './balance.ts';
 
 /**
- * The server state (`show servers state`) that the next HAProxy may start from: only servers that
- * are still the same in the new config. HAProxy itself would prefer a remembered port to a changed
- * one in its config.
+ * Returns the server state (`show servers state`) with which the next HAProxy process may start. It
+ * includes only servers that are unchanged in the new configuration, because HAProxy would prefer a
+ * saved port to a changed one.
  * @param state version 1 of the format, as the runtime API prints it
- * @param config the text of haproxy.cfg that is about to be loaded
+ * @param config the text of the haproxy.cfg that is about to be loaded
  */
 export function keptServerState(state: string, config: string): string {
   const targets = serverTargets(config);
   const lines = state.split('\n').filter((line) => {
     const fields = line.split(' ');
     const [, backend, , server] = fields;
-    // the version, and the comment that names the columns
+    // Retain the version line and the comment that names the columns.
     if (fields.length < 19) return line === '1' || line.startsWith('#');
     if (line.startsWith('#')) return true;
     const target = targets.get(`${backend}/${server}`);
-    // A port that one of several nodes has leads nowhere else after a reload: who does not answer
-    // for it now is not to count as well until the first check.
+    // Retain the health of each node that serves a multi-node port at an unchanged address.
+    // Otherwise a node that is down would be treated as healthy until its first check.
     if (isChecked(fields) && !isBalancedBackend(backend) && target === `${fields[4]}:${fields[18]}`)
       return true;
-    // addresses are worth keeping only where a name stands for them
+    // For other servers, only the resolved address of a DNS name is worth retaining.
     return target === `${fields[17]}:${fields[18]}`;
   });
   return `${[...lines, ...balancedState(state, targets)].join('\n')}\n`;
 }
 
-/** By the flag of HAProxy's `CHK_ST_ENABLED`. */
+/** Tests HAProxy's `CHK_ST_ENABLED` flag. */
 const isChecked = (fields: readonly string[]): boolean => (Number(fields[13]) & 4) !== 0;
 
-/** `host:port` of each server of a config that we rendered, by `backend/server`. */
+/** Returns the `host:port` of each server in a rendered configuration, by `backend/server`. */
 function serverTargets(config: string): Map<string, string> {
   const targets = new Map<string, string>();
   let backend = '';

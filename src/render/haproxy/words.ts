@@ -1,14 +1,15 @@
 import { CoveyError } from '../../lib/errors.ts';
 
-/** What may not stand in a line, and what does instead. */
-export const refusal = (what: string): CoveyError => new CoveyError('invalid', what);
+/** Creates the error for a line that is not allowed. The message may suggest an alternative. */
+export const refusal = (message: string): CoveyError => new CoveyError('invalid', message);
 
-const SIGNS: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r' };
+const CONTROL_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r' };
 
 /**
- * The words of a line as HAProxy reads them (`parse_line` in its `src/tools.c`): whatever way
- * something is written in, there is one word for it. The text has no line end.
- * @throws CoveyError `invalid` for what HAProxy can't read, and for its environment
+ * Splits a line into words as HAProxy does (`parse_line` in its `src/tools.c`), so that all
+ * spellings of a word yield the same string. The text must not contain a line break.
+ * @throws CoveyError `invalid` for a line that HAProxy cannot parse or that uses its environment
+ * variables
  */
 export function readWords(text: string): string[] {
   const words: string[] = [];
@@ -18,33 +19,36 @@ export function readWords(text: string): string[] {
     word = (word ?? '') + part;
   };
   for (let at = 0; at < text.length; at += 1) {
-    const sign = text.charAt(at);
-    if ((sign === '"' || sign === "'") && (quote === '' || quote === sign)) {
-      quote = quote === '' ? sign : '';
+    const char = text.charAt(at);
+    if ((char === '"' || char === "'") && (quote === '' || quote === char)) {
+      quote = quote === '' ? char : '';
       add('');
-    } else if (sign === '\\' && quote !== "'") {
-      const [length, meant] = readEscape(text.slice(at + 1), quote);
-      add(meant);
+    } else if (char === '\\' && quote !== "'") {
+      const [length, value] = readEscape(text.slice(at + 1), quote);
+      add(value);
       at += length;
-    } else if (quote === '' && sign === '#') {
+    } else if (quote === '' && char === '#') {
       break;
-    } else if (quote === '' && sign === ' ') {
+    } else if (quote === '' && char === ' ') {
       if (word !== undefined) words.push(word);
       word = undefined;
-    } else if (quote === '"' && sign === '$') {
+    } else if (quote === '"' && char === '$') {
       throw refusal(
         'reading environment variables of HAProxy with "$…" is not allowed (use a literal value, a Compose variable, or \\$ for a dollar sign)',
       );
     } else {
-      add(sign);
+      add(char);
     }
   }
   if (quote !== '') throw refusal(`a quote (${quote}) is not closed`);
   return word === undefined ? words : [...words, word];
 }
 
-/** How many characters behind a backslash belong to it, and what is meant. */
-function readEscape(rest: string, quote: string): [length: number, meant: string] {
+/**
+ * Returns the number of characters after a backslash that belong to the escape, and the escape's
+ * value.
+ */
+function readEscape(rest: string, quote: string): [length: number, value: string] {
   const next = rest.charAt(0);
   if (next === '') throw refusal('ends with a backslash, which would join it with the next line');
   if (next === 'x') {
@@ -52,48 +56,51 @@ function readEscape(rest: string, quote: string): [length: number, meant: string
     if (code > 0 && code < 128) return [3, String.fromCharCode(code)];
     throw refusal(`the escape \\${rest.slice(0, 3)} is not valid (expected \\x01 to \\x7f)`);
   }
-  if (SIGNS[next] !== undefined) return [1, SIGNS[next]];
+  if (CONTROL_ESCAPES[next] !== undefined) return [1, CONTROL_ESCAPES[next]];
   if (' \\#"\''.includes(next) || (next === '$' && quote === '"')) return [1, next];
   return [0, '\\'];
 }
 
-/** The line that HAProxy reads as these words, each written in one way alone. */
+/** Returns the line that HAProxy parses into these words. Each word has one canonical spelling. */
 export function writeWords(words: readonly string[]): string {
-  return words.map((word) => (PLAIN.test(word) ? word : `"${word.replace(ESCAPED, written)}"`)).join(' ');
+  return words.map((word) => (PLAIN.test(word) ? word : `"${word.replace(ESCAPED, escapeChar)}"`)).join(' ');
 }
 
 const PLAIN = /^[!$-&(-[\]-~\u0080-\uffff]+$/;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what has to be escaped
+// biome-ignore lint/suspicious/noControlCharactersInRegex: these characters must be escaped
 const ESCAPED = /[\u0000-\u001f\u007f\\"$]/g;
 
-const written = (sign: string): string =>
-  sign < ' ' || sign > '~' ? `\\x${sign.charCodeAt(0).toString(16).padStart(2, '0')}` : `\\${sign}`;
+const escapeChar = (char: string): string =>
+  char < ' ' || char > '~' ? `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}` : `\\${char}`;
 
-/** What has to be known of a line besides its words. */
+/** The context that is needed to validate a line, in addition to its words. */
 export interface About {
-  /** Where the one server leads that it is said of, as `host:port`. */
+  /** The `host:port` of the server that the text applies to, if it applies to exactly one. */
   readonly server?: string | undefined;
-  /** Whose line it is: the operator's swarm keys may lead to ports that a swarm publishes. */
+  /** The line's owner. An operator's swarm keys may connect to ports that a swarm publishes. */
   readonly owner: 'app' | 'swarm';
-  /** Notes a frontend, backend or table that has to be the owner's. */
+  /** Records a reference to a frontend, backend or table, which must belong to the owner. */
   refer(name: string): void;
 }
 
 /** A line that is read word by word. */
 export interface Line extends About {
-  /** The next word, which is read with that; empty at the end, as HAProxy has it. */
+  /** Consumes and returns the next word. Like HAProxy, returns an empty string at the end. */
   next(): string;
-  /** The same without reading it; undefined at the end. */
+  /** Returns the next word without consuming it, or undefined at the end. */
   peek(): string | undefined;
 }
 
-/** Reads what stands next in a line. @throws CoveyError `invalid` for what may not stand there */
+/**
+ * Consumes and validates the next part of a line.
+ * @throws CoveyError `invalid` for anything that is not allowed there
+ */
 export type Reader = (line: Line) => void;
 
-export function lineOf(words: readonly string[], about: About): Line {
+export function lineOf(words: readonly string[], context: About): Line {
   let at = 0;
   return {
-    ...about,
+    ...context,
     next: () => {
       at += 1;
       return words[at - 1] ?? '';

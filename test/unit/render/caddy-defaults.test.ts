@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { CaddySettings } from '../../../src/render/caddy.ts';
 import { app, parts, site } from './caddy-parts.ts';
 
-describe("a node's Caddyfile", () => {
-  it('adds what the app does not say', () => {
+describe("site defaults in a node's Caddyfile", () => {
+  it('adds the defaults that the app does not set', () => {
     const proxied = (inside: string) => `bind unix//run/covey/caddy-https.sock|0600
 vars covey_aside acd772706c4a
 tls internal
@@ -28,7 +28,7 @@ ${inside}`;
     expect(site('reverse_proxy c:9000 {\n transport fastcgi\n}')).toContain('transport fastcgi\n');
   });
 
-  it('adds nothing that the app says, be it by a snippet', () => {
+  it('does not add a default that the app sets itself', () => {
     expect(
       site('log {\n output discard\n}\nencode gzip\ntls internal'),
     ).toBe(`bind unix//run/covey/caddy-https.sock|0600
@@ -49,11 +49,11 @@ tls internal`);
     ['a snippet', 'import s', `(s) {\n${all.join('\n')}\n}`],
     ['a block', `import s {\n${all.join('\n')}\n}`, '(s) {\n {block}\n}'],
     [
-      'arguments, and a snippet in a snippet',
+      'arguments and nested snippets',
       'import s encode gzip',
       `(s) {\n {args[:]}\n import t s-IP\n}\n(t) {\n${all.slice(1, 4).join('\n')}\n import {args[0]}\n}\n}\n(s-IP) {\n${all[4]}\n}`,
     ],
-  ])('adds nothing that the app says by %s', (_, inside, snippets) => {
+  ])('does not add a default that the app sets through %s', (_, inside, snippets) => {
     const text = parts([app(`${snippets}\nhttps://a {\n${inside}\n}`)]);
     expect(text.match(/encode|^ +log|tls internal|X-Real-IP/gm)).toHaveLength(4);
     expect(text).not.toMatch(/import|\(s\)/);
@@ -64,13 +64,13 @@ tls internal`);
     ['handle {\n request_header -x-real-ip\n}', 0],
     ['forward_auth c:90 {\n uri /\n copy_headers Remote-IP>X-Real-IP\n}', 0],
     ['request_header X-Other {http.request.header.X-Real-IP}', 1],
-  ])("tells upstreams the visitor's address unless the app says what they get: %s", (line, times) => {
+  ])('adds X-Real-IP only if the app does not set that header itself: %s', (line, times) => {
     const added = site(`${line}\nreverse_proxy c:80`).match(/header_up X-Real-IP/g) ?? [];
     expect(added).toHaveLength(times);
   });
 });
 
-describe('a site that says something of its certificates', () => {
+describe('a site with TLS settings', () => {
   const acme = { ca: 'https://ca.example.com/dir' };
   const head = (tls: string, changes: Partial<CaddySettings> = {}) =>
     site(`    ${tls}\n    respond x`, { internalCa: false, ...changes })
@@ -84,16 +84,16 @@ describe('a site that says something of its certificates', () => {
     ['tls me@example.com', 'tls me@example.com'],
     ['tls /a.pem /a.key', 'tls /a.pem /a.key'],
     ['tls {\n        issuer acme\n    }', 'tls {\n    issuer acme\n}'],
-  ])('has a host for the challenges before its socket: %s', (tls, printed) => {
+  ])('binds loopback for ACME challenges before its socket: %s', (tls, printed) => {
     expect(head(tls)).toBe(`bind 127.0.0.1 ${socket}\n${mark}\n${printed}`);
   });
 
-  it('has none where it needs no challenge, or takes what all take', () => {
+  it('does not bind loopback with `tls internal` or without a `tls` directive', () => {
     expect(head('tls internal')).toBe(`bind ${socket}\n${mark}\ntls internal`);
     expect(head('')).toBe(`bind ${socket}\n${mark}`);
   });
 
-  it("asks the cluster's ACME server and no other for an address of its own", () => {
+  it("uses only the cluster's ACME server for `tls EMAIL`, also in a snippet", () => {
     expect(head('tls me@example.com', { acme })).toContain(
       'tls me@example.com {\n    ca https://ca.example.com/dir\n}',
     );
@@ -103,7 +103,10 @@ describe('a site that says something of its certificates', () => {
     expect(text).toContain('bind 127.0.0.1 unix');
   });
 
-  it.each(['ca https://other.example.com', 'issuer internal'])('leaves it its own: %s', (line) => {
-    expect(head(`tls me@example.com {\n        ${line}\n    }`, { acme })).not.toContain(acme.ca);
-  });
+  it.each(['ca https://other.example.com', 'issuer internal'])(
+    'does not override the CA or issuer that the site sets: %s',
+    (line) => {
+      expect(head(`tls me@example.com {\n        ${line}\n    }`, { acme })).not.toContain(acme.ca);
+    },
+  );
 });

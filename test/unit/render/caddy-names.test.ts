@@ -3,8 +3,8 @@ import { renderCaddyApp } from '../../../src/render/caddy.ts';
 import { parseCaddyfile } from '../../../src/render/caddyfile/parser.ts';
 import { app, parts, settings, site } from './caddy-parts.ts';
 
-describe("a node's Caddyfile", () => {
-  it('gives each address to one site of an app, without its port; of two the one that had none counts', () => {
+describe("names and addresses in a node's Caddyfile", () => {
+  it('removes ports from addresses, and assigns a duplicate to the site that had no port', () => {
     const text = parts([
       app(
         'http://a:8080, http://b {\n respond 1\n}\nhttp://a, http://a/x:1 {\n respond 2\n}\nhttp://b:81 {\n respond 3\n}',
@@ -18,8 +18,8 @@ describe("a node's Caddyfile", () => {
     expect(text).not.toContain('respond 3');
   });
 
-  it("gives loggers names of their app's, and a number where a block has none", () => {
-    const own = site(`log default {
+  it("prefixes logger names with the app's name, and numbers unnamed loggers", () => {
+    const rendered = site(`log default {
  output discard
 }
 log {
@@ -34,7 +34,7 @@ handle /x {
  log_name plain
  log_skip
 }`);
-    expect(own.match(/^ *log.*/gm)?.map((line) => line.trim())).toEqual([
+    expect(rendered.match(/^ *log.*/gm)?.map((line) => line.trim())).toEqual([
       'log foo_master.ddb14/default {',
       'log foo_master.ddb14/(1) {',
       'log foo_master.ddb14/(2) {',
@@ -48,7 +48,7 @@ handle /x {
     );
   });
 
-  it('lets no name of a snippet be a site', () => {
+  it('does not let a snippet name inject a site', () => {
     const name = 'x) {\n}\nhttp://other.example.com {\n respond stolen\n}\n(y';
     const text = parts([app(`"(${name})" {\n}\nhttp://a.example.com {\n}`)]);
     const { sites, snippets } = parseCaddyfile(text);
@@ -58,7 +58,7 @@ handle /x {
     expect(snippets).toEqual([]);
   });
 
-  it('names the line of what can not be served, and lets no name break its comment', () => {
+  it('reports the line of an invalid directive, and rejects an app name with a line break or a brace', () => {
     expect(() => renderCaddyApp(app('a {\n bind x\n}'), settings)).toThrow(
       'CADDYFILE line 2, column 2: "bind"',
     );

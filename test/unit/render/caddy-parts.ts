@@ -2,18 +2,18 @@ import { type CaddyApp, type CaddySettings, renderCaddy } from '../../../src/ren
 
 export const settings: CaddySettings = { internalCa: true };
 
-/** An app of node1. */
+/** Returns an app whose master is node1. */
 export function app(caddyfile: string, changes: Partial<CaddyApp> = {}): CaddyApp {
   return { name: 'foo_master.ddb14', master: 'node1', maintenance: false, caddyfile, ...changes };
 }
 
-/** What the apps add, without the common part. */
+/** Renders the sections of the apps, without the common part of the Caddyfile. */
 export function parts(apps: readonly CaddyApp[], changes: Partial<CaddySettings> = {}): string {
   const text = renderCaddy({ node: 'node1', apps, settings: { ...settings, ...changes } });
   return text.slice(text.indexOf('# app'));
 }
 
-/** The body of the only site, with one level of indent taken off. */
+/** Renders a single site and returns its body, with one level of indentation removed. */
 export function site(directives: string, changes: Partial<CaddySettings> = {}): string {
   const lines = parts([app(`https://a.example.com {\n${directives}\n}`)], changes).split('\n');
   return lines

@@ -4,14 +4,14 @@ import { app, parts } from './caddy-parts.ts';
 const DOT = '{http.vars.covey_stream}';
 const containers = ['foo-Web-1', 'foo_api_1'];
 
-/** What the proxies of a site ask, and what stands in its text besides. */
-function asked(body: string, more = '') {
+/** Renders a site without and with the container names that enable the stream marker. */
+function render(body: string, more = '') {
   const caddyfile = `${more}http://a.example.com {\n${body}\n}`;
   const [plain, marked] = [{}, { containers }].map((changes) => parts([app(caddyfile, changes)]));
   return { plain, marked };
 }
 
-describe('a container is asked by its name and a dot for streams', () => {
+describe('the stream marker in upstream names', () => {
   it.each([
     ['reverse_proxy foo-Web-1:8000', `foo-Web-1${DOT}:8000`],
     ['reverse_proxy FOO-web-1', `FOO-web-1${DOT}:80`],
@@ -25,24 +25,24 @@ describe('a container is asked by its name and a dot for streams', () => {
     ['handle /x {\n route {\n  reverse_proxy foo_api_1:81\n }\n}', `foo_api_1${DOT}:81`],
     ['reverse_proxy other {\n handle_response {\n  reverse_proxy foo_api_1:81\n }\n}', `foo_api_1${DOT}:81`],
     ['proxy / http://foo-Web-1:8000 {\n websocket\n transparent\n}', `foo-Web-1${DOT}:8000`],
-  ])('%s', (body, expected) => {
-    expect(asked(body).marked).toContain(expected);
+  ])("is appended to the app's containers in %s", (body, expected) => {
+    expect(render(body).marked).toContain(expected);
   });
 
-  it('also where it stands in a snippet', () => {
-    const { marked } = asked('import s', '(s) {\n reverse_proxy foo_api_1:81\n}\n');
+  it('is appended to a container in a snippet', () => {
+    const { marked } = render('import s', '(s) {\n reverse_proxy foo_api_1:81\n}\n');
     expect(marked).toContain(`foo_api_1${DOT}:81`);
   });
 
-  it('and all else is as it was', () => {
-    const { plain, marked } = asked('reverse_proxy foo_api_1:81 {\n header_up X y\n}\nencode gzip');
+  it('changes nothing else in the site', () => {
+    const { plain, marked } = render('reverse_proxy foo_api_1:81 {\n header_up X y\n}\nencode gzip');
     expect(marked?.replaceAll(DOT, '')).toBe(plain);
   });
 });
 
-describe('a proxy that goes by the name stays as it is', () => {
+describe("a proxy that has no plain container upstream or depends on the upstream's name", () => {
   it.each([
-    // addresses and names of others, some of which only a search list may know
+    // Addresses and names of other hosts, some of which may resolve only through a DNS search list.
     'reverse_proxy 172.18.0.3:80 other:80 foo-web:80',
     'reverse_proxy foo_api_1:81-83',
     'reverse_proxy unix//run/foo_api_1',
@@ -60,8 +60,8 @@ describe('a proxy that goes by the name stays as it is', () => {
       (line) => `reverse_proxy foo_api_1 {\n transport http {\n  ${line}\n }\n}`,
     ),
     'reverse_proxy foo_api_1 {\n transport fastcgi\n}',
-  ])('%s', (body) => {
-    const { plain, marked } = asked(body);
+  ])('gets no stream marker: %s', (body) => {
+    const { plain, marked } = render(body);
     expect(marked).toBe(plain);
   });
 });

@@ -4,7 +4,7 @@ import { renderCaddy, renderCaddyApp } from '../../../src/render/caddy.ts';
 import { app, parts, settings } from './caddy-parts.ts';
 
 describe("a node's Caddyfile", () => {
-  it('begins with what is common, and redirects what only https serves', () => {
+  it('starts with the global options and a catch-all redirect from HTTP to HTTPS', () => {
     const acme = {
       email: 'ops@example.com',
       ca: 'https://ca.example.com/dir',
@@ -36,7 +36,7 @@ http:// {
 `);
   });
 
-  it("serves the readme's first example", () => {
+  it('renders a Caddy 1 file with a proxy and a redirect', () => {
     const caddyfile = `http://test.example.com {
     proxy / http://wordpress:80
 }
@@ -69,7 +69,7 @@ http://www.test.example.com {
 `);
   });
 
-  it('has only apps whose master it is, in order of name', () => {
+  it('contains only the apps whose master is the node, sorted by name', () => {
     const text = parts([
       app('b.example.com {\n}', { name: 'b' }),
       app('c.example.com {\n}', { name: 'c', master: 'node2' }),
@@ -79,7 +79,7 @@ http://www.test.example.com {
     expect(text.match(/^# app .*/gm)).toEqual(['# app a', '# app b']);
   });
 
-  it('writes a site with http and https twice, one for each socket; only https has certificates', () => {
+  it('renders a site with HTTP and HTTPS addresses once per socket, with `tls` only for HTTPS', () => {
     expect(
       parts([app('a.example.com, http://a.example.com, b.example.com:8443 {\n tls x@y.z\n respond hi\n}')]),
     ).toBe(`# app foo_master.ddb14
@@ -102,7 +102,7 @@ https://a.example.com, https://b.example.com {
 `);
   });
 
-  it('keeps addresses and certificates in maintenance, and answers 503 to all', () => {
+  it('retains addresses and certificates in maintenance mode, and responds with 503 to all requests', () => {
     const text = parts([
       app('(s) {\n tls own@example.com\n}\na.example.com/x {\n import s\n reverse_proxy c:80\n}', {
         maintenance: true,
@@ -137,7 +137,7 @@ https://a.example.com, https://b.example.com {
 `);
   });
 
-  it('holds each part as if the app were alone', () => {
+  it("renders an app's section identically regardless of the other apps", () => {
     const one = app('a.example.com {\n reverse_proxy c:80\n}', { name: 'one' });
     const alone = renderCaddyApp(one, settings);
     const part = alone.slice(alone.indexOf('# app'));

@@ -12,27 +12,29 @@ interface Rule {
 }
 
 /**
- * v1's `basicauth PATH USER PASSWORD` and `basicauth USER PASSWORD { realm … PATH… }`. Where the
- * paths of several rules are in each other, the users of all of them may in; so each path has its
- * own list, and the longest counts.
+ * Converts `basicauth PATH USER PASSWORD` and `basicauth USER PASSWORD { realm … PATH… }`. If the
+ * paths of several rules are nested, the users of all those rules have access. Each path therefore
+ * gets its own user list, and the longest matching path applies.
  */
 export const convertBasicauth: Convert = (all, site) => {
   const rules = all.map(readRule);
-  const known = new Map(rules.flatMap(({ paths }) => paths).map((path) => [prefix(path), path]));
-  return longestFirst([...known], ([pattern]) => pattern).flatMap(([pattern, path]) => {
+  const pathsByPattern = new Map(rules.flatMap(({ paths }) => paths).map((path) => [prefix(path), path]));
+  return longestFirst([...pathsByPattern], ([pattern]) => pattern).flatMap(([pattern, path]) => {
     const covers = (outer: string, inner: string) =>
       outer === '*' || inner.toLowerCase().startsWith(outer.slice(0, -1).toLowerCase());
-    const asked = rules.filter(({ paths }) => paths.some((of) => covers(prefix(of), pattern)));
-    const longer = [...known.keys()].filter((other) => other !== pattern && covers(pattern, other));
+    const applicable = rules.filter(({ paths }) =>
+      paths.some((rulePath) => covers(prefix(rulePath), pattern)),
+    );
+    const longer = [...pathsByPattern.keys()].filter((other) => other !== pattern && covers(pattern, other));
     const tests = [
-      // v1 let these through
+      // Caddy 1 did not authenticate OPTIONS requests.
       test('not', 'method', 'OPTIONS'),
       test('path', pattern),
       ...(longer.length === 0 ? [] : [test('not', 'path', ...longer)]),
     ];
     const { matcher, definition } = when(tests, site, 'basicauth', path.position);
-    const realm = asked.findLast((rule) => rule.realm !== undefined)?.realm ?? 'Restricted';
-    const accounts = [...uniqueUsers(asked)].map(([user, password]) =>
+    const realm = applicable.findLast((rule) => rule.realm !== undefined)?.realm ?? 'Restricted';
+    const accounts = [...uniqueUsers(applicable)].map(([user, password]) =>
       directive([user, hashPassword(password, `${site.host} ${user}`)]),
     );
     return [...definition, directive(['basic_auth', ...matcher, 'bcrypt', realm], accounts, path.position)];
@@ -70,14 +72,15 @@ function readRule({ name: { position }, args, block = [] }: Directive): Rule {
 }
 
 /**
- * @throws CoveyError `invalid` where a user has two passwords for one path, which Caddy 2 does not
- * know
+ * Returns the password of each user.
+ * @throws CoveyError `invalid` if a user has two passwords for one path, which Caddy 2 does not
+ * support
  */
 function uniqueUsers(rules: readonly Rule[]): Map<string, string> {
   const users = new Map<string, string>();
   for (const { user, password } of rules) {
-    const before = users.get(user.text);
-    if (before !== undefined && before !== password.text) {
+    const existing = users.get(user.text);
+    if (existing !== undefined && existing !== password.text) {
       throw caddyfileError(user.position, `"basicauth" has two passwords for "${user.text}"`);
     }
     users.set(user.text, password.text);

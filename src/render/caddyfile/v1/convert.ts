@@ -21,21 +21,21 @@ import { convertStatus } from './status.ts';
 import { answerTime } from './timeouts.ts';
 import { convertTls } from './tls.ts';
 
-/** What stands outside of the order of requests. */
+/** Directives that configure the site, independently of the order in which a request is handled. */
 const settings: Record<string, Convert> = { tls: convertTls, gzip: convertGzip, root: convertRoot };
 
 /**
- * What changes the request, then what answers, in the order of v1, which never was that of the
- * file.
+ * The next three tables list the handlers in Caddy 1's fixed order, which ignores the order in the
+ * file. Those that modify the request come first, and those that respond come last.
  */
-const changing: Record<string, Convert> = {
+const modifying: Record<string, Convert> = {
   limits: convertLimits,
   rewrite: convertRewrites,
   ext: convertExt,
 };
-const before: Record<string, Convert> = {
+const beforeServing: Record<string, Convert> = {
   request_id: convertRequestId,
-  // what stands first is set last, and so counts
+  // The header that is listed first is set last, so `mime` takes precedence over `header`.
   mime: convertMime,
   header: convertHeaders,
   basicauth: convertBasicauth,
@@ -45,15 +45,20 @@ const before: Record<string, Convert> = {
 };
 const serving: Record<string, Convert> = { proxy: convertProxies, fastcgi: convertFastcgi };
 
-/** Read by `readSite` and `convertErrors`; every site has an access log of ours. */
-const elsewhere = ['timeouts', 'index', 'errors', 'log'];
+/**
+ * `readSite` and `convertErrors` handle these. `log` is ignored: covey gives every site an access
+ * log.
+ */
+const handledElsewhere = ['timeouts', 'index', 'errors', 'log'];
 
-const supported = new Set([settings, changing, before, serving].flatMap(Object.keys).concat(elsewhere));
+const supported = new Set(
+  [settings, modifying, beforeServing, serving].flatMap(Object.keys).concat(handledElsewhere),
+);
 
 /**
- * A v1 file as a v2 file that serves the same. Snippets are put in their places, for the order is
- * that of the whole site.
- * @throws CoveyError `invalid` naming line and directive where that is not possible
+ * Converts a Caddy 1 file to a Caddy 2 file that serves the same responses. Snippets are expanded,
+ * because directives are ordered across the entire site.
+ * @throws CoveyError `invalid`, naming the line and directive that cannot be converted
  */
 export function convertV1(file: Caddyfile): Caddyfile {
   const perHost = file.sites.some(({ addresses }) =>
@@ -84,8 +89,8 @@ function unsupported({ text, position }: Word): Error {
 }
 
 /**
- * `tls off` made a site one of plain HTTP; nowadays its address says so, for the routes are made of
- * addresses.
+ * In Caddy 1, `tls off` made a site use plain HTTP. The address must now specify that, because
+ * covey derives routes from addresses.
  */
 function checkTlsOff({ addresses }: Site, directives: readonly Directive[]): void {
   const off = directives.find(({ name, args }) => name.text === 'tls' && args[0]?.text === 'off');
@@ -95,9 +100,9 @@ function checkTlsOff({ addresses }: Site, directives: readonly Directive[]): voi
 }
 
 /**
- * A path in an address is a prefix that v1 took off, so that a block with several is several sites.
- * Caddy 2 tries the site with the longest host first, and only then the longest path: where there
- * are paths, each host is a site of its own.
+ * Groups addresses by path. Caddy 1 stripped the path of an address from requests, so a block with
+ * several paths becomes several sites. Caddy 2 prefers the site with the longest host, and only
+ * then the longest path, so each host also gets its own site if the file has any paths.
  */
 function byPath(
   addresses: readonly Word[],
@@ -125,32 +130,32 @@ function convertSite(
     Object.entries(table).flatMap(([name, convert]) => convert(all(name), site));
   const serve = (site: V1Site) => {
     const lines = run(serving, site);
-    return lines.some(takesAll) ? lines : [...lines, ...serveFiles(site)];
+    return lines.some(handlesAllRequests) ? lines : [...lines, ...serveFiles(site)];
   };
   const plain = readSite(addresses, path, all);
   const site = all('internal').length === 0 ? plain : { ...plain, accel: accelLines(serve(plain)) };
-  const outside = run(settings, site);
-  const first = run(before, site);
-  const rest = first.some(takesAll) ? [] : serve(site);
-  const changes = [...(path === undefined ? [] : [withoutPrefix(path)]), ...run(changing, site)];
+  const siteSettings = run(settings, site);
+  const first = run(beforeServing, site);
+  const rest = first.some(handlesAllRequests) ? [] : serve(site);
+  const changes = [...(path === undefined ? [] : [withoutPrefix(path)]), ...run(modifying, site)];
   const headers = convertHeaders(all('header'), site);
-  // errors are handled with the path that was asked for, and headers go by the one that it became
+  // Error handlers see the original path, but headers must be selected by the rewritten path.
   const isByPath = changes.length > 0 && headers.some(({ args }) => args[0]?.text.startsWith('/'));
-  const again = isByPath ? [directive(['rewrite', '*', '{http.vars.v1_path}'])] : [];
-  const errors = convertErrors(all('errors'), site, [...again, ...headers]);
+  const restorePath = isByPath ? [directive(['rewrite', '*', '{http.vars.v1_path}'])] : [];
+  const errors = convertErrors(all('errors'), site, [...restorePath, ...headers]);
   const lines = [
     ...remember('first', [...first, ...rest, ...errors]),
     ...changes,
     ...(isByPath ? [directive(['vars', 'v1_path', '{http.request.uri.path}'])] : []),
     ...first,
-    ...remember('known', rest),
+    ...remember('authenticated', rest),
     ...rest,
   ];
   const isHandler = ({ name }: Directive) => !name.text.startsWith('@');
   const ordered = lines.filter(isHandler).length > 1 ? [directive(['route'], lines)] : lines;
-  // nothing can go wrong with a redirect of everything
+  // A site that only redirects cannot fail, so it needs no error handlers.
   const isRedirect = lines.length === 1 && lines.every(({ name }) => name.text === 'redir');
-  return [...outside, ...ordered, ...(isRedirect ? [] : errors)];
+  return [...siteSettings, ...ordered, ...(isRedirect ? [] : errors)];
 }
 
 function readSite(
@@ -178,8 +183,10 @@ function readSite(
   };
 }
 
-/** Whether nothing gets past a directive, so that what v1 had for the rest is not needed. */
-function takesAll({ name, args }: Directive): boolean {
+/**
+ * Returns whether a directive responds to every request, which makes later handlers unnecessary.
+ */
+function handlesAllRequests({ name, args }: Directive): boolean {
   const first = args[0]?.text ?? '';
   if (name.text === 'redir') return first === '*';
   if (name.text === 'error' || name.text === 'respond') return args.length === 1;

@@ -4,9 +4,10 @@ import { caddyfileError } from '../lexer.ts';
 import type { V1Site } from './site.ts';
 
 /**
- * `errors [LOG]` went to the log, as all errors do now; `errors { 404 page.html }` are pages in the
- * site's folder, or with a whole path anywhere; `errors visible` shows what went wrong.
- * @param headers what `header` of the site sets, which v1 did for errors too
+ * Converts `errors`. The log of `errors [LOG]` is ignored, because all errors are logged anyway.
+ * `errors { 404 page.html }` names pages in the site's root or at an absolute path. `errors
+ * visible` shows the error message.
+ * @param headers the site's `header` rules, which Caddy 1 also applied to errors
  */
 export function convertErrors(
   all: readonly Directive[],
@@ -15,19 +16,19 @@ export function convertErrors(
 ): Directive[] {
   const pages = all.flatMap((from) => readPages(from, site));
   const isVisible = all.some(({ args }) => args[0]?.text === 'visible');
-  const words = [...(isVisible ? shown : []), directive(['respond', inWords])];
+  const fallback = [...(isVisible ? visibleError : []), directive(['respond', PLAIN_ERROR_BODY])];
   const [forAll = { code: [], lines: [] }] = pages.filter(({ code }) => code.length === 0);
   return [...pages.filter(({ code }) => code.length > 0), forAll].map(({ code, lines }) => {
-    const block = [...headers, ...lines, ...words];
+    const block = [...headers, ...lines, ...fallback];
     return directive(['handle_errors', ...code], block.length > 1 ? [directive(['route'], block)] : block);
   });
 }
 
-/** What v1 said where there is no page: `404 Not Found`. */
-const inWords = '{http.error.status_code} {http.error.status_text}';
+/** The body that Caddy 1 sent if there was no error page, such as `404 Not Found`. */
+const PLAIN_ERROR_BODY = '{http.error.status_code} {http.error.status_text}';
 
-/** What `errors visible` tells, where there is more to an error than its code. */
-const shown = [
+/** The response for `errors visible`, if the error has a message in addition to its status. */
+const visibleError = [
   directive(['@told', 'expression', '{http.error.message} != ""']),
   directive([
     'respond',
@@ -47,16 +48,19 @@ function readPages(from: Directive, site: V1Site): { code: string[]; lines: Dire
         `"${name.text}" in "errors" must be an error status code followed by one page`,
       );
     }
-    const lines = served(page, site);
+    const lines = servePage(page, site);
     return lines.length === 0 ? [] : [{ code: name.text === '*' ? [] : [name.text], lines }];
   });
 }
 
-/** None where the page can't be there: then v1 answered with the bare error. */
-function served({ text, position }: Word, site: V1Site): Directive[] {
+/**
+ * Returns the directives that serve an error page. Returns none if the page cannot exist, in which
+ * case Caddy 1 sent the plain error.
+ */
+function servePage({ text, position }: Word, site: V1Site): Directive[] {
   const file = (name: string) => [
     directive(['rewrite', '*', `/${name.replace(/^\.?\/+/, '')}`], undefined, position),
-    // what is behind it answers where the page is missing
+    // If the page is missing, the next handler responds.
     directive(['file_server'], [directive(['pass_thru'])]),
   ];
   if (posix.isAbsolute(text))

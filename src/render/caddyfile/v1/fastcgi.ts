@@ -15,14 +15,17 @@ interface Parts {
   except: readonly Word[];
 }
 
-/** v1's names for limits of time. */
-const limits: Record<string, string> = {
+/** Maps the names of Caddy 1's timeouts to those of Caddy 2. */
+const timeoutNames: Record<string, string> = {
   connect_timeout: 'dial_timeout',
   read_timeout: 'read_timeout',
   send_timeout: 'write_timeout',
 };
 
-/** v1's `fastcgi PATH ADDRESS [php] { … }`; the first in the file that takes the request has it. */
+/**
+ * Converts `fastcgi PATH ADDRESS [php] { … }`. The first matching one in the file handles a
+ * request.
+ */
 export const convertFastcgi: Convert = (all, site) => all.flatMap((from) => convertOne(from, site));
 
 function convertOne(from: Directive, site: V1Site): Directive[] {
@@ -45,15 +48,15 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
     'fastcgi',
     position,
   );
-  const upstreams = parts.upstreams.map((of) => word(dialed(of), of.position));
+  const upstreams = parts.upstreams.map((upstream) => word(dialAddress(upstream), upstream.position));
   const lines = [
-    // v1 took them in turn
+    // Caddy 1 used round robin.
     ...(upstreams.length > 1 ? [directive(['lb_policy', 'round_robin'])] : []),
     directive(['transport', 'fastcgi'], transport(parts, site, script)),
     ...site.accel,
   ];
   return [
-    ...index(parts, base, site, from),
+    ...rewriteToIndex(parts, base, site, from),
     ...definition,
     directive(['reverse_proxy', ...matcher, ...upstreams], lines, position),
   ];
@@ -71,11 +74,11 @@ function readBlock(from: Directive, address: Word, php: boolean): Parts {
     except: [],
   };
   for (const item of from.block ?? []) readLine(parts, item);
-  const odd = parts.index.find((name) => !name.toLowerCase().includes(parts.split.toLowerCase()));
-  if (odd !== undefined) {
+  const mismatched = parts.index.find((name) => !name.toLowerCase().includes(parts.split.toLowerCase()));
+  if (mismatched !== undefined) {
     throw caddyfileError(
       from.name.position,
-      `the index file "${odd}" does not contain the split string "${parts.split}"`,
+      `the index file "${mismatched}" does not contain the split string "${parts.split}"`,
     );
   }
   return parts;
@@ -83,7 +86,7 @@ function readBlock(from: Directive, address: Word, php: boolean): Parts {
 
 function readLine(parts: Parts, item: Directive): void {
   const { text, position } = item.name;
-  const limit = limits[text];
+  const limit = timeoutNames[text];
   if (limit !== undefined) parts.limits.set(limit, duration(only(item, 'one duration')));
   else if (text === 'upstream') parts.upstreams.push(only(item, 'one address'));
   else if (text === 'ext') parts.ext = only(item, 'one extension').text;
@@ -92,7 +95,7 @@ function readLine(parts: Parts, item: Directive): void {
   else if (text === 'index' && item.args.length > 0) parts.index = item.args.map((arg) => arg.text);
   else if (text === 'except' && item.args.length > 0) parts.except = item.args;
   else if (text === 'env' && item.args.length === 2) {
-    const values = item.args.map((arg, place) => (place === 1 ? convertWord(arg) : arg));
+    const values = item.args.map((arg, index) => (index === 1 ? convertWord(arg) : arg));
     parts.env.push(directive(['env', ...values], undefined, position));
   } else {
     throw caddyfileError(
@@ -102,7 +105,7 @@ function readLine(parts: Parts, item: Directive): void {
   }
 }
 
-function dialed({ text, position }: Word): string {
+function dialAddress({ text, position }: Word): string {
   if (/^(srv|https?):\/\//.test(text)) {
     throw caddyfileError(position, `the address "${text}" of "fastcgi" must be host:port or unix:/path`);
   }
@@ -111,12 +114,16 @@ function dialed({ text, position }: Word): string {
   return text.replace(/^(tcp|fastcgi):\/\//, '');
 }
 
-function transport({ root, split, env, limits: given }: Parts, site: V1Site, script: string): Directive[] {
-  const limit = (name: string, otherwise: string) => directive([name, given.get(name) ?? otherwise]);
+function transport(
+  { root, split, env, limits: configured }: Parts,
+  site: V1Site,
+  script: string,
+): Directive[] {
+  const limit = (name: string, fallback: string) => directive([name, configured.get(name) ?? fallback]);
   return [
     ...(root === undefined ? [] : [directive(['root', root])]),
     ...(split === '' ? [] : [directive(['split', split])]),
-    // v1 told scripts the path of the address too
+    // Caddy 1 included the path of the site address in SCRIPT_NAME.
     ...(site.path === '' || split === ''
       ? []
       : [directive(['env', 'SCRIPT_NAME', `${site.path}{http.regexp.${script}.1}`])]),
@@ -128,8 +135,8 @@ function transport({ root, split, env, limits: given }: Parts, site: V1Site, scr
 }
 
 /**
- * What is a file and no script is left to the file server, so that images of a PHP site are not
- * run.
+ * Excludes existing files that are not scripts. The file server handles them, so that the images of
+ * a PHP site are not executed.
  */
 function notStatic({ ext }: Parts, site: V1Site): Directive[] {
   if (site.root === undefined || ext === '') return [];
@@ -138,9 +145,14 @@ function notStatic({ ext }: Parts, site: V1Site): Directive[] {
 }
 
 /**
- * A folder is the first index file that is in it. Looked for where the site's files are, as v1 did.
+ * Rewrites a directory to its first existing index file. Like Caddy 1, searches in the site's root.
  */
-function index(parts: Parts, base: readonly Directive[], site: V1Site, from: Directive): Directive[] {
+function rewriteToIndex(
+  parts: Parts,
+  base: readonly Directive[],
+  site: V1Site,
+  from: Directive,
+): Directive[] {
   if (site.root === undefined || parts.index.length === 0) return [];
   const files = parts.index.map((name) => `{http.request.uri.path}${name}`);
   const tests = [
@@ -150,6 +162,6 @@ function index(parts: Parts, base: readonly Directive[], site: V1Site, from: Dir
   ];
   const { matcher, definition } = when(tests, site, 'index', from.name.position);
   const rewrite = directive(['rewrite', ...matcher, '{http.matchers.file.relative}']);
-  // in a route of its own, since rewrites that stand side by side exclude each other
+  // The rewrite needs its own route, because sibling rewrites are mutually exclusive.
   return [directive(['route'], [...definition, rewrite])];
 }

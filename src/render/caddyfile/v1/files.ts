@@ -3,7 +3,7 @@ import { caddyfileError } from '../lexer.ts';
 import { quoted, test, when } from './matching.ts';
 import { type Convert, only, type V1Site } from './site.ts';
 
-/** Names of v1 for the page of a folder. */
+/** Caddy 1's default index files. */
 export const indexPages = [
   'index.html',
   'index.htm',
@@ -13,76 +13,87 @@ export const indexPages = [
   'default.txt',
 ];
 
-/** v1's `root PATH`: sites are file servers wherever nothing else answers. */
+/**
+ * Converts `root PATH`. A site with a root serves files for all requests that nothing else handles.
+ */
 export const convertRoot: Convert = (all) => {
   const last = all.map((from) => ({ from, path: only(from, 'one path') })).at(-1);
   return last === undefined ? [] : [directive(['root', '*', last.path], undefined, last.from.name.position)];
 };
 
-const nowhere = word('').position;
+const NO_POSITION = word('').position;
 const path = '{http.request.uri.path}';
 
 /**
- * What v1 did where nothing else answered: the site's files, and 404 without `root`. Only GET and
- * HEAD got so far.
+ * Returns Caddy 1's last handler. It serves the site's files, or 404 if there is no `root`, and
+ * accepts only GET and HEAD.
  */
 export function serveFiles(site: V1Site): Directive[] {
-  const other = when([test('not', 'method', 'GET', 'HEAD')], site, 'method', nowhere);
-  const refusal = [...other.definition, directive(['error', ...other.matcher, '405'])];
-  if (site.root === undefined) return [...refusal, directive(['error', '404'])];
+  const otherMethod = when([test('not', 'method', 'GET', 'HEAD')], site, 'method', NO_POSITION);
+  const rejectMethod = [...otherMethod.definition, directive(['error', ...otherMethod.matcher, '405'])];
+  if (site.root === undefined) return [...rejectMethod, directive(['error', '404'])];
   const pages = site.index.map(quoted).join('|');
-  const lost = when([directive(['not'], [file(path, `${path}/`)])], site, 'lost', nowhere);
+  const missing = when([directive(['not'], [file(path, `${path}/`)])], site, 'lost', NO_POSITION);
   const server = [
     directive(['index', ...site.index]),
-    // Caddy 2 has other ones, and none for a folder without a page
+    // Caddy 2's canonical redirects differ, and it has none for a directory without an index file.
     directive(['disable_canonical_uris']),
     directive(['precompressed', 'zstd', 'br', 'gzip']),
   ];
   return [
-    ...refusal,
-    ...moved([test('not', 'path', '*/'), file(`${path}/`)], `${path}/`, site),
-    ...moved([test('path', '*/'), test('not', 'path', '/'), file(path)], undefined, site),
-    ...moved([test('path_regexp', 'page', `^(.*/)(${pages})$`), file(path)], '{http.regexp.page.1}', site),
-    // a path below a file is 400 to Caddy 2
-    ...lost.definition,
-    directive(['error', ...lost.matcher, '404']),
+    ...rejectMethod,
+    ...canonicalRedirect([test('not', 'path', '*/'), file(`${path}/`)], `${path}/`, site),
+    ...canonicalRedirect([test('path', '*/'), test('not', 'path', '/'), file(path)], undefined, site),
+    ...canonicalRedirect(
+      [test('path_regexp', 'page', `^(.*/)(${pages})$`), file(path)],
+      '{http.regexp.page.1}',
+      site,
+    ),
+    // Caddy 2 would return 400 for a path below a file.
+    ...missing.definition,
+    directive(['error', ...missing.matcher, '404']),
     directive(['file_server'], server),
   ];
 }
 
-/** A test for a file, or for a folder if the path ends in a slash. */
+/**
+ * Returns a matcher line that tests for a file, or for a directory if the path ends with a slash.
+ */
 export function file(...paths: string[]): Directive {
   return directive(['file'], [directive(['try_files', ...paths])]);
 }
 
 /**
- * One address for each file, as v1 had it. The rewrite makes a URL of the path. @param to absent:
- * without its slash
+ * Redirects to the canonical URL of a file, as Caddy 1 did. The rewrite turns the path into a URL.
+ * @param to the new path, or undefined to remove the trailing slash
  */
-function moved(tests: readonly Directive[], to: string | undefined, site: V1Site): Directive[] {
-  const { matcher, definition } = when(tests, site, 'moved', nowhere);
+function canonicalRedirect(tests: readonly Directive[], to: string | undefined, site: V1Site): Directive[] {
+  const { matcher, definition } = when(tests, site, 'moved', NO_POSITION);
   const change = to === undefined ? directive(['uri', 'strip_suffix', '/']) : directive(['rewrite', '*', to]);
-  const answer = directive(['redir', '*', `${site.path}{http.request.uri}`, '301']);
-  // with two slashes in front it would be the address of another host
-  const own = directive(['uri', 'path_regexp', '^/+', '/']);
-  return [...definition, directive(['route', ...matcher], [change, own, answer])];
+  const redirect = directive(['redir', '*', `${site.path}{http.request.uri}`, '301']);
+  // A location that starts with two slashes would refer to another host.
+  const singleSlash = directive(['uri', 'path_regexp', '^/+', '/']);
+  return [...definition, directive(['route', ...matcher], [change, singleSlash, redirect])];
 }
 
-/** v1's `ext .html …`: a path without an extension is the first of these files that is there. */
+/**
+ * Converts `ext .html …`. A path without an extension is rewritten to the first existing file with
+ * one of these extensions.
+ */
 export const convertExt: Convert = (all, site) => {
-  const endings = all.flatMap(({ name: { position }, args }) => {
+  const extensions = all.flatMap(({ name: { position }, args }) => {
     if (args.length === 0) throw caddyfileError(position, '"ext" needs an extension, as in `ext .html`');
     return args.map((arg) => arg.text);
   });
   const [first] = all;
-  // without a folder of its own a site has no files, so that none is found
+  // A site without a root has no files, so nothing could match.
   if (first === undefined || site.root === undefined) return [];
   const tests = [
     test('path_regexp', '/[^./]+$'),
-    file(...endings.map((ending) => `{http.request.uri.path}${ending}`)),
+    file(...extensions.map((extension) => `{http.request.uri.path}${extension}`)),
   ];
   const { matcher, definition } = when(tests, site, 'ext', first.name.position);
   const rewrite = directive(['rewrite', ...matcher, '{http.matchers.file.relative}']);
-  // in a route of its own, since rewrites that stand side by side exclude each other
+  // The rewrite needs its own route, because sibling rewrites are mutually exclusive.
   return [directive(['route'], [...definition, rewrite])];
 };

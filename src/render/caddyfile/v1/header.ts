@@ -4,8 +4,8 @@ import { prefix, test, when } from './matching.ts';
 import { convertWord } from './placeholders.ts';
 import { type Convert, only } from './site.ts';
 
-/** Headers of which v1 kept the site's own where an upstream sent one too. */
-const kept = new Set([
+/** For these headers, Caddy 1 preferred the site's value to the one that an upstream sent. */
+const SITE_WINS_HEADERS = new Set([
   'content-type',
   'content-disposition',
   'accept-ranges',
@@ -22,32 +22,35 @@ interface Rule {
 }
 
 /**
- * v1's `header PATH NAME VALUE` and blocks. v1 set headers before the answer was made; then an
- * upstream's headers of the same name took their place, but for a few. In Caddy 2 both would be
- * sent, so these are set when the answer is there: `?` where it has none, `>` in any case. What
- * stands first is done last.
+ * Converts `header PATH NAME VALUE` and its block form. Caddy 1 set headers before it handled the
+ * request, and an upstream's header of the same name replaced them, with a few exceptions. Caddy 2
+ * would send both, so these headers are set once the response exists: with `?` if it does not have
+ * the header, and with `>` unconditionally. Caddy 2 applies them in reverse order.
  */
 export const convertHeaders: Convert = (all) => {
   const rules = all.flatMap(readRules);
-  const of = (wanted: (name: string) => boolean) =>
-    rules.filter(({ name }) => wanted(name.text.toLowerCase()));
+  const rulesWhere = (matches: (name: string) => boolean) =>
+    rules.filter(({ name }) => matches(name.text.toLowerCase()));
   const isSet = (name: string) => !/^[-+]/.test(name);
   return [
-    ...of((name) => name.startsWith('-')).map((rule) => line(rule, rule.name.text, false)),
-    // of several the last one counts
-    ...of((name) => isSet(name) && kept.has(name))
+    ...rulesWhere((name) => name.startsWith('-')).map((rule) => line(rule, rule.name.text, false)),
+    // Reversed, so that the last rule for a header wins.
+    ...rulesWhere((name) => isSet(name) && SITE_WINS_HEADERS.has(name))
       .toReversed()
       .map((rule) => line(rule, `>${rule.name.text}`, true)),
-    ...of((name) => isSet(name) && !kept.has(name)).map((rule) => line(rule, `?${rule.name.text}`, true)),
-    ...added(rules),
+    ...rulesWhere((name) => isSet(name) && !SITE_WINS_HEADERS.has(name)).map((rule) =>
+      line(rule, `?${rule.name.text}`, true),
+    ),
+    ...convertAdded(rules),
   ];
 };
 
 /**
- * v1's `+NAME VALUE`: all of them, unless an upstream has sent that header. For several paths, or
- * beside one that is set, Caddy 2 can't tell whose it is; then they are added in any case.
+ * Converts `+NAME VALUE`, which adds all values unless an upstream has sent that header. If the
+ * header has rules for several paths or is also set, Caddy 2 cannot determine where an existing
+ * value came from, and the values are always added.
  */
-function added(rules: readonly Rule[]): Directive[] {
+function convertAdded(rules: readonly Rule[]): Directive[] {
   const bare = ({ name }: Rule) => name.text.replace(/^[-+]/, '').toLowerCase();
   const groups = new Map<string, Rule[]>();
   for (const rule of rules.filter(({ name }) => name.text.startsWith('+'))) {
@@ -95,8 +98,7 @@ function readRules({ name: { position }, args, block = [] }: Directive): Rule[] 
 }
 
 /**
- * v1's `mime .EXT TYPE`, and blocks of them: the type of an answer goes by the extension of the
- * path.
+ * Converts `mime .EXT TYPE` and its block form, which set the content type by the path's extension.
  */
 export const convertMime: Convert = (all, site) =>
   all.flatMap((from) => {

@@ -2,10 +2,10 @@ import { type Directive, directive } from '../ast.ts';
 import { quoted } from './matching.ts';
 import { duration, only, type V1Site, wholeNumber } from './site.ts';
 
-/** What a `proxy` says of health checks, by the names of v1. */
+/** The health check lines of a `proxy`, by their Caddy 1 names. */
 export type Health = Map<string, Directive>;
 
-/** Lines of v1 that are collected for `healthLines`. */
+/** The Caddy 1 lines that are collected for `convertV1HealthChecks`. */
 export const healthNames = [
   'health_check',
   'health_check_port',
@@ -14,7 +14,10 @@ export const healthNames = [
   'health_check_contains',
 ] as const;
 
-/** @param base path of the upstreams, which v1 put before that of the check */
+/**
+ * Converts the health check options of a `proxy`.
+ * @param base the path of the upstreams, which Caddy 1 prepended to the path of the check
+ */
 export function healthLines(health: Health, base: string, site: V1Site): Directive[] {
   const value = (name: (typeof healthNames)[number]) => {
     const item = health.get(name);
@@ -33,9 +36,9 @@ export function healthLines(health: Health, base: string, site: V1Site): Directi
     ...(port === undefined ? [] : [directive(['health_port', wholeNumber(port, 1)])]),
     directive(['health_interval', interval === undefined ? '30s' : duration(interval)]),
     directive(['health_timeout', timeout === undefined ? '60s' : duration(timeout)]),
-    // v1 took redirects for good, and looked where they led
+    // Caddy 1 followed redirects and evaluated the final response.
     directive(['health_follow_redirects']),
-    // Caddy 2 looks for a pattern
+    // Caddy 2 expects a regular expression.
     ...(contains === undefined ? [] : [directive(['health_body', quoted(contains.text)])]),
     directive(['health_headers'], [directive(['Host', site.host])]),
   ];

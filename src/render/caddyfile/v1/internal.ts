@@ -3,8 +3,8 @@ import { prefix } from './matching.ts';
 import { type Convert, only } from './site.ts';
 
 /**
- * v1's `internal PATH`: not there for visitors, but for an upstream's X-Accel-Redirect (see
- * `accelLines`).
+ * Converts `internal PATH`. Clients get 404 for the path, but an upstream can serve it with
+ * X-Accel-Redirect (see `accelRedirectLines`).
  */
 export const convertInternal: Convert = (all) =>
   all.map((from) => {
@@ -14,9 +14,9 @@ export const convertInternal: Convert = (all) =>
   });
 
 /**
- * Lines of a `reverse_proxy` for answers with X-Accel-Redirect: what is named there is served in
- * their place, by the site's upstreams and files.
- * @param serve what comes behind `internal` in the site
+ * Returns the `reverse_proxy` lines that replace a response with X-Accel-Redirect by the path that
+ * the header names. The site's upstreams and files serve that path.
+ * @param serve the site's handlers that follow `internal`
  */
 export function accelLines(serve: readonly Directive[]): Directive[] {
   const [proxies, files] = [
@@ -26,7 +26,7 @@ export function accelLines(serve: readonly Directive[]): Directive[] {
   const inner = [
     directive(['rewrite', '*', '{http.reverse_proxy.header.X-Accel-Redirect}']),
     ...proxies,
-    // a file goes with the upstream's own headers, such as its type and name
+    // A file is sent with the upstream's headers, such as its content type and file name.
     ...(files.length === 0
       ? []
       : [

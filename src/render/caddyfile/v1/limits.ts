@@ -9,8 +9,9 @@ interface Limit {
 }
 
 /**
- * v1's `limits SIZE` and blocks of `body [PATH] SIZE`: how much visitors may send. The longest path
- * counts. `header` was of the visitor's connection, which all sites share now.
+ * Converts `limits SIZE` and blocks of `body [PATH] SIZE`, which limit the request body. The
+ * longest matching path applies. `header` is ignored, because it applies to the client's
+ * connection, which all sites now share.
  */
 export const convertLimits: Convert = (all, site) => {
   const limits = longestFirst(all.flatMap(readLimits), ({ path }) => path.text);
@@ -54,7 +55,7 @@ function readLimits({ name: { position }, args, block }: Directive): Limit[] {
 
 const units: Record<string, number> = { '': 1, b: 1, kb: 1024, mb: 1024 ** 2, gb: 1024 ** 3 };
 
-/** v1's sizes go by 1,024, so that they are written out. */
+/** Converts a size to a number of bytes, because Caddy 1's units are powers of 1,024. */
 function bytes({ text, position }: Word): string {
   const [, count, unit = ''] = /^(\d{1,9})([kmg]?b)?$/i.exec(text) ?? [];
   const size = Number(count) * (units[unit.toLowerCase()] ?? 1);

@@ -4,9 +4,10 @@ import { caddyfileError, type Position } from '../lexer.ts';
 import type { V1Site } from './site.ts';
 
 /**
- * v1's paths are prefixes, whatever the case; `/` is all, here `*`.
- * @throws CoveyError `invalid` for a path that v1 never matched, or that Caddy 2 would read
- * otherwise
+ * Converts a Caddy 1 path, which is a case-insensitive prefix, to a Caddy 2 pattern. `/` becomes
+ * `*`.
+ * @throws CoveyError `invalid` for a path that Caddy 1 never matched or that Caddy 2 would
+ * interpret differently
  */
 export function prefix({ text, position }: Pick<Word, 'text' | 'position'>): string {
   if (!text.startsWith('/')) throw caddyfileError(position, `the path "${text}" does not start with "/"`);
@@ -21,25 +22,25 @@ export function prefix({ text, position }: Pick<Word, 'text' | 'position'>): str
   return clean === '/' ? '*' : `${clean}*`;
 }
 
-/** Paths of an `except`, which are below the path of the directive. */
+/** Converts the paths of an `except`, which are relative to the path of the directive. */
 export function exceptions(base: Word, paths: readonly Word[]): string[] {
   return paths.map(({ text, position }) => prefix({ text: posix.join(base.text, text), position }));
 }
 
-/** A text as a regular expression that finds this very text. */
+/** Escapes a text, so that a regular expression matches it literally. */
 export function quoted(text: string): string {
   return text.replace(/[\\^$.|?*+()[\]{}]/g, '\\$&');
 }
 
-/** A test of a matcher, such as `path /a*`. */
+/** Creates one line of a matcher, such as `path /a*`. */
 export function test(...line: [string, ...string[]]): Directive {
   return directive(line);
 }
 
 /**
- * What stands for "all of these tests" behind a directive, and the matcher's definition, if it
- * takes one.
- * @param tests lines of a matcher; none is all requests
+ * Combines matcher lines that must all match. Returns the matcher argument for a directive, and the
+ * matcher's definition if it needs one.
+ * @param tests the lines of the matcher. An empty list matches all requests.
  */
 export function when(
   tests: readonly Directive[],
@@ -47,25 +48,28 @@ export function when(
   kind: string,
   position: Position,
 ): { matcher: Word[]; definition: Directive[] } {
-  const real = tests.filter(({ name, args }) => !(name.text === 'path' && args[0]?.text === '*'));
-  const [first, more] = real;
+  const effective = tests.filter(({ name, args }) => !(name.text === 'path' && args[0]?.text === '*'));
+  const [first, more] = effective;
   if (first === undefined) return { matcher: [], definition: [] };
   const path = first.args[0]?.text ?? '';
   if (more === undefined && first.name.text === 'path' && first.args.length === 1 && path.startsWith('/')) {
     return { matcher: [word(path, position)], definition: [] };
   }
   const name = site.name(kind);
-  return { matcher: [word(name, position)], definition: [directive([name], real)] };
+  return { matcher: [word(name, position)], definition: [directive([name], effective)] };
 }
 
-/** The longest base path first, as v1 chose among several that match; equal ones stay in order. */
+/**
+ * Sorts rules by base path, longest first, which is how Caddy 1 chose among matches. The sort is
+ * stable.
+ */
 export function longestFirst<T>(rules: readonly T[], base: (rule: T) => string): T[] {
   return rules.toSorted((a, b) => base(b).length - base(a).length);
 }
 
 /**
- * Takes the beginning off the path as v1 did, with or without a slash behind it: of /shop and
- * /shops it leaves / and /s.
+ * Strips a path prefix as Caddy 1 did, whether or not a slash follows it. For the prefix /shop,
+ * /shop becomes / and /shops becomes /s.
  */
 export function withoutPrefix(path: string): Directive {
   return directive(['uri', 'path_regexp', `^${quoted(path)}/?`, '/']);

@@ -1,9 +1,9 @@
 import { type Directive, directive, type Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
 
-/** Placeholders of Caddy 1 and what says the same in Caddy 2. */
-const same: Record<string, string> = {
-  // in v1 the host is the whole Host header, with its port
+/** The placeholders of Caddy 1 and their equivalents in Caddy 2. */
+const equivalents: Record<string, string> = {
+  // In Caddy 1, the host is the complete Host header, including the port.
   host: 'http.request.hostport',
   hostonly: 'http.request.host',
   hostname: 'system.hostname',
@@ -12,7 +12,7 @@ const same: Record<string, string> = {
   scheme: 'http.request.scheme',
   method: 'http.request.method',
   proto: 'http.request.proto',
-  // as the visitor sent them, whatever was rewritten
+  // These have the values that the client sent, regardless of rewrites.
   uri: 'http.request.orig_uri',
   path: 'http.request.orig_uri.path',
   query: 'http.request.orig_uri.query',
@@ -23,7 +23,7 @@ const same: Record<string, string> = {
   dir: 'http.request.uri.path.dir',
   file: 'http.request.uri.path.file',
   server_port: 'http.request.local.port',
-  // set by the directive of that name
+  // The `request_id` directive sets this variable.
   request_id: 'http.vars.v1_request_id',
   user: 'http.auth.user.id',
   uri_escaped: 'http.request.uri_escaped',
@@ -40,8 +40,8 @@ const same: Record<string, string> = {
 };
 
 /**
- * Where nothing has been rewritten yet both are the same, and Caddy 2 escapes this one where it
- * stands in a path.
+ * Equivalents for use before any rewrite, when the original and the current values are the same.
+ * Caddy 2 escapes these when they appear in a path.
  */
 const unrewritten: Record<string, string> = {
   uri: 'http.request.uri',
@@ -50,10 +50,11 @@ const unrewritten: Record<string, string> = {
 };
 
 /**
- * These are kept in a variable of their own name: what is escaped has no original that is, and what
- * a request does not have, such as a cookie, Caddy 2 leaves in a header as it is written.
+ * These placeholders are copied into a variable of the same name. The escaped ones have no variant
+ * for the original request. The others may be missing, such as a cookie, and Caddy 2 would then
+ * leave the placeholder in a header literally.
  */
-const kept = /^http\.(request\.(uri.*_escaped|cookie\..*|tls\..*)|auth\..*)$/;
+const SAVED_PLACEHOLDERS = /^http\.(request\.(uri.*_escaped|cookie\..*|tls\..*)|auth\..*)$/;
 
 const prefixes: Record<string, string> = {
   '>': 'http.request.header.',
@@ -62,75 +63,80 @@ const prefixes: Record<string, string> = {
   '?': 'http.request.uri.query.',
 };
 
-/** Whether a text has a placeholder that only Caddy 1 knows. */
+/** Returns whether a text contains a placeholder that exists only in Caddy 1. */
 export function hasV1Placeholder(text = ''): boolean {
   return /\{([>~?][^{}\s]+|(rewrite_)?(uri|path|query)_escaped|rewrite_(uri|path)|hostonly)\}/.test(text);
 }
 
-/** A piece of a word: text as it is, or the name of a placeholder of Caddy 2. */
+/** A part of a word: either literal text or the name of a Caddy 2 placeholder. */
 export type Piece = { readonly text: string } | { readonly placeholder: string };
 
 export interface Scope {
-  /** The word is used before anything is rewritten. */
-  readonly first?: boolean;
-  /** Name of the regular expression that `{1}`, `{2}`… are of. */
+  /** Whether the word is evaluated before any rewrite. */
+  readonly beforeRewrite?: boolean;
+  /** The name of the regular expression whose groups `{1}`, `{2}`, … refer to. */
   readonly captures?: string;
 }
 
-/** @throws CoveyError `invalid` for a placeholder that Caddy 2 has nothing for */
-export function pieces(of: Word, scope: Scope = {}): Piece[] {
-  const found: Piece[] = [];
+/**
+ * Splits a word into literal text and converted placeholders.
+ * @throws CoveyError `invalid` for a placeholder that has no equivalent in Caddy 2
+ */
+export function pieces(source: Word, scope: Scope = {}): Piece[] {
+  const parts: Piece[] = [];
   let end = 0;
-  // `\{` is a brace and no placeholder, to v1 as to v2
-  for (const match of of.text.matchAll(/(?<!\\)\{([^{}\s]*)\}/g)) {
-    const [whole, name = ''] = match;
-    const text = of.text.slice(end, match.index);
+  // In both versions, `\{` is a literal brace and does not start a placeholder.
+  for (const match of source.text.matchAll(/(?<!\\)\{([^{}\s]*)\}/g)) {
+    const [original, name = ''] = match;
+    const text = source.text.slice(end, match.index);
     if (name.startsWith('$')) continue;
-    if (text !== '') found.push({ text });
-    // no visitor sends one
-    if (name !== 'fragment') found.push({ placeholder: placeholder(name, whole, of, scope) });
-    end = match.index + whole.length;
+    if (text !== '') parts.push({ text });
+    // Clients never send a fragment, so it is always empty.
+    if (name !== 'fragment') parts.push({ placeholder: placeholder(name, original, source, scope) });
+    end = match.index + original.length;
   }
-  const rest = of.text.slice(end);
-  return rest === '' ? found : [...found, { text: rest }];
+  const rest = source.text.slice(end);
+  return rest === '' ? parts : [...parts, { text: rest }];
 }
 
-function placeholder(name: string, whole: string, of: Word, scope: Scope): string {
+function placeholder(name: string, original: string, source: Word, scope: Scope): string {
   if (/^\d+$/.test(name) && scope.captures !== undefined) return `http.regexp.${scope.captures}.${name}`;
   const prefix = prefixes[name.charAt(0)];
   const converted =
     prefix !== undefined && name.length > 1
       ? prefix + name.slice(1)
-      : ((scope.first ? unrewritten[name] : undefined) ?? same[name]);
+      : ((scope.beforeRewrite ? unrewritten[name] : undefined) ?? equivalents[name]);
   if (converted !== undefined) {
-    const isLater = name.startsWith('rewrite_') || scope.first === true;
-    return kept.test(converted) && !isLater ? `http.vars.${converted}` : converted;
+    const usesCurrentValue = name.startsWith('rewrite_') || scope.beforeRewrite === true;
+    return SAVED_PLACEHOLDERS.test(converted) && !usesCurrentValue ? `http.vars.${converted}` : converted;
   }
-  throw caddyfileError(of.position, `the Caddy 1 placeholder ${whole} has no equivalent in Caddy 2`);
+  throw caddyfileError(source.position, `the Caddy 1 placeholder ${original} has no equivalent in Caddy 2`);
 }
 
 /**
- * A word of a v1 file with its placeholders as Caddy 2 writes them; `{$ENV}` stays. Errors as
- * `pieces`.
+ * Converts the placeholders in a Caddy 1 word to Caddy 2. `{$ENV}` is unchanged. Throws like
+ * `splitV1Placeholders`.
  */
-export function convertWord(of: Word, scope: Scope = {}): Word {
-  const text = pieces(of, scope).map((piece) => ('text' in piece ? piece.text : `{${piece.placeholder}}`));
-  return { ...of, text: text.join('') };
+export function convertWord(source: Word, scope: Scope = {}): Word {
+  const text = pieces(source, scope).map((piece) =>
+    'text' in piece ? piece.text : `{${piece.placeholder}}`,
+  );
+  return { ...source, text: text.join('') };
 }
 
 /**
- * Sets the variables that the lines use. What is known of the visitor only behind `basicauth` is a
- * part of its own.
- * @param part `first` stands before anything is rewritten, `known` behind `basicauth`
+ * Returns the `vars` directives that set the variables which `lines` use.
+ * @param stage `first` for the variables that are set before any rewrite, `authenticated` for those
+ * that describe the user and are only available after `basicauth`
  */
-export function remember(part: 'first' | 'known', lines: readonly Directive[]): Directive[] {
-  const isKnown = (name: string) => name.startsWith('http.auth.');
+export function remember(stage: 'first' | 'authenticated', lines: readonly Directive[]): Directive[] {
+  const needsAuthentication = (name: string) => name.startsWith('http.auth.');
   return [...new Set(lines.flatMap(variables))]
-    .filter((name) => name.startsWith('http.') && isKnown(name) === (part === 'known'))
+    .filter((name) => name.startsWith('http.') && needsAuthentication(name) === (stage === 'authenticated'))
     .map((name) => directive(['vars', name, `{${name}}`]));
 }
 
 function variables({ args, block = [] }: Directive): string[] {
-  const own = args.flatMap(({ text }) => [...text.matchAll(/\{http\.vars\.([^{}]+)\}/g)]);
-  return [...own.map(([, name = '']) => name), ...block.flatMap(variables)];
+  const matches = args.flatMap(({ text }) => [...text.matchAll(/\{http\.vars\.([^{}]+)\}/g)]);
+  return [...matches.map(([, name = '']) => name), ...block.flatMap(variables)];
 }

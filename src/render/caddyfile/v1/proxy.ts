@@ -18,24 +18,30 @@ interface Parts {
 
 type Read = (parts: Parts, item: Directive) => void;
 
-/** A line of the `reverse_proxy` that has another name, and a value of a known kind. */
+/**
+ * Creates the conversion for an option that has another name in `reverse_proxy` and one typed
+ * value.
+ */
 const renamed =
-  (to: string, value: (of: Word) => string): Read =>
+  (to: string, value: (argument: Word) => string): Read =>
   ({ lines }, item) => {
     lines.push(directive([to, value(only(item, 'one value'))], undefined, item.name.position));
   };
 
-/** What Caddy 2 does by itself, or what our defaults add. */
+/** The conversion for an option that Caddy 2 or covey's defaults already provide. */
 const implied: Read = () => undefined;
 
-/** Headers that Caddy 2 (and our X-Real-IP) send with this very value anyway. */
+/**
+ * Headers that are sent with exactly these values anyway: X-Real-IP by covey, the others by Caddy
+ * 2.
+ */
 const impliedHeaders = new Set([
   'host {host}',
   'x-real-ip {remote}',
   'x-forwarded-for {remote}',
   'x-forwarded-proto {scheme}',
   'x-forwarded-host {host}',
-  // the way to pass websockets on before there was "websocket"
+  // These two enabled WebSockets before Caddy 1 had the `websocket` preset.
   'connection {>connection}',
   'upgrade {>upgrade}',
 ]);
@@ -56,10 +62,10 @@ const header =
     if (replacement !== undefined && name.text.startsWith('+')) {
       throw caddyfileError(position, `"${name.text}" cannot have a replacement`);
     }
-    // with a replacement the value is a pattern
+    // If there is a replacement, the value is a pattern.
     const values = replacement === undefined ? item.args.slice(1) : [replacement];
     const pattern = replacement === undefined || value === undefined ? [] : [value];
-    const converted = values.map((of) => convertWord(of));
+    const converted = values.map((argument) => convertWord(argument));
     lines.push(directive([to, name, ...pattern, ...converted], undefined, position));
   };
 
@@ -84,7 +90,7 @@ const health: Read = (parts, item) => {
 const conversions: Record<string, Read> = {
   websocket: implied,
   transparent: ({ lines }) => {
-    // the others of v1's preset are implied
+    // The other headers of Caddy 1's preset are implied.
     lines.push(directive(['header_up', 'X-Forwarded-Port', '{http.request.local.port}']));
   },
   insecure_skip_verify: (parts) => {
@@ -103,9 +109,9 @@ const conversions: Record<string, Read> = {
     parts.without = only(item, 'one path');
   },
   policy,
-  max_fails: renamed('max_fails', (of) => wholeNumber(of, 1)),
+  max_fails: renamed('max_fails', (argument) => wholeNumber(argument, 1)),
   fail_timeout: renamed('fail_duration', duration),
-  max_conns: renamed('unhealthy_request_count', (of) => wholeNumber(of, 0)),
+  max_conns: renamed('unhealthy_request_count', (argument) => wholeNumber(argument, 0)),
   try_duration: renamed('lb_try_duration', duration),
   try_interval: renamed('lb_try_interval', duration),
   ...Object.fromEntries(healthNames.map((name) => [name, health])),
@@ -124,14 +130,15 @@ const conversions: Record<string, Read> = {
 };
 
 /**
- * v1's `proxy FROM TO… { … }`, several of which are tried from the longest FROM to the shortest.
+ * Converts `proxy FROM TO… { … }`. Several proxies are matched from the longest FROM to the
+ * shortest.
  */
 export const convertProxies: Convert = (all, site) =>
   longestFirst(all, ({ args }) => args[0]?.text ?? '').flatMap((from) => convertProxy(from, site));
 
 /**
- * One `proxy` as a `reverse_proxy`, in a `handle` of its own where the path changes on the way. The
- * visitor's Host goes through, as it did with the `transparent` that was once added to every site.
+ * Converts one `proxy` to a `reverse_proxy`, inside its own `handle` if it changes the path. The
+ * client's Host header is passed on, as it was when `transparent` was added to every site.
  */
 function convertProxy(from: Directive, site: V1Site): Directive[] {
   const [path, ...targets] = from.args;
@@ -145,12 +152,12 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
   }
   const { words, base, secure } = readUpstreams(parts.upstreams, position);
   const insecure = secure && parts.insecure ? [directive(['tls_insecure_skip_verify'])] : [];
-  const answer =
+  const responseTimeout =
     site.answerTime === undefined ? [] : [directive(['response_header_timeout', site.answerTime])];
-  const transport = [...parts.transport, ...answer, ...insecure];
+  const transport = [...parts.transport, ...responseTimeout, ...insecure];
   const lines = [
     ...parts.lines,
-    // Caddy 2.11 would send the upstream's own name
+    // Caddy 2.11 would send the upstream's own name as the host.
     ...(secure && !setsHost(parts.lines)
       ? [directive(['header_up', 'Host', '{http.request.hostport}'])]
       : []),
@@ -162,7 +169,7 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
     ...(parts.without === undefined
       ? []
       : [directive(['uri', 'path_regexp', `^${quoted(parts.without.text)}`, ''])]),
-    ...below(base, parts.without !== undefined),
+    ...prependBase(base, parts.without !== undefined),
   ];
   const except = exceptions(path, parts.except);
   const tests = [
@@ -178,17 +185,17 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
 }
 
 /**
- * The path below that of the upstreams, with one slash between them. @param isShort something was
- * taken off, perhaps with its slash
+ * Prepends the path of the upstreams to the request path, with one slash between them.
+ * @param isStripped whether `without` has removed a prefix, possibly including the leading slash
  */
-function below(base: string, isShort: boolean): Directive[] {
-  const put = (find: string, text: string) =>
+function prependBase(base: string, isStripped: boolean): Directive[] {
+  const replacePath = (find: string, text: string) =>
     directive(['uri', 'path_regexp', find, text.replaceAll('$', '$$$$')]);
-  if (base === '/' && !isShort) return [];
-  if (base.endsWith('/')) return [put('^/?', base)];
+  if (base === '/' && !isStripped) return [];
+  if (base.endsWith('/')) return [replacePath('^/?', base)];
   return [
-    ...(isShort ? [directive(['uri', 'path_regexp', '^([^/])', '/$1'])] : []),
-    ...(base === '' ? [] : [put('^', base)]),
+    ...(isStripped ? [directive(['uri', 'path_regexp', '^([^/])', '/$1'])] : []),
+    ...(base === '' ? [] : [replacePath('^', base)]),
   ];
 }
 

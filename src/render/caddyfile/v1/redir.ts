@@ -6,9 +6,10 @@ import { convertWord } from './placeholders.ts';
 import type { Convert, V1Site } from './site.ts';
 
 /**
- * v1's `redir TO`, `redir FROM TO [CODE]` and tables of them in a block, with conditions. v1
- * redirects to TO exactly as written (nothing of the request is added unless `{uri}` is there),
- * with 301; FROM is one path, and no other, `/` is all. The first that matches counts.
+ * Converts `redir TO`, `redir FROM TO [CODE]` and blocks of such rules with conditions. Caddy 1
+ * redirects to TO exactly as written, with 301 by default, and appends nothing unless TO contains
+ * `{uri}`. FROM matches one exact path, except that `/` matches all paths. The first matching rule
+ * applies.
  */
 export const convertRedirs: Convert = (all, site) => all.flatMap((from) => convertRedir(from, site));
 
@@ -34,27 +35,27 @@ function redirect(
   tests: readonly Directive[],
   site: V1Site,
 ): Directive[] {
-  const [first, second, written, more] = args;
-  if (first === undefined || more !== undefined || (written !== undefined && !isCode(written))) {
+  const [first, second, explicitCode, more] = args;
+  if (first === undefined || more !== undefined || (explicitCode !== undefined && !isCode(explicitCode))) {
     const text = argTexts({ name: word('redir'), args }).join(' ');
     throw caddyfileError(
       position,
       `"redir ${text}" is not valid (expected redir TO or redir FROM TO [CODE])`,
     );
   }
-  const status = written ?? code;
-  // `redir https://b.example.com 302` is from that path to "302": no request has it, and v1 never
-  // redirected
+  const status = explicitCode ?? code;
+  // `redir https://b.example.com 302` means FROM that URL TO "302". No request has such a path, so
+  // Caddy 1 never redirected.
   if (second !== undefined && !first.text.startsWith('/')) return [];
-  // Caddy 2's own paths know no case, so that /Old to /old would be a circle
+  // Caddy 2's `path` is case-insensitive, so a redirect from /Old to /old would loop.
   const from =
     second === undefined || first.text === '/' ? [] : [test('path_regexp', `^${quoted(first.text)}$`)];
   const { matcher, definition } = when([...from, ...tests], site, 'redir', position);
   const to = convertWord(second ?? first);
-  // what v1 calls "meta" is a page that redirects
-  const how = status.text === 'meta' ? word('html', status.position) : status;
-  const where = matcher.length === 0 ? [word('*', position)] : matcher;
-  return [...definition, directive(['redir', ...where, to, how], undefined, position)];
+  // Caddy 1's "meta" is a page that redirects, which Caddy 2 calls "html".
+  const redirectType = status.text === 'meta' ? word('html', status.position) : status;
+  const matcherArgs = matcher.length === 0 ? [word('*', position)] : matcher;
+  return [...definition, directive(['redir', ...matcherArgs, to, redirectType], undefined, position)];
 }
 
 function isCode({ text }: Word): boolean {

@@ -9,21 +9,21 @@ import type { Convert, V1Site } from './site.ts';
 
 interface Rule {
   readonly base: Word;
-  /** Lines of the matcher but for those of files. */
+  /** The matcher lines, excluding the tests for files. */
   readonly tests: readonly Directive[];
-  /** Candidates; the last one is taken whether it is there or not. */
+  /** The candidate targets. The last one is used even if it does not exist. */
   readonly to: readonly Word[];
   readonly captures: string;
 }
 
 /**
- * v1's `rewrite [not] REGEXP TO…` and blocks. Of all rules one is applied: of those that match the
- * one with the longest base. A `route` of their own keeps them from standing in the way of other
+ * Converts `rewrite [not] REGEXP TO…` and its block form. Only one rule applies: the matching rule
+ * with the longest base. The rules get their own `route`, so that they do not exclude other
  * rewrites.
  */
 export const convertRewrites: Convert = (all, site) => {
   const rules = all.map((from) => (from.args.length > 1 ? readLine(from, site) : readBlock(from, site)));
-  const lines = longestFirst(rules, ({ base }) => base.text).flatMap((rule) => rewrites(rule, site));
+  const lines = longestFirst(rules, ({ base }) => base.text).flatMap((rule) => convertRule(rule, site));
   return lines.length === 0 ? [] : [directive(['route'], lines)];
 };
 
@@ -48,14 +48,14 @@ function readBlock(from: Directive, site: V1Site): Rule {
   const captures = site.name('pattern').slice(1);
   const base = from.args[0] ?? word('/', position);
   const block = from.block ?? [];
-  const found = { pattern: undefined as Word | undefined, to: [] as readonly Word[], ext: [] as Word[] };
+  const options = { pattern: undefined as Word | undefined, to: [] as readonly Word[], ext: [] as Word[] };
   for (const item of block.filter((line) => !isCondition(line))) {
     const [value, more] = item.args;
     const name = item.name.text;
     if ((name === 'r' || name === 'regexp') && value !== undefined && more === undefined)
-      found.pattern = value;
-    else if (name === 'to' && value !== undefined) found.to = item.args;
-    else if (name === 'ext' && value !== undefined) found.ext.push(...item.args);
+      options.pattern = value;
+    else if (name === 'to' && value !== undefined) options.to = item.args;
+    else if (name === 'ext' && value !== undefined) options.ext.push(...item.args);
     else {
       throw caddyfileError(
         item.name.position,
@@ -63,26 +63,26 @@ function readBlock(from: Directive, site: V1Site): Rule {
       );
     }
   }
-  if (found.to.length === 0) throw caddyfileError(position, 'a "rewrite" block needs a "to" line');
+  if (options.to.length === 0) throw caddyfileError(position, 'a "rewrite" block needs a "to" line');
   const tests = [
     test('path', prefix(base)),
-    ...(found.pattern === undefined
+    ...(options.pattern === undefined
       ? []
-      : [test('path_regexp', captures, belowBase(found.pattern, base.text))]),
-    ...extensions(found.ext),
-    ...conditions(block, { first: true }),
+      : [test('path_regexp', captures, belowBase(options.pattern, base.text))]),
+    ...extensions(options.ext),
+    ...conditions(block, { beforeRewrite: true }),
   ];
-  // a matcher has one expression, so that of "ext" and those of "if" are one
-  return { base, tests: joinExpressions(tests), to: found.to, captures };
+  // A matcher can have only one expression, so those of "ext" and "if" are joined.
+  return { base, tests: joinExpressions(tests), to: options.to, captures };
 }
 
 /**
- * v1 applied the pattern to what is behind the base, its slash included; here it gets the whole
- * path.
+ * Adapts a pattern to the full path. Caddy 1 applied it to the part after the base, including the
+ * slash.
  */
 function belowBase({ text, position }: Word, base: string): string {
-  const before = base.replace(/\/$/, '');
-  if (before === '') return text;
+  const prefixPath = base.replace(/\/$/, '');
+  if (prefixPath === '') return text;
   const anchored = text.startsWith('^');
   const rest = anchored ? text.slice(1) : text;
   if (/(^|[^[\\])\^/.test(rest) || (anchored && rest.includes('|'))) {
@@ -92,10 +92,12 @@ function belowBase({ text, position }: Word, base: string): string {
       'Use "/" as the base path, and match the full path in the pattern.',
     );
   }
-  return `^(?i:${quoted(before)})${anchored ? rest : `(?s:.*?)(?:${rest})`}`;
+  return `^(?i:${quoted(prefixPath)})${anchored ? rest : `(?s:.*?)(?:${rest})`}`;
 }
 
-/** v1's list of extensions, `/` for none, `!` in front for "not these". */
+/**
+ * Converts a list of extensions. `/` means no extension, and a leading `!` excludes an extension.
+ */
 function extensions(words: readonly Word[]): Directive[] {
   const pattern = ({ text, position }: Word) => {
     const ext = text.replace(/^!/, '');
@@ -103,11 +105,11 @@ function extensions(words: readonly Word[]): Directive[] {
     if (/^\.[^./]+$/.test(ext)) return `${quoted(ext)}/?$`;
     throw caddyfileError(position, `"${text}" in "ext" is not a file extension such as .html, !.html or /`);
   };
-  const wanted = words.filter(({ text }) => !text.startsWith('!'));
-  const patterns = (wanted.length > 0 ? wanted : words).map(pattern).join('|');
+  const included = words.filter(({ text }) => !text.startsWith('!'));
+  const patterns = (included.length > 0 ? included : words).map(pattern).join('|');
   if (patterns === '') return [];
   const matches = `{http.request.uri.path}.matches(${JSON.stringify(patterns)})`;
-  return [test('expression', wanted.length > 0 ? matches : `!${matches}`)];
+  return [test('expression', included.length > 0 ? matches : `!${matches}`)];
 }
 
 function joinExpressions(tests: readonly Directive[]): Directive[] {
@@ -120,56 +122,60 @@ function joinExpressions(tests: readonly Directive[]): Directive[] {
 }
 
 /**
- * A rule: first what it is for, then its candidates, for one matcher can't look for files by what
- * its own pattern has found. The `handle` of one keeps the others out.
+ * Converts one rule. It matches the rule first and its candidates second, because a matcher cannot
+ * search for files with the groups of its own pattern. The rule's `handle` excludes the other
+ * rules.
  */
-function rewrites({ tests, to, captures }: Rule, site: V1Site): Directive[] {
-  const scope = { first: site.path === '', captures };
+function convertRule({ tests, to, captures }: Rule, site: V1Site): Directive[] {
+  const scope = { beforeRewrite: site.path === '', captures };
   const position = to[0]?.position ?? word('').position;
   const { matcher, definition } = when(tests, site, 'rewrite', position);
-  // v1 kept the query of a candidate that was not there
+  // Caddy 1 retained the query of a candidate that did not exist.
   let query: string | undefined;
   const lines = to.flatMap((candidate, index) => {
-    // a placeholder may hold a question mark too
-    const [, path = '', own] = /^((?:\{[^{}]*\}|[^?])*)(?:\?(.*))?$/s.exec(candidate.text) ?? [];
-    if (own !== undefined) query = convertWord({ ...candidate, text: own }, scope).text;
+    // A placeholder can contain a question mark too.
+    const [, path = '', ownQuery] = /^((?:\{[^{}]*\}|[^?])*)(?:\?(.*))?$/s.exec(candidate.text) ?? [];
+    if (ownQuery !== undefined) query = convertWord({ ...candidate, text: ownQuery }, scope).text;
     const target = (text: string) => (query === undefined ? text : `${text}?${query}`);
-    const wanted = { ...candidate, text: clean(path) };
+    const normalized = { ...candidate, text: normalizePath(path) };
     if (index === to.length - 1) {
       return [
-        directive(['rewrite', '*', target(convertWord(wanted, scope).text)], undefined, candidate.position),
+        directive(
+          ['rewrite', '*', target(convertWord(normalized, scope).text)],
+          undefined,
+          candidate.position,
+        ),
       ];
     }
-    // without a folder of its own a site has no files, so that none is found
+    // A site without a root has no files, so nothing could match.
     if (site.root === undefined) return [];
-    // a file has no query; that of the request stays
-    const name = { ...wanted, text: wanted.text.replace(/uri\}$/, 'path}') };
-    return found(name, scope).flatMap((there) => {
-      const is = when(there, site, 'file', candidate.position);
-      const rewrite = ['rewrite', ...is.matcher, target('{http.matchers.file.relative}')] as const;
-      return [...is.definition, directive([...rewrite], undefined, candidate.position)];
+    // A file name has no query. The request retains its own.
+    const name = { ...normalized, text: normalized.text.replace(/uri\}$/, 'path}') };
+    return existenceTests(name, scope).flatMap((fileTests) => {
+      const exists = when(fileTests, site, 'file', candidate.position);
+      const rewrite = ['rewrite', ...exists.matcher, target('{http.matchers.file.relative}')] as const;
+      return [...exists.definition, directive([...rewrite], undefined, candidate.position)];
     });
   });
   return [...definition, directive(['handle', ...matcher], lines, position)];
 }
 
-/** A path as v1 had it: from the root, without dots. */
-function clean(path: string): string {
+/** Normalizes a path as Caddy 1 did: absolute and without dot segments. */
+function normalizePath(path: string): string {
   if (path.startsWith('{')) return path;
   return posix.normalize(`/${path}`.replace(/^\/+/, '/'));
 }
 
 /**
- * Tests for a candidate that is there, each in its own matcher: with a slash at its end it is a
- * folder. Caddy 2 goes by the slash that is written, so one that a placeholder brings along is
- * looked for.
+ * Returns alternative matchers for an existing candidate. A trailing slash means a directory. Caddy
+ * 2 considers only a literal slash, so a slash from a placeholder needs its own test.
  */
-function found(candidate: Word, scope: Scope): Directive[][] {
+function existenceTests(candidate: Word, scope: Scope): Directive[][] {
   const { text } = convertWord(candidate, scope);
   if (!text.endsWith('}')) return [[file(text)]];
-  const isFolder = `(${celText(candidate, scope)}).endsWith("/")`;
+  const isDirectory = `(${celText(candidate, scope)}).endsWith("/")`;
   return [
-    [test('expression', `!${isFolder}`), file(text)],
-    [test('expression', isFolder), file(`${text}/`)],
+    [test('expression', `!${isDirectory}`), file(text)],
+    [test('expression', isDirectory), file(`${text}/`)],
   ];
 }

@@ -1,42 +1,45 @@
 import type { Directive, Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
 
-/** What a v1 directive has to know of the site that it stands in. */
+/** The site that contains a Caddy 1 directive, as far as the conversion needs it. */
 export interface V1Site {
   /** The host of the first address. */
   readonly host: string;
-  /** `root`; undefined where the site has no files. */
+  /** The value of `root`. Undefined if the site serves no files. */
   readonly root: Word | undefined;
-  /** Names of files that stand for a folder. */
+  /** The names of the index files of a directory. */
   readonly index: readonly string[];
-  /** The path of the address, which v1 took off; empty where there is none. */
+  /** The path of the site address, which Caddy 1 stripped from requests. Empty if there is none. */
   readonly path: string;
-  /** How long `timeouts` lets an answer take; absent where it does not say. */
+  /** The response timeout from `timeouts`. Undefined if the site sets none. */
   readonly answerTime: string | undefined;
   /**
-   * What upstreams' answers with X-Accel-Redirect become: lines of a `reverse_proxy`. Empty without
-   * `internal`.
+   * The `reverse_proxy` lines that handle X-Accel-Redirect. Empty if the site has no `internal`.
    */
   readonly accel: readonly Directive[];
-  /** A name for a matcher, `@kind-1`, that is the only one of the site. */
+  /** Returns a matcher name such as `@kind-1` that is unique in the site. */
   name(kind: string): string;
 }
 
 /**
- * All of one v1 directive in a site, in the order of the file, as what serves the same in Caddy 2.
+ * Converts all occurrences of one Caddy 1 directive in a site, in file order, to equivalent Caddy 2
+ * directives.
  */
 export type Convert = (all: readonly Directive[], site: V1Site) => readonly Directive[];
 
-/** The only argument of a line. @throws CoveyError `invalid` where there is none, or more */
-export function only(of: Directive, what: string): Word {
-  const [value, more] = of.args;
-  if (value === undefined || more !== undefined || of.block !== undefined) {
-    throw caddyfileError(of.name.position, `"${of.name.text}" needs ${what}`);
+/**
+ * Returns the only argument of a line.
+ * @throws CoveyError `invalid` if the line has no argument, several arguments or a block
+ */
+export function only(item: Directive, expected: string): Word {
+  const [value, more] = item.args;
+  if (value === undefined || more !== undefined || item.block !== undefined) {
+    throw caddyfileError(item.name.position, `"${item.name.text}" needs ${expected}`);
   }
   return value;
 }
 
-/** v1 durations are Go's; a bare number is taken for seconds. */
+/** Converts a Caddy 1 duration, which has Go's syntax. A bare number means seconds. */
 export function duration({ text, position }: Word): string {
   if (text === 'none' || text === '0') return '0';
   if (/^\d+$/.test(text)) return `${text}s`;
@@ -48,8 +51,11 @@ export function duration({ text, position }: Word): string {
   );
 }
 
-/** @throws CoveyError `invalid` for what is no whole number from `least` */
-export function wholeNumber({ text, position }: Word, least: number): string {
-  if (/^\d{1,9}$/.test(text) && Number(text) >= least) return text;
-  throw caddyfileError(position, `"${text}" must be an integer of at least ${least}`);
+/**
+ * Validates an integer argument and returns its text.
+ * @throws CoveyError `invalid` if it is not an integer of at least `min`
+ */
+export function wholeNumber({ text, position }: Word, min: number): string {
+  if (/^\d{1,9}$/.test(text) && Number(text) >= min) return text;
+  throw caddyfileError(position, `"${text}" must be an integer of at least ${min}`);
 }

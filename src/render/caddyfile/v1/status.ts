@@ -4,8 +4,8 @@ import { longestFirst, prefix } from './matching.ts';
 import type { Convert } from './site.ts';
 
 /**
- * v1's `status CODE PATH` and `status CODE { PATH… }`. The longest path counts; from 400 on the
- * error pages do too.
+ * Converts `status CODE PATH` and `status CODE { PATH… }`. The longest matching path applies. Codes
+ * of 400 and above use the error pages.
  */
 export const convertStatus: Convert = (all) =>
   longestFirst(all.flatMap(readRules), ({ path }) => path.text).map(({ code, path }) => {
@@ -19,20 +19,20 @@ function readRules({ name: { position }, args, block }: Directive): { code: stri
   const [code, path, more] = args;
   const rows = block ?? [];
   const paths = path === undefined ? rows.map(({ name }) => name) : [path];
-  const odd = rows.find((row) => row.args.length > 0);
+  const invalidRow = rows.find((row) => row.args.length > 0);
   if (
     code === undefined ||
     more !== undefined ||
     paths.length === 0 ||
     (path && block) ||
-    odd !== undefined
+    invalidRow !== undefined
   ) {
     throw caddyfileError(
-      odd?.name.position ?? position,
+      invalidRow?.name.position ?? position,
       '"status" needs a code and a path, or a code and a block of paths',
     );
   }
   if (!/^[2-5]\d\d$/.test(code.text))
     throw caddyfileError(code.position, `"${code.text}" is not a valid status code`);
-  return paths.map((of) => ({ code: code.text, path: of }));
+  return paths.map((each) => ({ code: code.text, path: each }));
 }

@@ -5,8 +5,9 @@ import { duration } from './site.ts';
 const names = new Set(['read', 'header', 'write', 'idle']);
 
 /**
- * How long an answer may take by `timeouts 300s`, `timeouts none`, or the `write` of a block. The
- * others bounded the visitor's connection, which all sites share now.
+ * Returns the response timeout from `timeouts 300s`, `timeouts none` or the `write` line of a
+ * block. The other lines are ignored, because they apply to the client's connection, which all
+ * sites now share.
  */
 export function answerTime(from: Directive): string | undefined {
   const all = from.args[0];

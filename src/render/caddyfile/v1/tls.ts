@@ -2,8 +2,8 @@ import { argTexts, type Directive, directive } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
 
 /**
- * `tls self_signed`, `tls EMAIL`, `tls CERT KEY`; `tls off` only where the address says http://
- * anyway.
+ * Converts `tls self_signed`, `tls EMAIL` and `tls CERT KEY`. `tls off` is dropped, because it is
+ * only accepted in sites whose addresses use http://.
  */
 export function convertTls(all: readonly Directive[]): Directive[] {
   return all.flatMap((from) => {

@@ -3,12 +3,15 @@ import { caddyfileError, type Position } from '../lexer.ts';
 
 export interface Upstreams {
   readonly words: readonly Word[];
-  /** The path that all of them have. */
+  /** The path that all upstreams have in common. */
   readonly base: string;
   readonly secure: boolean;
 }
 
-/** @throws CoveyError `invalid` for what Caddy 2 has no upstream for */
+/**
+ * Converts the upstreams of a `proxy`.
+ * @throws CoveyError `invalid` for an upstream that Caddy 2 cannot express
+ */
 export function readUpstreams(targets: readonly Word[], position: Position): Upstreams {
   const read = targets.map(readUpstream);
   const base = read[0]?.base ?? '';
@@ -33,7 +36,7 @@ function readUpstream({ text, position }: Word): { text: string; base: string; p
   if (/[@?#]/.test(text)) {
     throw caddyfileError(position, 'an upstream with a user, a query or a fragment is not supported');
   }
-  // an upstream without scheme and port was on port 80
+  // In Caddy 1, an upstream without a scheme and a port used port 80.
   const authority = scheme === undefined && !/:\d+(-\d+)?$/.test(host) ? `${host}:80` : host;
   return { text: authority, base: match[2] ?? '', position };
 }

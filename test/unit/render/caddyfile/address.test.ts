@@ -23,7 +23,7 @@ describe('site addresses', () => {
     ['https://büro.example.com', 'https://xn--bro-hoa.example.com'],
     ['http://[::1]:8080', 'http://[::1]:8080'],
     ['127.0.0.1', 'https://127.0.0.1'],
-  ])('%s is %s', (text, expected) => {
+  ])('normalizes %s to %s', (text, expected) => {
     expect(formatAddress(parseAddress(word(text)))).toBe(expected);
   });
 
@@ -44,14 +44,14 @@ describe('site addresses', () => {
     ['-a.example.com', 'has the invalid hostname'],
     ['a\nb', 'has the invalid hostname'],
     [`${'a'.repeat(64)}.example.com`, 'has the invalid hostname'],
-  ])('%s is refused', (text, message) => {
+  ])('rejects %s with its position', (text, message) => {
     expect(() => parseAddress(word(text, { line: 3, column: 2 }))).toThrow(
       /^CADDYFILE line 3, column 2: the site address/,
     );
     expect(() => parseAddress(word(text))).toThrow(message);
   });
 
-  it('gives the urls and domains of a record', () => {
+  it('derives the urls and domains of a record', () => {
     const file = parseCaddyfile(
       'http://a.com, a.com, a.com:8443 {\n}\nhttp://b.com:8080/x {\n}\nHTTPS://A.com {\n}',
     );

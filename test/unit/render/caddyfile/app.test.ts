@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { joinCaddyfiles, readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
 
 describe('the CADDYFILE of an app', () => {
-  it('may be empty', () => {
+  it('has no sites if it is empty', () => {
     expect(readCaddyfile(' \n')).toEqual({ snippets: [], sites: [] });
   });
 
@@ -29,8 +29,8 @@ describe('the CADDYFILE of an app', () => {
       'a {\n reverse_proxy unix//run/covey/caddy-admin.sock\n}',
       'contains a path that is reserved for the node',
     ],
-    // Caddy fills in its environment before it looks for words: `{$A}}` is a brace, `{$A:#}` a
-    // comment
+    // Caddy expands environment variables before it tokenizes: `{$A}}` becomes a brace, `{$A:#}` a
+    // comment.
     ['a {\n respond {$A}}\n}', 'line 2, column 10: "{$A}}" might not remain a single token'],
     ['a {\n handle {$A:#} {\n }\n}', 'line 2, column 9: "{$A:#}" might not remain a single token'],
     ['a {\n respond `{$A:"}`\n}', 'line 2, column 10: "{$A:"}" might not remain a single token'],
@@ -38,13 +38,13 @@ describe('the CADDYFILE of an app', () => {
     ['a {\n respond {$A}#x\n}', 'line 2, column 10: "{$A}#x" might not remain a single token'],
     ['a {\n respond "x\\{$A}"\n}', 'line 2, column 10: "x\\{$A}" might not remain a single token'],
     ['({$A:x}) {\n}\na {\n}', 'line 1, column 1: "({$A:x})" might not remain a single token'],
-    // and it fills in arguments of imports before it looks for braces
+    // Caddy also expands import arguments before it matches braces.
     [
       '(s) {\n respond {args[0]}}\n}\na {\n import s ""\n}',
       'line 2, column 10: "{args[0]}}" could expand to a single brace',
     ],
     ['(s) {\n respond \\}\n}\na {\n import s\n}', 'line 2, column 10: "\\}" could expand to a single brace'],
-    // what belongs to the node, or to other apps
+    // Resources of the node or of other apps.
     ['a {\n import beta_master.22222/common\n}', 'refers to an undefined snippet'],
     [
       'a {\n respond {file./data/caddy/x.key}\n}',
@@ -69,7 +69,7 @@ describe('the CADDYFILE of an app', () => {
     ['a {\n log {\n hostnames A b\n}\n}', 'line 3, column 14: "b" is not a host of this CADDYFILE'],
     [':80 {\n}', 'matches every host'],
     ['{$HOST} {\n}', 'contains a placeholder'],
-  ])('is refused: %j', (text, message) => {
+  ])('is rejected with line and column: %j', (text, message) => {
     expect(() => readCaddyfile(text)).toThrow(message);
     expect(() => readCaddyfile(text)).toThrow(/^CADDYFILE line \d+, column \d+: /);
   });
@@ -80,17 +80,17 @@ it.each([
   'a {\n root /\n}'.replace('root /', 'fastcgi / c:9000 php {\n  root /\n }'),
   'a {\n @data path /data/* /config/caddy\n respond @data "{http.request.uri} {vars.x}"\n}',
   'a {\n tls /srv/a.crt /srv/a.key\n}',
-])('has paths and placeholders of its own: %j', (text) => {
+])('accepts paths and placeholders that do not expose the node: %j', (text) => {
   expect(() => readCaddyfile(text)).not.toThrow();
 });
 
-describe('the CADDYFILEs of several services', () => {
-  it('stay as they are where there is one', () => {
+describe('joining the CADDYFILEs of several services', () => {
+  it('returns a single file unchanged', () => {
     expect(joinCaddyfiles(['', 'a\ngzip\n'])).toBe('a\ngzip\n');
     expect(joinCaddyfiles([])).toBe('');
   });
 
-  it('become one of v2, each with its own syntax, snippets, and braces', () => {
+  it('converts the files to one Caddy 2 file, renames snippets and loggers, and rejects duplicate addresses', () => {
     const joined = joinCaddyfiles([
       'http://a\nproxy / c:80',
       '(s) {\n respond x\n}\nb {\n import s\n}',

@@ -3,9 +3,9 @@ import { caddyfileProblems, unsafeIn } from '../../../../src/render/caddyfile/pr
 
 const site = (lines: string) => `a.example.com {\n${lines}\n}`;
 
-/** What could reach the node or another app, and what is said to it. */
-const doors: Record<string, [lines: string, told: string][]> = {
-  'sockets and the machine itself': [
+/** Lines that could reach the node or another app, each with the start of its error. */
+const violations: Record<string, [lines: string, error: string][]> = {
+  'access to sockets and the local machine': [
     [
       'reverse_proxy unix//run//covey/caddy-admin.sock',
       '2, column 15: "unix//run//covey/caddy-admin.sock" is not the address',
@@ -54,7 +54,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['log {\n output net unix//run/x\n}', '3, column 13'],
     ['log {\n level INFO output net unix//run/x\n}', '3, column 24'],
   ],
-  'what a visitor chooses': [
+  'addresses and paths that a client can choose': [
     ['reverse_proxy {query.to}', '2, column 15: "{query.to}" lets a client choose the address'],
     ['reverse_proxy {header.X-To}:80', '2, column 15'],
     ['reverse_proxy c{path}:80', '2, column 15'],
@@ -69,7 +69,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['root * /srv/{query.dir}', '2, column 8'],
     ['root * /srv/{http.request.uri.path}', '2, column 8'],
   ],
-  'files of the node': [
+  'access to files of the node': [
     ['root * ../data/caddy', '2, column 8: "../data/caddy" is outside the allowed directories'],
     ['root * /srv/../data/caddy', '2, column 8'],
     ['root * //data//caddy', '2, column 8'],
@@ -137,7 +137,7 @@ const doors: Record<string, [lines: string, told: string][]> = {
     ['respond "{$HOME}x"', '2, column 9: "{$HOME}x" would expose an environment variable'],
     ['respond "{fi{$NOT_SET}le./etc/passwd}"', '2, column 9'],
   ],
-  'what is of all apps': [
+  'directives that are unknown or affect all apps': [
     [
       'acme_server',
       '2, column 1: "acme_server" is not allowed because it could access resources outside the app. Run the CA',
@@ -157,16 +157,16 @@ const doors: Record<string, [lines: string, told: string][]> = {
   ],
 };
 
-/** All that keeps a text from being deployed. */
-const refusals = (text: string) => [...caddyfileProblems(text), ...unsafeIn(text)];
+/** Returns all errors that prevent a deploy of the text. */
+const errorsOf = (text: string) => [...caddyfileProblems(text), ...unsafeIn(text)];
 
-describe.each(Object.entries(doors))('%s', (_, rows) => {
-  it.each(rows)('are out of reach: %j', (lines, told) => {
-    expect(refusals(site(lines))[0]).toContain(`CADDYFILE line ${told}`);
+describe.each(Object.entries(violations))('%s', (_, rows) => {
+  it.each(rows)('rejects %j', (lines, error) => {
+    expect(errorsOf(site(lines))[0]).toContain(`CADDYFILE line ${error}`);
   });
 });
 
-it.each<[lines: string, isOpen: boolean]>([
+it.each<[lines: string, isAllowed: boolean]>([
   ['reverse_proxy 192.0.2.7:8123', true],
   ['reverse_proxy 192.0.2.7', true],
   ['reverse_proxy 192.0.2.8:8500', true],
@@ -175,35 +175,39 @@ it.each<[lines: string, isOpen: boolean]>([
   ['reverse_proxy 192.0.2.7:8000-9000', false],
   ['reverse_proxy c:80 {\n transport http {\n  network_proxy url http://a@192.0.2.7:1080/\n }\n}', false],
   ['log {\n output net udp/192.0.2.7:8301\n}', false],
-])('a node is asked by all ports but those behind which it believes everybody: %j', (lines, isOpen) => {
-  expect(unsafeIn(site(lines), ['192.0.2.7'])).toHaveLength(isOpen ? 0 : 1);
+])("allows a node's ports as upstreams, except those that trust every connection: %j", (lines, isAllowed) => {
+  expect(unsafeIn(site(lines), ['192.0.2.7'])).toHaveLength(isAllowed ? 0 : 1);
 });
 
-describe('the rules hold', () => {
+describe('the allowlist', () => {
   it.each([
-    ['by a snippet', '(s) {\n reverse_proxy {args[0]}\n}\na {\n import s unix//run/x\n}', '2, column 16'],
     [
-      'by its block',
+      "a snippet's arguments",
+      '(s) {\n reverse_proxy {args[0]}\n}\na {\n import s unix//run/x\n}',
+      '2, column 16',
+    ],
+    [
+      'the block of an import',
       '(s) {\n reverse_proxy {\n  {block}\n }\n}\na {\n import s {\n  to fd/3\n }\n}',
       '8, column 6',
     ],
-    ['in version 1', '# caddy v1\na {\n proxy / unix:/run/x\n}', '3, column 10'],
-    ['for scripts of version 1', '# caddy v1\na {\n fastcgi / unix:/run/x php\n}', '3, column 12'],
-    ['for folders of version 1', '# caddy v1\na {\n root ../data/caddy\n}', '3, column 7'],
+    ['a Caddy 1 proxy', '# caddy v1\na {\n proxy / unix:/run/x\n}', '3, column 10'],
+    ['a Caddy 1 fastcgi', '# caddy v1\na {\n fastcgi / unix:/run/x php\n}', '3, column 12'],
+    ['a Caddy 1 root', '# caddy v1\na {\n root ../data/caddy\n}', '3, column 7'],
+    ['Caddy 1 certificates', '# caddy v1\na {\n tls ../data/caddy/a ../data/caddy/b\n}', '3, column 6'],
     [
-      'for certificates of version 1',
-      '# caddy v1\na {\n tls ../data/caddy/a ../data/caddy/b\n}',
-      '3, column 6',
+      'the substitute characters for braces',
+      'a {\n respond "x\uFDD0file./etc/passwd\uFDD1"\n}',
+      '2, column 10',
     ],
-    ['for stand-ins of braces', 'a {\n respond "x\uFDD0file./etc/passwd\uFDD1"\n}', '2, column 10'],
-  ])('%s', (_, text, told) => {
-    expect(refusals(text)[0]).toContain(`CADDYFILE line ${told}: `);
+  ])('cannot be bypassed with %s', (_, text, error) => {
+    expect(errorsOf(text)[0]).toContain(`CADDYFILE line ${error}: `);
   });
 
-  it('and each place is told once, with what to write instead', () => {
+  it('reports each violation once, with an alternative', () => {
     const text =
       '(s) {\n templates\n}\na {\n import s\n handle {\n  import s\n  acme_server\n }\n tls {\n  load x\n }\n}';
-    expect(refusals(text)).toEqual([
+    expect(errorsOf(text)).toEqual([
       expect.stringMatching(/^CADDYFILE line 2, column 2: "templates" .*\. Render the pages in a container/),
       expect.stringMatching(/^CADDYFILE line 8, column 3: "acme_server" .*\. Run the CA/),
       expect.stringMatching(

@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import { readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
 import { caddyfileProblems } from '../../../../src/render/caddyfile/problems.ts';
 
-it('has none for a file that is read', () => {
+it('reports no problems for a valid or empty file', () => {
   expect(caddyfileProblems('http://a {\n\trespond hi\n}')).toEqual([]);
   expect(caddyfileProblems('http://a {\n\tproxy / c:80\n}')).toEqual([]);
   expect(caddyfileProblems(' ')).toEqual([]);
 });
 
-it('tells all of a file, in the order in which they are found, the first as reading it does', () => {
+it('reports all problems of a file, starting with the one that readCaddyfile throws', () => {
   const text = [
     '(s) {',
     '\tbind 0.0.0.0',
@@ -36,18 +36,18 @@ it('tells all of a file, in the order in which they are found, the first as read
   expect(() => readCaddyfile(text)).toThrow(problems[0]?.split('. ', 1)[0] ?? 'no problem');
 });
 
-it('tells all v1 directives without a counterpart', () => {
+it('reports every Caddy 1 directive that cannot be converted', () => {
   const problems = caddyfileProblems(
     'a {\n\tproxy / c:80 {\n\t\tnope\n\t}\n\tcgi /x y\n\thugo\n}\nb {\n\tgit x\n}',
   );
-  for (const [line, what] of [
+  for (const [line, name] of [
     [3, 'nope'],
     [5, 'cgi'],
     [6, 'hugo'],
     [9, 'git'],
   ])
     expect(problems.filter((problem) => problem.startsWith(`CADDYFILE line ${line}, `))).toEqual([
-      expect.stringContaining(`"${what}"`),
+      expect.stringContaining(`"${name}"`),
     ]);
   expect(problems).toHaveLength(4);
 });
@@ -56,7 +56,7 @@ it.each([
   ['a {', 'this "{" is never closed'],
   ['# nothing', 'the file has no site address'],
   ['{\n\temail a@b.c\n\tdebug\n}\na {\n}', 'global options'],
-])('ends where the fault is of the whole: %j', (text, message) => {
+])('stops early if the error concerns the entire file: %j', (text, message) => {
   const problems = caddyfileProblems(text);
   expect(problems[0]).toContain(message);
   expect(problems.length).toBeLessThan(4);

@@ -5,14 +5,14 @@ import { printCaddyfile } from '../../../../src/render/caddyfile/printer.ts';
 import { withoutSnippets } from '../../../../src/render/caddyfile/snippets.ts';
 import { detectSyntax } from '../../../../src/render/caddyfile/syntax.ts';
 
-/** The lines of a site once its snippets are in their places. */
+/** Returns the lines of a site after its snippets are expanded. */
 const lines = (site: string, snippets: string) =>
   printCaddyfile(withoutSnippets(readCaddyfile(`${snippets}\na {\n${site}\n}`)))
     .split('\n')
     .slice(1, -2)
     .map((line) => line.trim());
 
-describe('an import', () => {
+describe('snippet imports', () => {
   it.each([
     [
       'import s x "y z"',
@@ -31,17 +31,17 @@ describe('an import', () => {
     ['import s {\n x 1 {\n  z\n }\n y 2\n}', '{blocks.x}\n{blocks.none}', ['1', 'z']],
     ['import s', 'a\n{block}', ['a']],
     ['import s {\n import s {\n  x\n }\n}', 'a {\n {block}\n}', ['a {', 'a {', 'x', '}', '}']],
-  ])('%s of %s', (site, snippet, expected) => {
+  ])('expands %s with the snippet %s', (site, snippet, expected) => {
     expect(lines(site, `(s) {\n${snippet}\n}`)).toEqual(expected);
   });
 
-  it('may be of a snippet that stands further down, or that an argument names', () => {
+  it('finds a snippet that is defined later or named by an argument', () => {
     expect(lines('import s t', '(s) {\n import {args[0]} x\n}\n(t) {\n respond {args[0]}\n}')).toEqual([
       'respond x',
     ]);
   });
 
-  it('beside sites brings sites', () => {
+  it('creates sites from an import at the top level', () => {
     const text =
       'import s a, b {\n respond ok\n}\nc {\n}\n(s) {\n http://{args[0]} {args[1:]} {\n  log\n  {block}\n }\n}';
     const sites = 'http://a, b {\n    log\n    respond ok\n}\n\nc {\n}\n';
@@ -75,7 +75,7 @@ describe('an import', () => {
       `${[...'abcdefghijklmnopqrstuvw'].map((name, i) => `(${name}) {\n import ${'bcdefghijklmnopqrstuvwx'[i]} {args[0]}{args[0]}\n}`).join('\n')}\n(x) {\n}\ny {\n import a long\n}`,
       'the file is too long after its snippets are expanded',
     ],
-  ])('is refused: %j', (text, message) => {
+  ])('rejects %j', (text, message) => {
     expect(() => readCaddyfile(text)).toThrow(message);
   });
 });
@@ -84,7 +84,7 @@ it.each([
   ['timeouts {\n read_timeout 5m\n}', 'v2'],
   ['timeouts {\n read 5m\n}', 'v1'],
   ['timeouts 5m', 'v1'],
-])('both versions have timeouts: %j', (line, version) => {
+])('detects the Caddy version from the form of `timeouts`: %j', (line, version) => {
   const text = `a {\n${line}\n}`;
   expect(detectSyntax(parseCaddyfile(text), text)).toBe(version);
 });

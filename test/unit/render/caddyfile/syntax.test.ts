@@ -11,7 +11,7 @@ import { tokenize } from '../../../../src/render/caddyfile/lexer.ts';
 import { parseCaddyfile } from '../../../../src/render/caddyfile/parser.ts';
 import { printCaddyfile, printWord } from '../../../../src/render/caddyfile/printer.ts';
 
-/** A tree as plain texts: positions and quoting styles are of no meaning. */
+/** Reduces a tree to its texts, without positions and quote styles. */
 function plain(file: Caddyfile) {
   const lines = (items: readonly Directive[]): unknown[] =>
     items.map(({ name, args, block }) => [[name, ...args].map(({ text }) => text), block && lines(block)]);
@@ -39,11 +39,11 @@ describe('the lexer', () => {
     ['{$ENV} {http.request.uri} ""', ['{$ENV}', '{http.request.uri}', '']],
     ['\uFEFFa', ['a']],
     ['path C:\\dir\\file', ['path', 'C:\\dir\\file']],
-  ])('reads %j', (text, expected) => {
+  ])('splits %j into tokens', (text, expected) => {
     expect(tokenize(text).map((token) => token.text)).toEqual(expected);
   });
 
-  it('knows where a token stands, and which begin a line', () => {
+  it('records the position of each token and whether it starts a line', () => {
     const tokens = tokenize('a "b\nc" d\n  e \\\n f');
     expect(
       tokens.map(({ text, position, startsLine }) => [text, position.line, position.column, startsLine]),
@@ -62,7 +62,7 @@ describe('the lexer', () => {
     ['x <<EOF\nabc\n', 'line 1, column 3: the heredoc <<EOF is never closed'],
     ['x <<E!\nabc\nE!', '"<<E!" is not a valid heredoc marker'],
     ['x <<EOF\n  a\n b\n  EOF', 'line 3, column 1: this line is indented less'],
-  ])('refuses %j', (text, message) => {
+  ])('rejects %j', (text, message) => {
     expect(() => tokenize(text)).toThrow(message);
   });
 });
@@ -104,7 +104,7 @@ d.example.com
     });
   });
 
-  it('reads a single site without braces, and a v1 block on one line', () => {
+  it('reads a single site without braces, and a Caddy 1 block on one line', () => {
     expect(plain(parseCaddyfile('a.example.com\nroot /srv\ngzip')).sites).toEqual([
       [
         ['a.example.com'],
@@ -129,14 +129,14 @@ d.example.com
     ['a {\n "{" x\n}', 'line 2, column 2: expected a directive, but found "{"'],
     ['(x) {\n}\n(x) {\n}', 'line 3, column 1: the snippet (x) is declared twice'],
     ['(x)\ngzip', 'the snippet (x) needs a block in braces'],
-  ])('refuses %j', (text, message) => {
+  ])('rejects %j', (text, message) => {
     expect(() => parseCaddyfile(text)).toThrow(`CADDYFILE`);
     expect(() => parseCaddyfile(text)).toThrow(message);
   });
 });
 
 describe('the printer', () => {
-  const spice = fc.constantFrom(
+  const specialChars = fc.constantFrom(
     '"',
     '`',
     '\\',
@@ -157,7 +157,7 @@ describe('the printer', () => {
   const text = fc
     .oneof(
       fc.string(),
-      fc.array(spice, { maxLength: 8 }).map((parts) => parts.join('')),
+      fc.array(specialChars, { maxLength: 8 }).map((parts) => parts.join('')),
     )
     .filter((value) => value !== '{' && value !== '}' && !value.includes('\r'));
   const someWord = fc.record({
@@ -183,8 +183,8 @@ describe('the printer', () => {
   });
   const snippets: fc.Arbitrary<Snippet[]> = fc.uniqueArray(
     fc.record({
-      // whatever stands in the parentheses, also what a site could be made of; a comma separates
-      // addresses
+      // Any snippet name, even one that looks like a site. A comma is excluded because it separates
+      // addresses.
       name: text.filter((value) => !value.includes(',')),
       directives,
       position: fc.constant({ line: 0, column: 0 }),
@@ -196,7 +196,7 @@ describe('the printer', () => {
     { requiredKeys: ['snippets', 'sites'] },
   ) as fc.Arbitrary<Caddyfile>;
 
-  it('prints what the parser reads back as the same words', () => {
+  it('prints any tree so that the parser reads back the same words', () => {
     fc.assert(
       fc.property(file, (tree) => {
         const printed = printCaddyfile(tree);
@@ -206,12 +206,12 @@ describe('the printer', () => {
     );
   });
 
-  it('never throws anything but a CADDYFILE error on any text', () => {
+  it('relies on a parser that throws only CADDYFILE errors, for any input', () => {
     fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),
-          fc.array(spice).map((parts) => parts.join(' ')),
+          fc.array(specialChars).map((parts) => parts.join(' ')),
         ),
         (input) => {
           let tree: Caddyfile;
@@ -230,13 +230,13 @@ describe('the printer', () => {
     );
   });
 
-  it('indents, and keeps the quotes it was given', () => {
+  it('indents blocks and preserves the original quote styles', () => {
     const text = 'http://a {\n    log `x` "y z"\n    handle {\n        respond "a\\"b"\n    }\n}\n';
     expect(printCaddyfile(parseCaddyfile(text))).toBe(text);
   });
 });
 
-it('a word that no quotes can hold is refused', () => {
+it('the printer rejects a word that no quote style can represent', () => {
   const text = 'a`\r\\';
   expect(() => printWord(word(text))).toThrow(
     `CADDYFILE: the text ${JSON.stringify(text)} cannot be quoted in Caddyfile syntax`,

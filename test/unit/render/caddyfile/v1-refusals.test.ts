@@ -7,7 +7,7 @@ import { printCaddyfile } from '../../../../src/render/caddyfile/printer.ts';
 import { detectSyntax } from '../../../../src/render/caddyfile/syntax.ts';
 import { convert } from './v1-convert.ts';
 
-describe('which syntax a CADDYFILE has', () => {
+describe('syntax detection', () => {
   it.each([
     ['http://a {\n proxy / b:80\n}', 'v1'],
     ['http://a {\n gzip\n}', 'v1'],
@@ -48,12 +48,12 @@ describe('which syntax a CADDYFILE has', () => {
     ['\n  #caddy V1 \na {\n}', 'v1'],
     ['# caddy v2\na {\n gzip\n}', 'v2'],
     ['a {\n # caddy v1\n}', 'v2'],
-  ])('%j is %s', (text, expected) => {
+  ])('detects %j as %s', (text, expected) => {
     expect(detectSyntax(parseCaddyfile(text), text)).toBe(expected);
   });
 });
 
-describe('v1 directives', () => {
+describe('the Caddy 1 conversion', () => {
   it.each([
     ['proxy /', 'line 3, column 1: "proxy" needs a path and at least one upstream'],
     ['proxy / c:80 {\n  quic\n}', 'line 4, column 3: "quic" is not supported in a Caddy 1 "proxy" block'],
@@ -137,18 +137,18 @@ describe('v1 directives', () => {
     ['redir /a {\n /b /c\n}', 'a "redir" with a block accepts only a status code'],
     ['rewrite /a /b {\n to /c\n}', 'a "rewrite" with a block accepts only one path'],
     ['markdown', 'line 3, column 1: the Caddy 1 directive "markdown" is not supported'],
-  ])('refuse %j', (lines, message) => {
+  ])('rejects %j with line and column', (lines, message) => {
     expect(() => convert(lines)).toThrow(message);
     expect(() => convert(lines)).toThrow(/^CADDYFILE line \d+, column \d+: /);
   });
 
-  it('refuse "tls off" where the address is not one of plain HTTP', () => {
+  it('rejects "tls off" if the address is not plain HTTP', () => {
     expect(() => readCaddyfile('a.example.com {\n tls off\n}')).toThrow(
       'line 2, column 2: "tls off" needs http:// in front of "a.example.com"',
     );
   });
 
-  it('are put in the place of a snippet, wherever it is imported', () => {
+  it('expands snippets at any nesting level', () => {
     const text =
       '(h) {\n transparent\n}\n(t) {\n timeouts 9s\n gzip\n}\nhttp://a {\n import t\n proxy / c:80 {\n import h\n}\n}';
     expect(printCaddyfile(readCaddyfile(text))).toBe(`http://a {
@@ -166,7 +166,7 @@ describe('v1 directives', () => {
 `);
   });
 
-  it('have the same hash for the same password of the same site alone', () => {
+  it('produces the same hash only for the same password on the same site', () => {
     const hash = (text: string) => /\$2b\$\S+/.exec(printCaddyfile(readCaddyfile(text)))?.[0];
     const first = hash('http://a {\n basicauth / joe secret\n}');
     expect(first).toMatch(/^\$2b\$10\$.{53}$/);
@@ -175,12 +175,12 @@ describe('v1 directives', () => {
     expect(hash('http://a {\n basicauth / joe other\n}')).not.toBe(first);
   });
 
-  it('never show a password in an error', () => {
+  it('never shows a password in an error', () => {
     expect(() => convert('basicauth joe hunter2')).toThrow(/^(?!.*hunter2)/);
     expect(() => convert('basicauth /a joe hunter2 more')).toThrow(/^(?!.*hunter2)/);
   });
 
-  it('have a site for each path of an address', () => {
+  it('creates a separate site for each path in the addresses', () => {
     const text = 'http://a, http://a/shop, http://b {\n proxy / c\n}';
     const file = readCaddyfile(text);
     expect(printCaddyfile(file)).toBe(`http://a {
@@ -214,7 +214,7 @@ http://b {
     expect(() => readCaddyfile('# caddy v1\nhttp://a/x* {\n}')).toThrow('line 2, column 1: the path "/x*"');
   });
 
-  const chance = <T>(value: T) => fc.option(fc.constant(value), { nil: undefined });
+  const optional = <T>(value: T) => fc.option(fc.constant(value), { nil: undefined });
 
   const path = fc.constantFrom('/', '/a', '/b/c', '/D/');
 
@@ -223,12 +223,12 @@ http://b {
       .tuple(
         path,
         fc.uniqueArray(fc.constantFrom('c', 'd:81', 'e:82'), { minLength: 1 }),
-        chance(' {\n without /a\n transparent\n except /x\n}'),
+        optional(' {\n without /a\n transparent\n except /x\n}'),
       )
       .map(([from, to, block]) => `proxy ${from} ${to.join(' ')}${block ?? ''}`),
     path.map((from) => `redir ${from} /to{uri} 302`),
     fc
-      .tuple(path, chance('if {>X} has "y z"\n'))
+      .tuple(path, optional('if {>X} has "y z"\n'))
       .map(([base, test]) => `rewrite ${base} {\n${test ?? ''}r x(.)\nto {path} /{1}\n}`),
     path.map((from) => `fastcgi ${from} php:9000 php`),
     path.map((from) => `header ${from} {\n-Server\nX-A "b c"\n}`),
@@ -246,14 +246,14 @@ http://b {
     ),
   );
 
-  it('of any site are a file that the parser reads back', () => {
+  it('produces a valid Caddy 2 file with a catch-all handler for any site', () => {
     fc.assert(
       fc.property(fc.array(lines, { maxLength: 8 }), (site) => {
         const printed = printCaddyfile(
           readCaddyfile(`# caddy v1\nhttp://a, https://a {\n${site.join('\n')}\n}`),
         );
         expect(printCaddyfile(readCaddyfile(`# caddy v2\n${printed}`))).toBe(printed);
-        // an answer for all that nothing takes
+        // Some handler must respond to the requests that nothing else matches.
         expect(printed).toMatch(
           /error 404|file_server|reverse_proxy c|reverse_proxy d|reverse_proxy e|redir \*|handle \{/,
         );

@@ -1,6 +1,9 @@
-/** By these lines an app would reach the node, its files or other apps; and why it does not. */
-export const attempts: readonly (readonly [line: string, why: string])[] = [
-  // Consul and other programs of the node
+/**
+ * Lines with which an app could reach the node, its files or other apps, each with a part of its
+ * error.
+ */
+export const attempts: readonly (readonly [line: string, error: string])[] = [
+  // Consul and other programs on the node
   ['server x 127.0.0.1:8500', 'points to the node itself'],
   ['server x "127.0".0.1:8500', 'points to the node itself'],
   ['server x \\x31\\x32\\x37.0.0.1:8500', 'points to the node itself'],
@@ -51,7 +54,7 @@ export const attempts: readonly (readonly [line: string, why: string])[] = [
   ['log 127.0.0.1:7753 local0', 'points to the node itself'],
   ['log localhost:8600 local0', 'points to the node itself'],
   ['log /dev/./log local0', 'not a socket'],
-  // its sockets
+  // The node's sockets
   ['server x unix@/run//covey/haproxy.sock', 'not a socket'],
   ['server x unix@/run/co\\x76ey/haproxy.sock', 'not a socket'],
   ['server x /run/./covey/caddy-admin.sock', 'not a socket'],
@@ -66,7 +69,7 @@ export const attempts: readonly (readonly [line: string, why: string])[] = [
   ['bind *:2222 level admin', 'the bind option "level"'],
   ['bind *:2222 expose-fd listeners', 'the bind option "expose-fd"'],
   ['stats admin if TRUE', '/run/covey/haproxy.sock'],
-  // its files
+  // The node's files
   ['errorfile 503 /var/lib/./covey/haproxy/haproxy.cfg', 'below /usr/local/etc/haproxy/errors'],
   ['errorfile 503 /etc//passwd', 'below /usr/local/etc/haproxy/errors'],
   [
@@ -113,17 +116,17 @@ export const attempts: readonly (readonly [line: string, why: string])[] = [
   ['server-state-file-name ../haproxy.cfg', 'is unknown or not allowed'],
   ['load-server-state-from-file local', 'is unknown or not allowed'],
   ['filter spoe engine x config /etc/passwd', 'is unknown or not allowed'],
-  // its environment
+  // HAProxy's environment
   ['server x "$ADDRESS"', 'reading environment variables'],
   ['http-request set-header X "$HOME"', 'reading environment variables'],
   ['http-request set-header X %[env(HOME)]', 'reading environment variables'],
-  // its programs
+  // External programs and Lua
   ['external-check command /bin/sh', 'is unknown or not allowed'],
   ['option external-check', 'option httpchk'],
   ['http-request lua.any', 'in a container'],
   ['http-request use-service lua.any', 'is unknown or not allowed'],
   ['http-request set-header X %[lua.any]', 'the sample fetch or converter "lua.any"'],
-  // other apps
+  // Other apps
   ['use_backend node-n1-http', 'refers to "node-n1-http"'],
   ['use_backend %[req.hdr(x)]', 'refers to "%[req.hdr(x)]"'],
   ['default_backend backend-other', 'refers to "backend-other"'],
@@ -148,7 +151,7 @@ export const attempts: readonly (readonly [line: string, why: string])[] = [
   ['email-alert mailers others', 'is unknown or not allowed'],
   ['no backend other', 'is unknown or not allowed'],
   ['program x', 'would open a new section'],
-  // nor what HAProxy could not read
+  // Lines that HAProxy could not parse
   ['http-request set-header X %[src', '"%[src" has a "%[" that is not closed'],
   ['http-request deny if { src,field(1 -m found }', '"src,field(1" has a "(" that is not closed'],
   ['http-request deny if { src 192.0.2.1', 'a "{" in the condition is not closed'],

@@ -26,7 +26,7 @@ const members = [
 ];
 
 describe('an app on several nodes', () => {
-  it('has a backend of its own for each scheme, with a server for each of them', () => {
+  it('gets a backend for each scheme, with a server for each node', () => {
     expect(balanceSections(app, members, 'n2', haproxyDefaults).join('\n')).toBe(`backend app-shop_m.1-http
     mode http
     option abortonclose
@@ -71,37 +71,37 @@ backend app-shop_m.1-https
 `);
   });
 
-  it('is asked for no certificate where it has no site over TLS', () => {
+  it('gets no certificate check if it has no TLS site', () => {
     const plain = { ...app, balance: { ...balance, tlsHosts: [] } };
     expect(balanceSections(plain, members, 'n3', haproxyDefaults).join('')).not.toContain('/tls');
   });
 
-  describe('with several hosts over TLS', () => {
+  describe('with several TLS hosts', () => {
     const hosts = (count: number) => Array.from({ length: count }, (_, index) => `h${index}.example.com`);
-    const having = (tlsHosts: string[], name = app.name) => ({
+    const withTlsHosts = (tlsHosts: string[], name = app.name) => ({
       ...app,
       name,
       balance: { ...balance, hosts: [...tlsHosts], tlsHosts },
     });
-    const secure = (...given: Parameters<typeof having>) =>
-      balanceSections(having(...given), members, 'n2', haproxyDefaults)
+    const httpsBackends = (...args: Parameters<typeof withTlsHosts>) =>
+      balanceSections(withTlsHosts(...args), members, 'n2', haproxyDefaults)
         .map((text) => ({
           name: /^backend (.*-https)$/m.exec(text)?.[1],
-          asks: [...text.matchAll(/uri (\S+)/g)].map(([, path]) => path),
+          checkPaths: [...text.matchAll(/uri (\S+)/g)].map(([, path]) => path),
         }))
         .filter(({ name }) => name !== undefined);
 
-    it('has a backend for each, which a node takes part in that has the certificate of that host', () => {
-      expect(secure(['a.example.com', 'b.example.com'])).toEqual([
-        { name: 'app-shop_m.1-https', asks: [] },
-        { name: 'app-shop_m.1:a.example.com-https', asks: ['/0', '/tls/a.example.com'] },
-        { name: 'app-shop_m.1:b.example.com-https', asks: ['/0', '/tls/b.example.com'] },
+    it('gets a backend for each host, which checks the certificate of that host', () => {
+      expect(httpsBackends(['a.example.com', 'b.example.com'])).toEqual([
+        { name: 'app-shop_m.1-https', checkPaths: [] },
+        { name: 'app-shop_m.1:a.example.com-https', checkPaths: ['/0', '/tls/a.example.com'] },
+        { name: 'app-shop_m.1:b.example.com-https', checkPaths: ['/0', '/tls/b.example.com'] },
       ]);
     });
 
-    it('leaves to the master what is no such host', () => {
+    it('sends HTTPS traffic for its other hosts to the master', () => {
       const [, rest] = balanceSections(
-        having(['a.example.com', 'b.example.com']),
+        withTlsHosts(['a.example.com', 'b.example.com']),
         members,
         'n2',
         haproxyDefaults,
@@ -112,15 +112,19 @@ backend app-shop_m.1-https
 `);
     });
 
-    it('has one for all where they are too many, or where HAProxy takes no such name', () => {
-      expect(secure(hosts(4))).toHaveLength(5);
-      expect(secure(hosts(5))).toEqual([{ name: 'app-shop_m.1-https', asks: ['/0', '/tls'] }]);
+    it('uses one backend for all hosts if there are more than four or a name is not valid in HAProxy', () => {
+      expect(httpsBackends(hosts(4))).toHaveLength(5);
+      expect(httpsBackends(hosts(5))).toEqual([{ name: 'app-shop_m.1-https', checkPaths: ['/0', '/tls'] }]);
       for (const host of ['*.example.com', `${'x'.repeat(240)}.lab`])
-        expect(secure([host, 'b.example.com'])).toHaveLength(1);
+        expect(httpsBackends([host, 'b.example.com'])).toHaveLength(1);
     });
 
-    it('has its visitors over TLS led there by host, and those of all other hosts by the map alone', () => {
-      const text = renderHaproxy({ node: 'n2', members, apps: [having(['a.example.com', 'b.example.com'])] });
+    it('selects the per-host backends by SNI, and routes other hosts by the domain map', () => {
+      const text = renderHaproxy({
+        node: 'n2',
+        members,
+        apps: [withTlsHosts(['a.example.com', 'b.example.com'])],
+      });
       expect(text).toContain(`    tcp-request content set-var(txn.sni) req.ssl_sni,lower
     tcp-request content reject`);
       expect(text).toContain(`
@@ -130,19 +134,19 @@ backend app-shop_m.1-https
       expect(renderHaproxy({ node: 'n2', members, apps: [app] })).not.toContain('txn.sni');
     });
 
-    it('has no line with more words than HAProxy takes', () => {
-      const apps = Array.from({ length: 12 }, (_, index) => having(hosts(4), `a${index}`));
+    it("splits the rules so that no line exceeds HAProxy's word limit", () => {
+      const apps = Array.from({ length: 12 }, (_, index) => withTlsHosts(hosts(4), `a${index}`));
       const text = renderHaproxy({ node: 'n2', members, apps });
       expect(text.match(/use_backend .*txn.sni/g)).toHaveLength(2);
       for (const line of text.split('\n')) expect(line.split(' ').length).toBeLessThan(64);
     });
   });
 
-  it('has its hosts in the map, but those that the master alone serves', () => {
+  it('maps its balanced hosts to its own backend, and its other hosts to the master', () => {
     expect(renderDomainMap({ apps: [app] }).text).toBe('a.example.com app-shop_m.1\nb.example.com node-n1\n');
   });
 
-  it('gets what other nodes pass on by its own Caddy', () => {
+  it('sends traffic from other nodes to the local Caddy', () => {
     const text = renderHaproxy({ node: 'n2', members, apps: [app] });
     expect(text).toContain(
       'http-request set-var(txn.to) str(node-n2) if { so_id 2 } { var(txn.to) -m beg app- } or { so_id 2 } { req.hdr(host),host_only,lower -m end .check.covey }',
@@ -158,12 +162,12 @@ backend app-shop_m.1-https
   it.each<[string, string, string]>([
     ['shop_feature+x.1', 'app-shop_feature:2b:x.1', 'shop-5f-feature-2b-x.1.check.covey'],
     ['Shop-a.1', 'app-Shop-a.1', '-53-hop-2d-a.1.check.covey'],
-  ])('%s has names that stand for it alone', (name, backend, host) => {
+  ])('escapes the app name %s in its backend name and check host', (name, backend, host) => {
     expect(balancedBackend(name)).toBe(backend);
     expect(checkHost(name)).toBe(host);
   });
 
-  it('may not have a name that is too long, or nodes that HAProxy cannot name', () => {
+  it('is rejected if its name is too long or a node name is not valid in HAProxy', () => {
     const long = 'x'.repeat(250);
     const render = (changed: object) => () =>
       renderHaproxy({ node: 'n2', members, apps: [{ ...app, ...changed }] });
@@ -174,7 +178,7 @@ backend app-shop_m.1-https
   });
 });
 
-describe('the state of its servers', () => {
+describe('the server state of a balanced app', () => {
   const line = (backend: string, server: string, address: string, state: number, port: string) =>
     `4 ${backend} 2 ${server} ${address} ${state} 0 1 1 2 16 4 2 6 0 0 0 - ${port} - 0 1080 - - 1080`;
   const targets = new Map([
@@ -190,24 +194,30 @@ describe('the state of its servers', () => {
   const down = (backend: string, server: string, address: string) =>
     `0 ${backend} 0 ${server} ${address} 0 0 1 1 0 1 0 0 6 0 0 0 - 1080 - 0 0 - - 0`;
 
-  it('stays over a reload, and begins as down', () => {
-    const known = [line('app-x-http', 'n1', '-', 2, '0'), line('app-x-http', 'n2', '192.0.2.2', 3, '1080')];
-    expect(balancedState(known.join('\n'), targets)).toEqual([
-      ...known,
+  it('is retained across a reload, and new servers start as down', () => {
+    const previous = [
+      line('app-x-http', 'n1', '-', 2, '0'),
+      line('app-x-http', 'n2', '192.0.2.2', 3, '1080'),
+    ];
+    expect(balancedState(previous.join('\n'), targets)).toEqual([
+      ...previous,
       down('app-x-http', 'n3', '2001:db8::3'),
       down('app-new-http', 'n1', '192.0.2.1'),
       down('app-new-http', 'n2', '192.0.2.2'),
     ]);
   });
 
-  it('is that of another one where the address has changed', () => {
-    const known = [line('app-x-http', 'n1', '-', 2, '0'), line('app-x-http', 'n2', '192.0.2.9', 2, '1080')];
-    expect(balancedState(known.join('\n'), targets)).toContain(down('app-x-http', 'n2', '192.0.2.2'));
+  it("is reset to down if the server's address has changed", () => {
+    const previous = [
+      line('app-x-http', 'n1', '-', 2, '0'),
+      line('app-x-http', 'n2', '192.0.2.9', 2, '1080'),
+    ];
+    expect(balancedState(previous.join('\n'), targets)).toContain(down('app-x-http', 'n2', '192.0.2.2'));
   });
 
-  it('goes to the next HAProxy with that of all others', () => {
+  it('is included in the state for the next HAProxy process', () => {
     const config = 'backend app-x-http\n    server n2 192.0.2.2:1080 send-proxy-v2\n';
-    const known = line('app-x-http', 'n2', '192.0.2.2', 3, '1080');
-    expect(keptServerState(`1\n# be_id\n${known}\n`, config)).toBe(`1\n# be_id\n${known}\n`);
+    const previous = line('app-x-http', 'n2', '192.0.2.2', 3, '1080');
+    expect(keptServerState(`1\n# be_id\n${previous}\n`, config)).toBe(`1\n# be_id\n${previous}\n`);
   });
 });

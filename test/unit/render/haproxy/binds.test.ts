@@ -6,7 +6,7 @@ it.each([
   ['bind *:1,10.0.0.1:2-3 accept-proxy', 'bind *:1,10.0.0.1:2-3 transparent accept-proxy'],
   ['bind ipv6@fd00::1:25 # transparent', 'bind ipv6@fd00::1:25 transparent # transparent'],
   ['bind ipv4@host.docker.internal:5432', 'bind ipv4@host.docker.internal:5432 transparent'],
-])('makes "%s" survive a missing address', (line, tolerant) => {
+])('adds `transparent` to "%s", so that it tolerates a missing address', (line, tolerant) => {
   expect(toleratingMissingAddress(line)).toBe(tolerant);
 });
 

@@ -5,7 +5,7 @@ import { nodeBackend, renderDomainMap } from '../../../../src/render/haproxy/dom
 import { app, ssh } from './apps.ts';
 
 describe('the domain map', () => {
-  it('is sorted, without ports, in lower case; the first app by name has a contested host', () => {
+  it('is sorted, in lower case and without ports, and gives a contested host to the first app by name', () => {
     const map = renderDomainMap({
       apps: [
         app({ name: 'b', master: 'node2', domains: ['Z.example.com:8443', 'a.example.com', ''] }),
@@ -17,7 +17,7 @@ describe('the domain map', () => {
     expect(map.entries[0]).toEqual(['a.example.com', 'node-node1']);
   });
 
-  it('leaves a host to the app that had it, as long as that claims it', () => {
+  it('leaves a host with its current owner as long as that app claims it', () => {
     const apps = [
       app({ name: 'a', domains: ['x.example.com'] }),
       app({ name: 'b', master: 'node2', domains: ['x.example.com'] }),
@@ -29,7 +29,7 @@ describe('the domain map', () => {
     expect(renderDomainMap({ apps: apps.slice(0, 1), held }).text).toBe('x.example.com node-node1\n');
   });
 
-  it('refuses what is no host, and names the app', () => {
+  it('rejects an invalid hostname or node name, and names the app that has the hostname', () => {
     expect(() => renderDomainMap({ apps: [app({ name: 'a', domains: ['x y'] })] })).toThrow(
       'The domain "x y" of a is not a valid hostname.',
     );
@@ -39,8 +39,8 @@ describe('the domain map', () => {
   });
 });
 
-describe('clashes', () => {
-  it('are addresses, names and ports that two claim, also by ranges and hidden binds', () => {
+describe('conflict detection', () => {
+  it('finds addresses, section names and ports that two apps claim, including ranges and binds in options', () => {
     const other = readHaproxy({
       'ssh-config-name': {
         frontend: { mode: 'tcp', bind: ['127.0.0.1:3000-3002'], options: ['bind :2222'] },
@@ -78,7 +78,7 @@ describe('clashes', () => {
     ['*:8443', '*:7,:8443 accept-proxy'],
     ['*:8443', '  *:08443  '],
     ['*:8400-8443', '192.0.2.7:8443-8499'],
-  ])('find one port in all of its forms: %s and %s', (one, two) => {
+  ])('finds the shared port in %s and %s', (one, two) => {
     const bound = (name: string, bind: string) => ({
       name,
       urls: [],
@@ -92,8 +92,8 @@ describe('clashes', () => {
     expect(findClashes([bound('a', one), bound('b', '*:9999')])).toEqual([]);
   });
 
-  it('are backends of one name by different keys, or by the name of a container', () => {
-    const of = (name: string, key: string, backend: object) => ({
+  it('finds backends with the same rendered name, even under different keys or named after a container', () => {
+    const claimant = (name: string, key: string, backend: object) => ({
       name,
       urls: [],
       haproxy: readHaproxy({
@@ -105,18 +105,20 @@ describe('clashes', () => {
     });
     const kinds = (...claimants: Parameters<typeof findClashes>[0]) =>
       findClashes(claimants).map(({ kind, value }) => `${kind} ${value}`);
-    expect(kinds(of('a', 'x', { name: 'same' }), of('b', 'y', { ct: 'same' }))).toEqual([
+    expect(kinds(claimant('a', 'x', { name: 'same' }), claimant('b', 'y', { ct: 'same' }))).toEqual([
       'backend backend-same',
     ]);
-    expect(kinds(of('a', 'http-in', { name: 'same' }), of('b', 'http-in', { name: 'same' }))).toEqual([
-      'backend http-same',
-    ]);
-    expect(kinds(of('a', 'http-in', { name: 'same' }), of('b', 'x', { name: 'same' }))).toEqual([]);
-    const key = { ...of('swarm/k', 'http-in', { name: 'x' }), swarm: true };
-    expect(kinds(of('a', 'http-in', { name: 'swarm-x' }), key)).toEqual(['backend http-swarm-x']);
+    expect(
+      kinds(claimant('a', 'http-in', { name: 'same' }), claimant('b', 'http-in', { name: 'same' })),
+    ).toEqual(['backend http-same']);
+    expect(kinds(claimant('a', 'http-in', { name: 'same' }), claimant('b', 'x', { name: 'same' }))).toEqual(
+      [],
+    );
+    const key = { ...claimant('swarm/k', 'http-in', { name: 'x' }), swarm: true };
+    expect(kinds(claimant('a', 'http-in', { name: 'swarm-x' }), key)).toEqual(['backend http-swarm-x']);
   });
 
-  it('are site addresses whatever their port: HAProxy brings all ports to one socket', () => {
+  it('ignores the port of site addresses, because HAProxy sends all ports to one socket', () => {
     const [a, b] = [
       { name: 'a', urls: ['https://x.com:8443', 'http://[::1]:81/p'] },
       { name: 'b', urls: ['https://x.com', 'http://[::1]/p', 'http://x.com:8443'] },
@@ -125,7 +127,7 @@ describe('clashes', () => {
     expect(findClashes([a, b]).map(({ value }) => value)).toEqual(['http://[::1]/p', 'https://x.com']);
   });
 
-  it('are domains where a swarm key has one; two apps may share theirs', () => {
+  it('reports a shared domain only if a swarm key claims it', () => {
     const [a, b] = ['a', 'b'].map((name) => ({ name, urls: [], hosts: ['x.com'] }));
     const key = { name: 'swarm/k', urls: [], hosts: ['x.com', 'y.com'], swarm: true };
     if (!a || !b) throw new Error('there are two');

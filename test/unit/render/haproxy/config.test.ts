@@ -4,7 +4,7 @@ import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { app, members, ssh } from './apps.ts';
 
 describe('haproxy.cfg', () => {
-  it('has base, frontends, nodes and apps in order', () => {
+  it('contains the built-in frontends, the node backends and the app sections in that order', () => {
     const rule = (host: string) =>
       readHaproxy({
         'http-in': {
@@ -122,15 +122,15 @@ backend http-swarm-s
 `);
   });
 
-  it('asks Caddy no more than three times again for an answer that never begins, however long it waits for Caddy', () => {
+  it('retries an empty response from Caddy at most three times, regardless of the wait for Caddy', () => {
     const backends = renderHaproxy({ node: 'node1', members, apps: [] }).split(/^(?=frontend |backend )/m);
-    const asking = backends.filter(
+    const retrying = backends.filter(
       (each) => /retry-on .*empty-response/.test(each) && each.includes('/caddy-http.sock'),
     );
-    expect(asking.map((each) => /retries \d+/.exec(each)?.[0])).toEqual(['retries 3']);
+    expect(retrying.map((each) => /retries \d+/.exec(each)?.[0])).toEqual(['retries 3']);
   });
 
-  it('has the proxy of the swarm where a key has domains, behind the nodes', () => {
+  it("contains the swarm proxy's backends only if a swarm key has domains", () => {
     const haproxy = readHaproxy(
       { ssh: { frontend: { mode: 'tcp', bind: ['*:2222'] }, backends: [{ port: 22, ct: 'test' }] } },
       'swarm',
@@ -158,12 +158,12 @@ backend swarm-backend-test
     mode tcp
     server swarm_service test:22
 `);
-    const quiet = swarm.map((key) => ({ ...key, domains: [], maintenance: true }));
+    const inactive = swarm.map((key) => ({ ...key, domains: [], maintenance: true }));
     const without = renderHaproxy({ node: 'node1', members: [], apps: [] });
-    expect(renderHaproxy({ node: 'node1', members: [], apps: [], swarm: quiet })).toBe(without);
+    expect(renderHaproxy({ node: 'node1', members: [], apps: [], swarm: inactive })).toBe(without);
   });
 
-  it('does not depend on domains, nor on who is master where there is no HAPROXY', () => {
+  it('does not depend on domains or member order, nor on the master of an app without HAPROXY', () => {
     const one = renderHaproxy({ node: 'node1', members, apps: [app({ domains: ['a.example.com'] })] });
     const two = renderHaproxy({
       node: 'node1',
@@ -174,7 +174,7 @@ backend swarm-backend-test
     expect(renderHaproxy({ node: 'node1', members: members.toReversed(), apps: [] })).toBe(one);
   });
 
-  it('writes an IPv6 address in brackets, and refuses a name that would break a line', () => {
+  it('writes an IPv6 address in brackets, and rejects a name or address that would break a line', () => {
     const text = renderHaproxy({ node: 'a', members: [{ name: 'b', address: 'fd00::1' }], apps: [] });
     expect(text).toContain('server b [fd00::1]:1080 send-proxy-v2');
     const bad = [{ name: 'b c', address: '10.0.0.1' }];

@@ -9,7 +9,7 @@ const ssh = `{
   }
 }`;
 
-/** One frontend with one backend, some keys of which are replaced. */
+/** Returns the JSON for one frontend with one backend, with some keys overridden. */
 function definition(frontend: object, backend: object = {}): string {
   return JSON.stringify({
     x: {
@@ -19,15 +19,15 @@ function definition(frontend: object, backend: object = {}): string {
   });
 }
 
-/** One backend with a rule in the shared frontend. */
+/** Returns the JSON for one backend with a rule in the shared frontend. */
 function shared(option: string | undefined): string {
   return JSON.stringify({
     'http-in': { backends: [{ port: 80, peer_port: 80, use_backend_option: option }] },
   });
 }
 
-describe('HAPROXY of a service', () => {
-  it('is JSON or YAML; numbers may be strings; empty values are as if they were not there', () => {
+describe('parsing the HAPROXY of a service', () => {
+  it('accepts JSON or YAML and numbers as strings, and treats empty values as absent', () => {
     const expected = {
       'ssh-config-name': {
         frontend: { mode: 'tcp', bind: ['*:2222'] },
@@ -52,20 +52,20 @@ ssh-config-name:
 
   it.each([
     ['tabs', JSON.stringify(JSON.parse(ssh), null, '\t')],
-    ['line ends of Windows', JSON.stringify(JSON.parse(ssh), null, 2).replaceAll('\n', '\r\n')],
+    ['Windows line endings', JSON.stringify(JSON.parse(ssh), null, 2).replaceAll('\n', '\r\n')],
     ['escapes', ssh.replace('*:2222', '\\u002a:2222').replace('"tcp"', '"t\\u0063p"')],
-    ['a marker of a document', `---\n${ssh}\n...\n`],
-  ])('is JSON with %s', (_, source) => {
+    ['YAML document markers', `---\n${ssh}\n...\n`],
+  ])('accepts JSON with %s', (_, source) => {
     expect(parseHaproxy(source)).toEqual(parseHaproxy(ssh));
   });
 
-  it('may have a port between those of the node', () => {
+  it("accepts a port that lies between the node's reserved ports", () => {
     expect(parseHaproxy(definition({ bind: ['*:7754'] }))).toMatchObject({
       x: { frontend: { bind: ['*:7754'] } },
     });
   });
 
-  it('is YAML 1.1, as it was: merge keys, octal numbers; a name may be a number', () => {
+  it('supports YAML 1.1 merge keys and octal numbers, and numeric names', () => {
     const source = `
 one: &common
   frontend: { mode: tcp, bind: ["*:2222"] }
@@ -84,7 +84,7 @@ two:
     expect(parseHaproxy('# nothing yet\n')).toEqual({});
   });
 
-  it('takes all keys at once', () => {
+  it('accepts built-in and custom frontends with options in one definition', () => {
     const part = parseHaproxy(`
 http-in:
   backends:
@@ -161,12 +161,12 @@ ssh-config-name:
     [shared('if TRUE'), 'needs a condition'],
     [shared('if { hdr(host) a } or  { always_true }'), 'needs a condition'],
     [shared('unless FALSE'), 'needs a condition'],
-  ])('refuses %s', (source, message) => {
+  ])('rejects %s', (source, message) => {
     expect(() => parseHaproxy(source)).toThrow(message);
     expect(() => parseHaproxy(source)).toThrow(expect.objectContaining({ code: 'invalid' }));
   });
 
-  it('takes conditions that restrict', () => {
+  it('accepts conditions that restrict the traffic', () => {
     for (const option of [
       'if { hdr(host) -i a } { path_beg /b }',
       'unless { src 10.0.0.0/8 }',
@@ -176,11 +176,11 @@ ssh-config-name:
     }
   });
 
-  it('names all faults at once', () => {
+  it('reports all errors at once', () => {
     expect(() => parseHaproxy(definition({ mode: 'x' }, { port: 'y' }))).toThrow(/frontend\.mode.*\n.*port/s);
   });
 
-  it('needs ct in records and swarm keys, and in the latter no peer_port', () => {
+  it('requires ct in records and swarm keys, but no peer_port in swarm keys', () => {
     expect(() => readHaproxy(JSON.parse(definition({})))).toThrow('x.backends.0.ct: is required');
     expect(() => readHaproxy(JSON.parse(definition({})), 'swarm')).toThrow('x.backends.0.ct: is required');
     const swarm = readHaproxy(JSON.parse(definition({}, { ct: 'test', peer_port: undefined })), 'swarm');
@@ -193,12 +193,12 @@ ssh-config-name:
     [{ options: ['errorfile 503 /run/co"v"ey/x'] }, 'options.0: refers to /run/covey'],
     [{ options: ['listen other'] }, 'options.0: starts with "listen", which would open a new section'],
     [{ ct: '__proto__' }, 'ct: a name must have'],
-  ])('refuses %j in a record too, which may be older than what apps may say', (backend, message) => {
+  ])('rejects %j even in a record, which may be older than the allowlist', (backend, message) => {
     const record = JSON.parse(definition({}, { ct: 'test', ...backend }));
     expect(() => readHaproxy(record)).toThrow(`HAPROXY x.backends.0.${message}`);
   });
 
-  it('never takes a string that makes two lines', () => {
+  it('rejects any string that contains a line break or a NUL', () => {
     fc.assert(
       fc.property(
         fc.string(),
@@ -215,7 +215,7 @@ ssh-config-name:
   });
 });
 
-describe('HAPROXY of an app', () => {
+describe("merging the HAPROXY of an app's services", () => {
   it('joins the same frontend of several services, without duplicates, in order, and fills in ct', () => {
     const one = parseHaproxy(
       definition({ bind: ['*:2222', '*:2223'], options: ['option tcplog'] }, { name: undefined }),
@@ -244,7 +244,7 @@ describe('HAPROXY of an app', () => {
     });
   });
 
-  it('joins a service in YAML and one in JSON, as they stand in the file, also in built-in frontends', () => {
+  it('joins a YAML and a JSON service in file order, including built-in frontends', () => {
     const yaml = parseHaproxy(`
 http-in:
   frontend: { mode: http, bind: ["*:81"], options: [nothing of this counts] }
@@ -279,12 +279,12 @@ x:
     });
   });
 
-  it('overwrites a ct that a service gives', () => {
+  it('overwrites a ct that a service sets', () => {
     const part = parseHaproxy(definition({}, { ct: 'elsewhere' }));
     expect(mergeHaproxy([{ ct: 'web', part }]).x?.backends[0]?.ct).toBe('web');
   });
 
-  it('lets one service declare the frontend for all', () => {
+  it("requires that one service declares the frontend's mode and bind", () => {
     const bare = parseHaproxy('x: { backends: [{ port: 1, peer_port: 1, name: c }] }');
     const merged = mergeHaproxy([
       { ct: 'a', part: bare },
@@ -297,7 +297,7 @@ x:
     );
   });
 
-  it('refuses services that disagree on the mode', () => {
+  it('rejects services that disagree on the mode', () => {
     const [one, two] = ['tcp', 'http'].map((mode) => parseHaproxy(definition({ mode })));
     expect(() =>
       mergeHaproxy([

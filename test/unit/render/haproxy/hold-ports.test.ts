@@ -16,12 +16,12 @@ const text = (node: string, waits?: Waits, haproxy = ports('tcp')) =>
   renderHaproxyApp({ ...app, haproxy, ...(waits && { ports: waits }) }, node, settings)
     .sections.map((each) => each.text)
     .join('');
-/** What is there anyhow. */
-const built = text('n1').split(/^(?=backend backend-git)/m)[0] ?? '';
+/** The sections before the held backend, which a hold does not change. */
+const unchanged = text('n1').split(/^(?=backend backend-git)/m)[0] ?? '';
 
-describe('ports of an app that is stopped', () => {
-  it('wait for the seconds and in the number that are set, where nobody listens', () => {
-    expect(text('n1', 'closed')).toBe(`${built}backend backend-git
+describe("connections to an app's own ports during a cutover", () => {
+  it('are held on an unused loopback address, within the configured time and queue limits', () => {
+    expect(text('n1', 'closed')).toBe(`${unchanged}backend backend-git
     mode tcp
     tcp-request content reject if { be_conn gt 20 }
     server n1 127.102.229.12:7756 send-proxy-v2
@@ -30,7 +30,7 @@ describe('ports of an app that is stopped', () => {
 `);
   });
 
-  it('go on to the container, for which alone the options of the server are', () => {
+  it('continue through an exit backend, which alone has the server options', () => {
     expect(text('n1', 'open')).toBe(`${text('n1')}frontend exit-66e50b173842-port
     mode tcp
     maxconn 1000000
@@ -44,7 +44,7 @@ backend exit-66e50b173842-port
 `);
   });
 
-  it('of a move wait on both nodes, in the same way, and go on to the one that has the app', () => {
+  it("are held identically on both nodes of a move, and continue to the app's master", () => {
     const closed = (node: string) => text(node, 'closed').split(/^(?=backend backend-git)/m)[1];
     expect(closed('n2')).toBe(closed('n1'));
     expect(text('n2', 'open')).toMatch(
@@ -52,11 +52,11 @@ backend exit-66e50b173842-port
     );
   });
 
-  it('keep their rules, once, and have what is about the server where the server is', () => {
+  it("pass the backend's rules once, and only server-related lines are copied to the exit", () => {
     const options = ['http-request set-header X 1', 'default-server ssl', 'timeout server 5h', 'retries 1'];
-    const own = ports('http', { options });
-    const [, waiting = ''] = text('n1', 'closed', own).split(/^(?=backend backend-git)/m);
-    const [, exit = ''] = text('n1', 'open', own).split(/^(?=backend exit-)/m);
+    const haproxy = ports('http', { options });
+    const [, waiting = ''] = text('n1', 'closed', haproxy).split(/^(?=backend backend-git)/m);
+    const [, exit = ''] = text('n1', 'open', haproxy).split(/^(?=backend exit-)/m);
     expect(waiting.split('\n    ').slice(1)).toEqual([
       'mode http',
       'http-request deny deny_status 503 if { be_conn gt 20 }',
@@ -75,7 +75,7 @@ backend exit-66e50b173842-port
     ]);
   });
 
-  it('have places of their own, each of them always the same one', () => {
+  it('use a distinct exit address for each backend, which is the same when closed and open', () => {
     const two = readHaproxy({
       git: {
         frontend: { mode: 'tcp', bind: ['*:2222'] },
@@ -83,13 +83,13 @@ backend exit-66e50b173842-port
       },
       again: { frontend: { mode: 'tcp', bind: ['*:3333'] }, backends: [backend] },
     });
-    const places = (waits: Waits) =>
-      [...text('n1', waits, two).matchAll(/127\.\S+:7756/g)].map(([place]) => place);
-    expect(new Set(places('closed')).size).toBe(2);
-    expect(places('open').sort()).toEqual(places('closed').sort());
+    const exitAddresses = (waits: Waits) =>
+      [...text('n1', waits, two).matchAll(/127\.\S+:7756/g)].map(([address]) => address);
+    expect(new Set(exitAddresses('closed')).size).toBe(2);
+    expect(exitAddresses('open').sort()).toEqual(exitAddresses('closed').sort());
   });
 
-  it('are not there in maintenance, and others are as without a cutover', () => {
+  it('are not held in maintenance mode or in the backends of built-in frontends', () => {
     const sites = { 'http-in': ports('tcp')['http-in'] ?? { backends: [] } };
     expect(text('n1', 'closed', sites)).toBe(text('n1', undefined, sites));
     const { sections } = renderHaproxyApp(

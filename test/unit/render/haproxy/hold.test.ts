@@ -14,7 +14,7 @@ const pass = `frontend pass-ca978112ca1b-http
     default_backend pass-ca978112ca1b-http
 `;
 
-it('requests wait for the seconds and in the number that are set, and are sent to Caddy anew where their site has changed', () => {
+it('holds requests within the configured time and queue limits, and can resend them to the local Caddy', () => {
   const texts = textsOf('closed');
   expect(texts.slice(0, 4)).toEqual([
     `frontend hold-ca978112ca1b-http
@@ -42,11 +42,11 @@ it('requests wait for the seconds and in the number that are set, and are sent t
   expect(texts[7]).toContain('server caddy unix@/var/lib/covey/haproxy/caddy-https.sock send-proxy-v2');
 });
 
-it('nobody waits for a reload of HAProxy once the app is back', () => {
+it('renders the same sections for an open and a closed hold, so that releasing needs no reload', () => {
   expect(textsOf('open')).toEqual(textsOf('closed'));
 });
 
-it('they wait longer where the app takes longer to stop', () => {
+it('extends the hold time if the app takes longer to stop', () => {
   const slow = renderHaproxyApp({ ...app, waits: 'closed', longer: 30 }, 'n1', settings);
   const text = slow.sections.map((each) => each.text).join('');
   expect(text.match(/timeout server \d+ms|retries \d+/g)).toEqual([
@@ -55,7 +55,7 @@ it('they wait longer where the app takes longer to stop', () => {
   ]);
 });
 
-it('those that are passed on go to the other node, whatever has waited here before', () => {
+it('forwards requests to the other node, whether or not requests were held here before', () => {
   const passesTo = '2001:db8::2';
   const textsTo = (waits?: 'open') =>
     renderHaproxyApp({ ...app, passesTo, ...(waits && { waits }) }, 'n1', settings).sections.map(
@@ -80,6 +80,6 @@ it('those that are passed on go to the other node, whatever has waited here befo
   expect(textsTo('open')).toEqual(texts);
 });
 
-it('without any that wait an app in maintenance adds nothing', () => {
+it('renders no sections for an app in maintenance mode that has no hold', () => {
   expect(renderHaproxyApp(app, 'n1', settings).sections).toEqual([]);
 });

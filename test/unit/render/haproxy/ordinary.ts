@@ -1,4 +1,4 @@
-/** Lines that operators write for their apps; HAProxy 3.0 takes each of them. */
+/** Lines that operators commonly write for their apps. HAProxy 3.0 accepts each of them. */
 export const frontendLines: readonly string[] = [
   'maxconn 20000',
   'option tcplog',
@@ -117,7 +117,7 @@ export const backendLines: readonly string[] = [
   'id 7001',
 ];
 
-/** Of a TCP service whose answers are looked into. */
+/** The health check of a TCP service that inspects the responses. */
 export const checkLines: readonly string[] = [
   'option tcp-check',
   'tcp-check connect',

@@ -11,7 +11,7 @@ import { backendName } from '../../../../src/render/haproxy/sections.ts';
 import { app, members, sections, ssh } from './apps.ts';
 
 describe('the HAPROXY part of an app', () => {
-  it("is the readme's first example on the master, to the letter", () => {
+  it('routes a TCP port to the container on the master', () => {
     expect(sections(renderHaproxyApp(app({ haproxy: ssh }), 'node1'))).toBe(`frontend front-ssh-config-name
     mode tcp
     bind *:2222
@@ -23,13 +23,13 @@ backend backend-ssh-service
 `);
   });
 
-  it('goes to the master on other nodes', () => {
+  it('routes a TCP port to the master on other nodes', () => {
     expect(sections(renderHaproxyApp(app({ haproxy: ssh }), 'node2'))).toContain(
       '    server node1 10.0.0.1:2222\n',
     );
   });
 
-  it("is the readme's swarm example, to the letter", () => {
+  it('renders the sections of a swarm key with swarm prefixes', () => {
     const haproxy = readHaproxy(
       {
         'ssh-config-name': {
@@ -64,7 +64,7 @@ backend swarm-backend-ssh-service
 `);
   });
 
-  it('has a server for each of several containers, and some to spare, where the containers are', () => {
+  it('has a server for each container on the master, rounded up to a multiple of four', () => {
     const several = (count: number, haproxy = ssh) =>
       app({ haproxy, replicas: { sshservice_container_name: count } });
     const text = sections(renderHaproxyApp(several(3), 'node1'));
@@ -85,15 +85,18 @@ backend swarm-backend-ssh-service
     expect(sections(renderHaproxyApp(several(1), 'node1'))).toBe(one);
   });
 
-  it.each(['id 7', 'guid ssh', 'weight 1 cookie a'])('has one server where only one can be it: %s', (own) => {
-    const haproxy = JSON.parse(
-      JSON.stringify(ssh).replace('"port":22', `"server_option":"${own}","port":22`),
-    );
-    const several = app({ haproxy, replicas: { sshservice_container_name: 3 } });
-    expect(sections(renderHaproxyApp(several, 'node1'))).toBe(
-      sections(renderHaproxyApp(app({ haproxy }), 'node1')),
-    );
-  });
+  it.each(['id 7', 'guid ssh', 'weight 1 cookie a'])(
+    'has a single server if an option must be unique: %s',
+    (option) => {
+      const haproxy = JSON.parse(
+        JSON.stringify(ssh).replace('"port":22', `"server_option":"${option}","port":22`),
+      );
+      const several = app({ haproxy, replicas: { sshservice_container_name: 3 } });
+      expect(sections(renderHaproxyApp(several, 'node1'))).toBe(
+        sections(renderHaproxyApp(app({ haproxy }), 'node1')),
+      );
+    },
+  );
 
   it('adds rules to the built-in frontends, and checks to their servers', () => {
     const haproxy = mergeHaproxy([
@@ -127,7 +130,7 @@ backend https-tls
     expect(swarm.httpRules).toEqual(['use_backend http-swarm-web if { hdr(host) -i a.example.com }']);
   });
 
-  it('is nothing in maintenance', () => {
+  it('is empty in maintenance mode', () => {
     expect(renderHaproxyApp(app({ haproxy: ssh, maintenance: true }), 'node1')).toEqual({
       httpRules: [],
       httpsRules: [],
@@ -135,7 +138,7 @@ backend https-tls
     });
   });
 
-  it('leaves no trace in maintenance, neither in the built-in frontends, and the domains stay', () => {
+  it('adds nothing to the built-in frontends in maintenance mode, but its domains stay in the map', () => {
     const rule = (name: string, condition: string) => ({
       backends: [{ name, use_backend_option: condition, port: 80, peer_port: 80, ct: 'c' }],
     });
@@ -144,16 +147,16 @@ backend https-tls
       'https-in': rule('tls', 'if { req.ssl_sni -i a.example.com }'),
       ssh: { frontend: { mode: 'tcp', bind: ['*:2222'] }, backends: [{ port: 22, peer_port: 22, ct: 'c' }] },
     });
-    const given = { haproxy, domains: ['foo.example.com'] };
+    const overrides = { haproxy, domains: ['foo.example.com'] };
     const text = (one: HaproxyApp) => renderHaproxy({ node: 'node1', members, apps: [one] });
-    expect(text(app(given))).toMatch(/use_backend http-web .*use_backend https-tls .*front-ssh/s);
-    expect(text(app({ ...given, maintenance: true }))).toBe(text(app({ domains: given.domains })));
-    expect(renderDomainMap({ apps: [app({ ...given, maintenance: true })] }).text).toBe(
+    expect(text(app(overrides))).toMatch(/use_backend http-web .*use_backend https-tls .*front-ssh/s);
+    expect(text(app({ ...overrides, maintenance: true }))).toBe(text(app({ domains: overrides.domains })));
+    expect(renderDomainMap({ apps: [app({ ...overrides, maintenance: true })] }).text).toBe(
       'foo.example.com node-node1\n',
     );
   });
 
-  it('refuses one backend name for two different things', () => {
+  it('rejects two different backends with the same name', () => {
     const haproxy = readHaproxy({
       x: {
         frontend: { mode: 'tcp', bind: ['*:1'] },
@@ -169,7 +172,7 @@ backend https-tls
   });
 });
 
-it('a backend that nothing names is refused', () => {
+it('rejects a backend that has neither a name nor a container', () => {
   expect(() => backendName('smtp', { port: 25 }, false)).toThrow(
     'HAPROXY smtp: a backend needs either "name" or "ct"',
   );

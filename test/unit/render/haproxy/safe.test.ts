@@ -17,27 +17,27 @@ const definition = (backend: Partial<HaproxyBackend>, frontend: object = {}) => 
     backends: [{ name: 'shop', port: 22, peer_port: 2222, ...backend }],
   },
 });
-const deployed = (wanted: object, ct = 'shop-web-1') =>
-  mergeHaproxy([{ ct, part: parseHaproxy(JSON.stringify(wanted)) }]);
+const deployed = (input: object, ct = 'shop-web-1') =>
+  mergeHaproxy([{ ct, part: parseHaproxy(JSON.stringify(input)) }]);
 
-describe('what an app writes for the HAProxy of all', () => {
-  it.each([...frontendLines, ...backendLines, ...checkLines])('may be %s', (line) => {
+describe('validating the HAPROXY of a new commit', () => {
+  it.each([...frontendLines, ...backendLines, ...checkLines])('accepts %s', (line) => {
     deployed(definition({ options: [line] }));
   });
 
-  it.each(attempts)('is not %s', (line, why) => {
-    expect(() => deployed(definition({ options: [line] }))).toThrow(why);
-    expect(() => deployed(definition({}, { options: [line] }))).toThrow(why);
+  it.each(attempts)('rejects %s', (line, error) => {
+    expect(() => deployed(definition({ options: [line] }))).toThrow(error);
+    expect(() => deployed(definition({}, { options: [line] }))).toThrow(error);
   });
 
-  it('is none of that in any other spelling', () => {
-    const spelled = (word: string, ways: readonly number[]) =>
+  it('rejects the forbidden lines in any quoted or escaped spelling', () => {
+    const spelled = (word: string, spellings: readonly number[]) =>
       [...word]
-        .map((sign, at) => {
-          const way = ways[at % ways.length] ?? 0;
-          if (way === 0 && /[\w.:/@-]/.test(sign)) return sign;
-          if (way === 1 && sign !== "'") return `'${sign}'`;
-          return `\\x${sign.charCodeAt(0).toString(16).padStart(2, '0')}`;
+        .map((char, at) => {
+          const spelling = spellings[at % spellings.length] ?? 0;
+          if (spelling === 0 && /[\w.:/@-]/.test(char)) return char;
+          if (spelling === 1 && char !== "'") return `'${char}'`;
+          return `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
         })
         .join('');
     const lines = attempts.flatMap(([line]) => (/"[^"]*\$/.test(line) ? [] : [readWords(line)]));
@@ -45,8 +45,8 @@ describe('what an app writes for the HAProxy of all', () => {
       fc.property(
         fc.constantFrom(...lines),
         fc.array(fc.nat(2), { minLength: 1 }),
-        ([first = '', ...rest], ways) => {
-          const line = [first, ...rest.map((word) => spelled(word, ways))].join('  ');
+        ([first = '', ...rest], spellings) => {
+          const line = [first, ...rest.map((word) => spelled(word, spellings))].join('  ');
           expect(readWords(line)).toEqual([first, ...rest]);
           expect(() => deployed(definition({ options: [line] }))).toThrow('HAPROXY');
         },
@@ -56,31 +56,39 @@ describe('what an app writes for the HAProxy of all', () => {
   });
 
   it.each<[string, Partial<HaproxyBackend>, string]>([
-    ['the option of a server', { server_option: 'check addr 127.0.0.1' }, 'points to the node itself'],
     [
-      'a condition',
+      'a server option that targets the node',
+      { server_option: 'check addr 127.0.0.1' },
+      'points to the node itself',
+    ],
+    [
+      'a condition that reads a file of the node',
       { use_backend_option: 'if { src -f /etc/hosts }' },
       'the file "/etc/hosts" is outside the allowed directories',
     ],
-    ['more than a condition', { use_backend_option: 'x if TRUE' }, '"x" is unknown or not allowed'],
-    ["a port of the node's", { peer_port: 8300 }, 'port 8300 is reserved on the node for Consul'],
-  ])('is not %s', (_, backend, why) => {
+    ['extra words before a condition', { use_backend_option: 'x if TRUE' }, '"x" is unknown or not allowed'],
+    [
+      'a peer port that is reserved on the node',
+      { peer_port: 8300 },
+      'port 8300 is reserved on the node for Consul',
+    ],
+  ])('rejects %s', (_, backend, error) => {
     expect(() => deployed(definition(backend))).toThrow(`HAPROXY shop.backends.0.${Object.keys(backend)[0]}`);
-    expect(() => deployed(definition(backend))).toThrow(why);
+    expect(() => deployed(definition(backend))).toThrow(error);
   });
 
-  // HAProxy's container has none of them as it comes.
+  // HAProxy's standard container has none of these files.
   it.each([
     'bind *:2223 ssl crt /usr/local/etc/haproxy/certs/a.pem',
     'bind *:2223 ssl crt /etc/letsencrypt/live/a/ alpn h2,http/1.1',
     'tcp-request connection accept if { src -f /etc/haproxy/office.lst }',
     'errorfile 503 /etc/haproxy/errors/503.http',
-  ])('may read what an operator has mounted: %s', (line) => {
+  ])('accepts a file that an operator has mounted: %s', (line) => {
     deployed(definition({}, { options: [line] }));
   });
 
   it.each(['resolvers default', 'check resolvers dns init-addr "li"bc,none'])(
-    'may have others asked for its container, by any port but the node’s: %s',
+    'accepts another resolver for the container, unless the target is the node or its ports: %s',
     (server_option) => {
       expect(deployed(definition({ server_option })).shop?.backends).toHaveLength(1);
       expect(() => deployed(definition({ server_option, port: 8500 }))).toThrow(
@@ -90,26 +98,26 @@ describe('what an app writes for the HAProxy of all', () => {
     },
   );
 
-  it('may take a port for other nodes that it has for visitors, whatever Consul could have there', () => {
+  it('accepts a peer port that Consul could use only if the app also binds that port', () => {
     expect(deployed(definition({ peer_port: 8501 }, { bind: ['*:8501'] })).shop?.backends).toHaveLength(1);
     expect(() => deployed(definition({ peer_port: 8501 }))).toThrow(
       'peer_port: port 8501 is reserved on the node',
     );
   });
 
-  it('leads nowhere else by the name of a container', () => {
+  it('accepts any port of a container, but rejects a container name that is a loopback address', () => {
     expect(() => deployed(definition({ port: 8500 }), '127.0.0.1')).toThrow('points to the node itself');
     expect(deployed(definition({ port: 8500 }), 'registry').shop?.backends[0]?.ct).toBe('registry');
   });
 
-  it('is not a condition that always holds, whatever it is written in', () => {
+  it('rejects a condition that is always true, even if quotes hide that', () => {
     const shared = {
       'http-in': { backends: [{ port: 80, peer_port: 80, use_backend_option: 'if "TR"UE' }] },
     };
     expect(() => deployed(shared)).toThrow('needs a condition');
   });
 
-  it('may have its rules of http-in followed on the master, with the address of the visitor', () => {
+  it('accepts the node port 1080 as the peer port only for a rule of http-in', () => {
     const rule = {
       port: 80,
       peer_port: 1080,
@@ -122,7 +130,7 @@ describe('what an app writes for the HAProxy of all', () => {
     );
   });
 
-  it('may refer to what another service of the app brings', () => {
+  it('accepts a reference to a backend only if a service of the same app declares it', () => {
     const one = parseHaproxy(JSON.stringify(definition({}, { options: ['default_backend backend-spare'] })));
     const two = parseHaproxy('{"shop": {"backends": [{"name": "spare", "port": 1, "peer_port": 1}]}}');
     const merged = mergeHaproxy([
@@ -135,26 +143,26 @@ describe('what an app writes for the HAProxy of all', () => {
     );
   });
 
-  it('is written from the words that HAProxy reads', () => {
-    const wanted = definition({
+  it('regenerates each line from the words that HAProxy would read', () => {
+    const input = definition({
       options: ['timeout  "s"\\x65rver 5h # long'],
       server_option: ' weight   "5" ',
     });
-    expect(deployed(wanted).shop?.backends[0]).toMatchObject({
+    expect(deployed(input).shop?.backends[0]).toMatchObject({
       options: ['timeout server 5h'],
       server_option: 'weight 5',
     });
   });
 });
 
-describe('a record that is older than the rules', () => {
+describe('a record that is older than the allowlist', () => {
   const old = definition({
     ct: 'web',
     options: ['server x 127.0.0.1:8500'],
     server_option: 'no-such-option',
   });
 
-  it('is served as it is, and says what is refused of it', () => {
+  it('is read unchanged, and its violations are reported', () => {
     const read = readHaproxy(old);
     expect(read).toEqual(old);
     expect(refusedIn(read)).toEqual([
@@ -176,8 +184,8 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
     expect(refusedIn(readHaproxy(old))).toEqual([expect.stringContaining('port 8503 is reserved')]);
   });
 
-  it.each([...elsewhere, inOptions])('is rejected for a new commit: %j', (wanted) => {
-    expect(() => deployed(wanted)).toThrow('port 8503 is reserved on the node for Consul');
+  it.each([...elsewhere, inOptions])('is rejected for a new commit: %j', (input) => {
+    expect(() => deployed(input)).toThrow('port 8503 is reserved on the node for Consul');
   });
 
   it('is served on another address for a swarm key', () => {
@@ -195,7 +203,7 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
 describe('a swarm key', () => {
   const key = (backend: object) => refusedIn(readHaproxy(definition(backend), 'swarm'), 'swarm');
 
-  it('may lead to ports that the swarm publishes, and to none of the node', () => {
+  it("may connect to ports that the swarm publishes, but not to the node's own ports", () => {
     expect(key({ ct: '127.0.0.1', port: 10022, server_option: 'resolvers dns check inter 3s' })).toEqual([]);
     expect(key({ ct: 'git', port: 8500 })).toEqual([]);
     expect(key({ ct: '127.0.0.1', port: 8500 })).toEqual([

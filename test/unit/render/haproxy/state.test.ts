@@ -8,7 +8,7 @@ function row(backend: string, server: string, fqdn: string, port: number): strin
   return `11 ${backend} 1 ${server} 172.18.0.5 2 0 1 1 6 1 0 4 0 0 0 0 ${fqdn} ${port} - 0 0 - - 0`;
 }
 
-it('keeps who of several nodes answers for a port, as long as he is at the same address', () => {
+it('retains the health of each node that serves a port, unless its address has changed', () => {
   const server = (name: string, address: string) =>
     `11 backend-db 1 ${name} ${address} 0 0 1 1 6 1 0 0 6 0 0 0 - 5433 - 0 0 - - 0`;
   const state = ['1', columns, server('n1', '192.0.2.1'), server('n2', '192.0.2.2')].join('\n');
@@ -17,7 +17,7 @@ it('keeps who of several nodes answers for a port, as long as he is at the same 
   expect(keptServerState(state, config)).toBe(`1\n${columns}\n${server('n1', '192.0.2.1')}\n`);
 });
 
-it('keeps addresses of servers whose name and port are those of the new config', () => {
+it('retains resolved addresses only for servers whose name and port are unchanged', () => {
   const same = row('backend-a', 'node1', 'ct-a', 22);
   const state = [
     '1',

@@ -6,7 +6,7 @@ import { forwardedFor } from '../../../../src/render/haproxy/frame.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 import { app, members, sections, ssh } from './apps.ts';
 
-describe('visitors by IPv6', () => {
+describe('IPv6 binds', () => {
   it.each<[string[], string[]]>([
     [['*:2222'], ['[::]:2222 v6only']],
     [[':2222'], ['[::]:2222 v6only']],
@@ -15,19 +15,19 @@ describe('visitors by IPv6', () => {
       ['[::]:25,[::]:587 v6only', '[::]:465 ssl crt /x v6only'],
     ],
     [['*:5000-5010'], ['[::]:5000-5010 v6only']],
-    // who thought of it, or wants IPv4
+    // The app already configures IPv6, or explicitly binds IPv4.
     [['*:2222', ':::2222 v6only'], []],
     [['*:2222', 'ipv6@:2222'], []],
     [[':::2222 v4v6'], []],
     [['0.0.0.0:2222', '192.0.2.7:2223', 'ipv4@*:2224'], []],
-    // only for whom a firewall lets through; and one socket alone can have a number
+    // `accept-proxy` depends on a firewall, and an ID can belong to only one socket.
     [['*:2222', '*:2223 accept-proxy'], ['[::]:2222 v6only']],
     [['*:2222 id 7'], []],
-  ])('come to %j by %j too', (binds, more) => {
-    expect(bindsForIPv6(binds)).toEqual(more);
+  ])('for %j are %j', (binds, added) => {
+    expect(bindsForIPv6(binds)).toEqual(added);
   });
 
-  it('have lines of their own behind those of the app, on a host with IPv6 alone', () => {
+  it('follow the IPv4 binds, and are added only on a host with IPv6', () => {
     const part = (ipv6: boolean) =>
       sections(renderHaproxyApp(app({ haproxy: ssh }), 'node1', { ...haproxyDefaults, ipv6 }));
     expect(part(true)).toBe(part(false).replace('bind *:2222\n', 'bind *:2222\n    bind [::]:2222 v6only\n'));
@@ -43,7 +43,7 @@ describe('visitors by IPv6', () => {
     ]);
   });
 
-  it('come to the frontend that the app has for them', () => {
+  it('are not added for a port that another frontend of the app binds for IPv6', () => {
     const port = (bind: string) => ({
       frontend: { mode: 'tcp', bind: [bind] },
       backends: [{ ct: 'web', port: 53, peer_port: 53 }],
@@ -54,7 +54,7 @@ describe('visitors by IPv6', () => {
   });
 });
 
-describe('a visitor who is gone', () => {
+describe('a client that disconnects', () => {
   const text = renderHaproxy({
     node: 'node1',
     members,
@@ -64,7 +64,7 @@ describe('a visitor who is gone', () => {
     swarm: [{ key: 's', domains: ['s.example.com'], haproxy: {} }],
   });
 
-  it('is looked after in each backend for HTTP', () => {
+  it('aborts its request in every HTTP backend', () => {
     const backends = text
       .split(/^(?=frontend |backend )/m)
       .filter((each) => /^backend .*\n *mode http$/m.test(each));
@@ -72,13 +72,13 @@ describe('a visitor who is gone', () => {
     for (const backend of backends) expect(backend).toContain('    option abortonclose\n');
   });
 
-  it('does not keep a connection for ever whose other side has ended', () => {
+  it('leaves a half-closed connection open for at most an hour', () => {
     expect(text.match(/timeout \S+-fin .*/g)).toEqual(['timeout client-fin 1h', 'timeout server-fin 1h']);
   });
 });
 
-describe('whom to believe', () => {
-  it('is said in lines that HAProxy can take, however many they are', () => {
+describe('trusted proxies', () => {
+  it("are split over lines within HAProxy's length and word limits", () => {
     const many = Array.from({ length: 250 }, (_, index) => `2001:db8:1111:2222:3333:4444:5555:${index}/128`);
     const settings = { ...haproxyDefaults, trusted: many, proxyProtocol: many };
     const lines = renderHaproxy({ node: 'node1', members, apps: [], settings }).split('\n');
@@ -89,15 +89,15 @@ describe('whom to believe', () => {
     const named = (name: string) => lines.filter((line) => line.trim().startsWith(`acl ${name} `)).join(' ');
     for (const network of many) {
       expect(named('is-trusted')).toContain(network);
-      // ports 80 and 443
+      // Once for port 80 and once for port 443.
       expect(named('tells-visitor').split(network)).toHaveLength(3);
     }
   });
 
-  /** Whom the rules take for the visitor, done as HAProxy does them. */
-  const visitor = (forwarded: string, trusted: readonly string[]) => {
-    const said = forwarded.split(', ');
-    const address = (back: string | undefined) => said.at(-Number(back))?.match(/^[\d.]+$/)?.[0];
+  /** Simulates HAProxy's evaluation of the rules, and returns the resulting client address. */
+  const clientAddress = (forwarded: string, trusted: readonly string[]) => {
+    const entries = forwarded.split(', ');
+    const address = (back: string | undefined) => entries.at(-Number(back))?.match(/^[\d.]+$/)?.[0];
     let src = trusted[0];
     for (const rule of forwardedFor({ ...haproxyDefaults, trusted })) {
       const [to, ...found] = [...rule.matchAll(/x-forwarded-for,-(\d)/g)].map(([, back]) => address(back));
@@ -109,20 +109,20 @@ describe('whom to believe', () => {
   it.each([
     ['192.0.2.66, 203.0.113.9', '203.0.113.9'],
     ['192.0.2.66, 203.0.113.9, 198.51.100.7, 198.51.100.8', '203.0.113.9'],
-    // what HAProxy can't read hides nobody behind it
+    // An entry that HAProxy cannot parse ends the search, so earlier entries are ignored.
     ['192.0.2.66, unknown', '198.51.100.7'],
     ['192.0.2.66, 192.0.2.67, [2001:db8::9]:4711, 198.51.100.8', '198.51.100.8'],
-  ])('is whoever adds to %s, so the visitor is %s', (forwarded, expected) => {
-    expect(visitor(forwarded, ['198.51.100.7', '198.51.100.8'])).toBe(expected);
+  ])('are skipped in X-Forwarded-For %s, so the client is %s', (forwarded, expected) => {
+    expect(clientAddress(forwarded, ['198.51.100.7', '198.51.100.8'])).toBe(expected);
   });
 
-  it('is nobody without a setting', () => {
+  it('add no rules if none are configured', () => {
     const text = renderHaproxy({ node: 'node1', members, apps: [] });
     expect(text).not.toMatch(/forwarded-for|expect-proxy/);
   });
 });
 
-it('what HAProxy takes of memory, and how long it keeps connections, is bounded by us and not by what Docker allows', () => {
+it("sets explicit limits on HAProxy's buffers, open files and old processes instead of relying on Docker's", () => {
   const text = renderHaproxy({ node: 'node1', members, apps: [] });
   expect(text.slice(text.indexOf('global\n'), text.indexOf('# The peer resolves'))).toBe(`global
     log stdout format raw local0 notice

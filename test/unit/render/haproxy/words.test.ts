@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readWords, writeWords } from '../../../../src/render/haproxy/words.ts';
 
-describe('the words of a line', () => {
+describe("HAProxy's word syntax", () => {
   it.each<[string, string[]]>([
     ['server  a   b ', ['server', 'a', 'b']],
     ['a\\x76b "c d" \'e f\'g', ['avb', 'c d', 'e fg']],
@@ -14,7 +14,7 @@ describe('the words of a line', () => {
     ['GET\\ /\\ HTTP/1.1\\r\\nHost:\\ a', ['GET / HTTP/1.1\r\nHost: a']],
     ['set-header X ""', ['set-header', 'X', '']],
     ['', []],
-  ])('%s are %j', (text, words) => {
+  ])('splits %s into %j', (text, words) => {
     expect(readWords(text)).toEqual(words);
   });
 
@@ -27,12 +27,12 @@ describe('the words of a line', () => {
     ['\\xff', 'the escape \\xff is not valid'],
     ['"$HOME"', 'reading environment variables'],
     ['"a $"', '\\$ for a dollar sign'],
-  ])('can not be read of %s', (text, why) => {
+  ])('rejects %s', (text, error) => {
     expect(() => readWords(text)).toThrow(expect.objectContaining({ code: 'invalid' }));
-    expect(() => readWords(text)).toThrow(why);
+    expect(() => readWords(text)).toThrow(error);
   });
 
-  it('are the same again in the line that is written of them, which nobody can trim', () => {
+  it('joins any words into one line without outer white space that splits into the same words', () => {
     fc.assert(
       fc.property(fc.array(fc.string().filter((word) => !word.includes('\0'))), (words) => {
         const line = writeWords(words);
