@@ -16,47 +16,57 @@ export interface Taken {
 }
 
 /**
- * What an app wants outside of its project and another one has. Volumes count in the whole cluster,
- * since data moves; containers and networks where both apps run. Old records say less, but names
- * that compose made begin with the project.
- * @param before the app's record of now
+ * Returns the names outside the app's compose project that another app already uses. Volume names
+ * are compared across the cluster, because data moves between nodes. Container and network names
+ * are compared only if the apps share a node. Old records list fewer names, but every name that
+ * compose generates starts with the project.
+ * @param before the app's current record
  */
 export function takenNames(app: App, others: readonly App[], before?: AppRecord): Taken[] {
   return others.flatMap((other) => [
-    ...volumesTaken(app, other, before),
-    ...(areTogether(app, other) ? placesTaken(app, other, before) : []),
+    ...volumeConflicts(app, other, before),
+    ...(shareNode(app, other) ? containerAndNetworkConflicts(app, other, before) : []),
   ]);
 }
 
-/** Whether the app shares that network or volume by now, as Docker lets it, without saying so. */
+/**
+ * Whether the deployed app already uses the network or volume. Docker allows such sharing even if
+ * the app does not declare it.
+ */
 function sharesAlready(before: AppRecord | undefined, name: string): boolean {
   if (!before?.outside) return before !== undefined;
   return before.outside.networks.includes(name) || externalOf(before, 'alone', 'shared').includes(name);
 }
 
-/** The names that the app wants for itself alone and that do not begin with its project. */
+/** Returns the names that the app claims exclusively and that do not start with its project. */
 export function chosenNames(project: string, record: Pick<AppRecord, 'volumes' | 'ct' | 'outside'>) {
-  const isChosen = (name: string) => !isOf(project, name);
+  const isCustom = (name: string) => !hasProjectPrefix(project, name);
   return {
-    volumes: [...ownVolumes({ record }).filter(isChosen), ...externalOf(record, 'alone')],
-    containers: Object.values(record.ct).filter(isChosen),
+    volumes: [...ownVolumes({ record }).filter(isCustom), ...externalOf(record, 'alone')],
+    containers: Object.values(record.ct).filter(isCustom),
   };
 }
 
-/** Volumes that are the app's own, or that it uses. */
+/** Returns the volumes that the app owns, writes to or reads. */
 export function volumesNamed(record: AppRecord): string[] {
   return [...writtenVolumes(record), ...externalOf(record, 'read')];
 }
 
-/** The app without volumes that another one owns or writes to: ending it must not take them. */
+/**
+ * Returns the app without the volumes that another app owns or writes to. Removing the app must not
+ * delete those.
+ */
 export function sparingOthers<T extends App>(app: T, others: readonly App[]): T {
-  // Who only reads a volume does not keep it from moving with its app.
+  // An app that only reads a volume does not prevent it from moving with its owner.
   const theirs = others.flatMap(({ record }) => writtenVolumes(record));
   const volumes = app.record.volumes.filter((volume) => !theirs.includes(volume));
   return { ...app, record: { ...app.record, volumes } };
 }
 
-/** The others as they count on a node that an app leaves: who only writes does so elsewhere. */
+/**
+ * Returns the other apps as seen from a node that an app leaves. An app with a different master
+ * writes to its external volumes elsewhere, so those volumes are omitted.
+ */
 export function othersOn<T extends App>(node: string, others: readonly T[]): T[] {
   return others.map((other) => {
     const { master, outside } = other.record;
@@ -65,7 +75,7 @@ export function othersOn<T extends App>(node: string, others: readonly T[]): T[]
   });
 }
 
-/** Volume -> the apps that have it as their own, or write to it on this node. */
+/** Maps each volume to the apps that own it, or that write to it on this node. */
 export function writersOn(node: string, apps: readonly App[]): ReadonlyMap<string, readonly string[]> {
   const writers = new Map<string, string[]>();
   for (const { name, record } of othersOn(node, apps))
@@ -73,59 +83,65 @@ export function writersOn(node: string, apps: readonly App[]): ReadonlyMap<strin
   return writers;
 }
 
-/** Volumes of others that an app may have too: it names them, or Docker has them as its own. */
+/**
+ * Returns the volumes of other apps that could be mistaken for this app's, either because its
+ * records name them or because Docker may attribute them to its project.
+ */
 export function sparedVolumes(records: readonly (AppRecord | undefined)[], others: readonly App[]): string[] {
   const named = records.flatMap((record) => (record ? volumesNamed(record) : []));
   const theirs = others.flatMap((other) =>
-    writtenVolumes(other.record).filter((volume) => named.includes(volume) || !isMadeFor(other, volume)),
+    writtenVolumes(other.record).filter((volume) => named.includes(volume) || !isGeneratedFor(other, volume)),
   );
   return [...new Set(theirs)];
 }
 
-/** Volumes that are the app's own, or that it writes to. */
+/** Returns the volumes that the app owns or writes to. */
 export function writtenVolumes(record: AppRecord): string[] {
   return [...ownVolumes({ record }), ...externalOf(record, 'alone', 'shared')];
 }
 
 type Use = NonNullable<AppRecord['outside']>['external'][number]['use'];
 
-/** Full names of the external volumes that an app uses so. */
+/** Returns the full names of the external volumes that the app uses in one of the given ways. */
 function externalOf({ outside }: Pick<AppRecord, 'outside'>, ...uses: Use[]): string[] {
   return (outside?.external ?? []).flatMap(({ name, use }) => (uses.includes(use) ? [name] : []));
 }
 
 /**
- * Volumes that are outside of an app by one of its records. They stay when it goes, though compose
- * may have made them for it before, and Docker has them as its own.
+ * Returns the volumes that are external in any of the app's records. They are not removed with the
+ * app, even if compose once created them for it and Docker attributes them to its project.
  */
 export function externalVolumes(...records: (AppRecord | undefined)[]): string[] {
   return [...new Set(records.flatMap((each) => (each ? externalOf(each, 'alone', 'shared', 'read') : [])))];
 }
 
-/** Folders of a machine that both apps write to. It may be meant: covey does not manage them. */
+/**
+ * Warns about host directories that another app also writes to. This may be intended, and covey
+ * does not manage those directories.
+ */
 export function sharedFolders(app: App, others: readonly App[]): Problem[] {
-  const folders = app.record.outside?.folders ?? [];
+  const directories = app.record.outside?.folders ?? [];
   return others
-    .filter((other) => areTogether(app, other))
+    .filter((other) => shareNode(app, other))
     .flatMap((other) =>
       (other.record.outside?.folders ?? [])
-        .filter((folder) => folders.includes(folder))
-        .map((folder) =>
+        .filter((directory) => directories.includes(directory))
+        .map((directory) =>
           createWarning('directory-shared', {
             node: app.record.master,
-            subject: folder,
-            message: `${other.name} also writes to directory ${folder} on ${app.record.master}.`,
+            subject: directory,
+            message: `${other.name} also writes to directory ${directory} on ${app.record.master}.`,
           }),
         ),
     );
 }
 
-function volumesTaken(app: App, other: App, before: AppRecord | undefined): Taken[] {
+function volumeConflicts(app: App, other: App, before: AppRecord | undefined): Taken[] {
   const [mine, theirs] = [ownVolumes(app), ownVolumes(other)];
-  const isTheirs = (name: string) => theirs.includes(name) || isMadeFor(other, name);
+  const isTheirs = (name: string) => theirs.includes(name) || isGeneratedFor(other, name);
   const written = externalOf(other.record, 'alone', 'shared');
   const alone = externalOf(other.record, 'alone').filter((name) => !sharesAlready(before, name));
-  // It could not be mounted there.
+  // A volume that is on another node cannot be mounted.
   const isElsewhere = app.record.master !== other.record.master;
   const clashing = [
     ...mine.filter((name) => isTheirs(name) || written.includes(name)),
@@ -136,29 +152,33 @@ function volumesTaken(app: App, other: App, before: AppRecord | undefined): Take
   return clashing.map((value) => ({ kind: 'volume', value, other }));
 }
 
-function placesTaken(app: App, other: App, before: AppRecord | undefined): Taken[] {
+function containerAndNetworkConflicts(app: App, other: App, before: AppRecord | undefined): Taken[] {
   const theirs = new Set(Object.values(other.record.ct));
   const networks = other.record.outside?.networks ?? [];
-  const wanted = (app.record.outside?.networks ?? []).filter((name) => !sharesAlready(before, name));
-  const taken = (kind: Taken['kind'], names: readonly string[], has: (name: string) => boolean): Taken[] =>
-    names.filter((name) => has(name) || isMadeFor(other, name)).map((value) => ({ kind, value, other }));
+  const requested = (app.record.outside?.networks ?? []).filter((name) => !sharesAlready(before, name));
+  const conflicts = (
+    kind: Taken['kind'],
+    names: readonly string[],
+    has: (name: string) => boolean,
+  ): Taken[] =>
+    names.filter((name) => has(name) || isGeneratedFor(other, name)).map((value) => ({ kind, value, other }));
   return [
-    ...taken('container', Object.values(app.record.ct), (name) => theirs.has(name)),
-    ...taken('network', wanted, (name) => networks.includes(name)),
+    ...conflicts('container', Object.values(app.record.ct), (name) => theirs.has(name)),
+    ...conflicts('network', requested, (name) => networks.includes(name)),
   ];
 }
 
-/** Also those that are not replicated. */
+/** Returns the volumes that the app owns, including those that are not replicated. */
 export function ownVolumes({ record }: { record: Pick<AppRecord, 'volumes' | 'outside'> }): string[] {
   return [...record.volumes, ...(record.outside?.volumes ?? [])];
 }
 
-function isMadeFor({ name }: App, value: string): boolean {
-  return isOf(projectOf(name), value);
+function isGeneratedFor({ name }: App, value: string): boolean {
+  return hasProjectPrefix(projectOf(name), value);
 }
 
-/** Compose calls it so where the compose file says nothing: `project_data`, `project-web-1`. */
-function isOf(project: string, value: string): boolean {
+/** Whether the name has the form that compose generates: `project_data` or `project-web-1`. */
+function hasProjectPrefix(project: string, value: string): boolean {
   return project !== '' && (value.startsWith(`${project}_`) || value.startsWith(`${project}-`));
 }
 
@@ -166,27 +186,27 @@ function nodesOf({ record }: App): string[] {
   return [record.master, ...furtherNodes(record)];
 }
 
-function areTogether(app: App, other: App): boolean {
+function shareNode(app: App, other: App): boolean {
   return nodesOf(app).some((node) => nodesOf(other).includes(node));
 }
 
 export interface Course {
   before: AppRecord | undefined;
-  /** It goes on from replicas, since its master is lost. */
+  /** True if the app starts from its replicas because its master is lost. */
   isTakeover: boolean;
   isRollback?: boolean;
 }
 
-/** Why two apps with one volume can't go on so, and what to do. */
+/** Why an operation cannot proceed for two apps that have the same volume, and how to fix it. */
 export interface Apart {
   what: string;
   cure: string;
 }
 
 /**
- * Whether an app has already what it wants of another one's volume. It may change its own volume to
- * an external one, which ends the pair, and back only by a rollback. Old records tell of replicated
- * volumes only.
+ * Whether the app already had this claim on another app's volume, so that the conflict is not new.
+ * The app may turn its own volume into an external one, which resolves the conflict. Only a
+ * rollback may turn it back. Old records list only replicated volumes.
  */
 export function hasAlready({ record }: App, { before, isRollback }: Course, volume: string): boolean {
   if (before === undefined) return false;
@@ -197,21 +217,25 @@ export function hasAlready({ record }: App, { before, isRollback }: Course, volu
 }
 
 /**
- * Volumes of an app that another one writes to on its node: neither may replace their data. `seen`
- * tells whose they are by Docker, since old records do not say what is external.
+ * Returns the app's volumes that another app writes to on the same node. Neither app may replace
+ * their data.
+ * @param observed the owners according to Docker, because old records do not list external volumes
  */
 export function volumesOfBoth(
   { old, record }: { old: AppRecord | undefined; record: AppRecord },
   others: readonly App[],
-  seen: readonly { kind: string; value: string; project: string }[] = [],
+  observed: readonly { kind: string; value: string; project: string }[] = [],
 ): string[] {
   const here = others.filter((other) => other.record.master === record.master);
   const isApp = (project: string) => others.some(({ name }) => projectOf(name) === project);
-  const found = seen.filter(({ kind, project }) => kind === 'volume' && isApp(project));
+  const found = observed.filter(({ kind, project }) => kind === 'volume' && isApp(project));
   return [...new Set([...sparedVolumes([old, record], here), ...found.map(({ value }) => value)])];
 }
 
-/** Other apps that replicate a volume of this one: two takeovers would both replace it. */
+/**
+ * Returns the other apps that replicate a volume of this app. A failover of each would replace that
+ * volume.
+ */
 export function ownersToo(app: string, all: readonly App[]): string[] {
   const volumes = all.find(({ name }) => name === app)?.record.volumes ?? [];
   return all
@@ -219,7 +243,10 @@ export function ownersToo(app: string, all: readonly App[]): string[] {
     .map(({ name }) => name);
 }
 
-/** Why a move would part the two apps, or give one the other's data; undefined: it does not. */
+/**
+ * Returns why a move would separate the two apps or give one the other's data. Returns undefined if
+ * the move is safe.
+ */
 export function whyApart(
   app: App,
   other: App,
@@ -235,21 +262,21 @@ export function whyApart(
       cure: `Rename the volume in one of the two compose files, deploy that app on its current node, and then move. If the volume is replicated, first copy it to the new name with \`covey clone ${ownerOf(app, other, volume)} --volume ${volume} --to NAME\`.`,
     };
   }
-  const isThere = other.record.master === master;
+  const isOnSameNode = other.record.master === master;
   if (!ownVolumes(app).includes(volume)) {
-    if (isThere) return undefined;
+    if (isOnSameNode) return undefined;
     return {
       what: `${theirs} and is not on ${master}`,
       cure: `Move or fail over ${other.name} to ${master} first, which brings the volume there.`,
     };
   }
-  if (isThere) {
+  if (isOnSameNode) {
     return {
       what: `${theirs}, which already uses it on ${master}`,
-      cure: `To use the data that ${other.name} has there, ${howToEnd(app.name)}. Then push that change, and fail over again with \`--from-replica\`. Otherwise, bring ${before.master} back online.`,
+      cure: `To use the data that ${other.name} has there, ${sharingAdvice(app.name)}. Then push that change, and fail over again with \`--from-replica\`. Otherwise, bring ${before.master} back online.`,
     };
   }
-  // Both left one volume on the lost node, so whichever sent a replica, it is of that one.
+  // Both apps used the same volume on the lost node, so a replica from either app has its data.
   if (other.record.master === before.master || other.record.slave !== master) return undefined;
   return {
     what: `${theirs} on ${other.record.master}, and ${master} has replicas from both apps`,
@@ -264,26 +291,27 @@ export function pairWarning(app: App, { value, other }: Taken, { before }: Cours
   if (isShared) return [];
   const owners = [app, other].filter((each) => ownVolumes(each).includes(value));
   const user = [app, other].find((each) => !owners.includes(each));
-  const whose = user?.name ?? `either ${app.name} or ${other.name}`;
-  // It finds the volume taken there.
-  const isLeft = before?.master !== app.record.master && before?.master === other.record.master && !user;
-  const next = isLeft
+  const appToChange = user?.name ?? `either ${app.name} or ${other.name}`;
+  // The other app would find the volume already in use on the new master.
+  const isOtherLeftBehind =
+    before?.master !== app.record.master && before?.master === other.record.master && !user;
+  const next = isOtherLeftBehind
     ? ` ${other.name} needs this change before it can fail over to ${app.record.master} too.`
     : '';
   const isHere = other.record.master === app.record.master;
-  const stays = isHere ? ', and no undo or rollback changes its data' : '';
+  const undoNote = isHere ? ', and no undo or rollback changes its data' : '';
   return [
     createWarning('volume-shared', {
       volume: value,
       subject: other.name,
-      message: `Volume ${value} also belongs to ${other.name}. While both apps have it, neither can move${stays}.`,
-      fix: `In the compose file of ${whose}, declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\`.${next}`,
+      message: `Volume ${value} also belongs to ${other.name}. While both apps have it, neither can move${undoNote}.`,
+      fix: `In the compose file of ${appToChange}, declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\`.${next}`,
     }),
   ];
 }
 
-function howToEnd(whose: string): string {
-  return `declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${whose}`;
+function sharingAdvice(appToChange: string): string {
+  return `declare the volume with \`external: true\` and add \`x-covey: { shared: [KEY] }\` in the compose file of ${appToChange}`;
 }
 
 function ownerOf(app: App, other: App, volume: string): string {

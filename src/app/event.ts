@@ -37,15 +37,18 @@ export type EventRequest = {
   [K in EventName]: { name: K; payload: z.output<(typeof payloads)[K]> };
 }[EventName];
 
-interface Fired {
+interface RawEvent {
   name: string;
-  /** JSON. */
+  /** The payload as JSON text. */
   payload: string;
 }
 
-/** What an event asks for. @throws CoveyError `invalid`; its hint says what is wrong */
-export function readEvent({ name, payload }: Fired): EventRequest {
-  if (!isKnown(name)) {
+/**
+ * Parses a Consul event into a request.
+ * @throws CoveyError `invalid`, with the details in its hint
+ */
+export function readEvent({ name, payload }: RawEvent): EventRequest {
+  if (!isEventName(name)) {
     throw new CoveyError('invalid', `Unknown event name: ${name}`, {
       hint: `Use one of these events: ${Object.keys(payloads).join(', ')}.`,
     });
@@ -63,8 +66,11 @@ export function readEvent({ name, payload }: Fired): EventRequest {
   });
 }
 
-/** Names of the apps that an event is about, by the rule alone; none where they cannot be told. */
-export function appsOfEvent({ name, payload }: Fired): string[] {
+/**
+ * Returns the names of the apps that an event refers to, derived by the naming rule without reading
+ * any records. Returns an empty list if the payload does not identify them.
+ */
+export function appsOfEvent({ name, payload }: RawEvent): string[] {
   const json = parseJson(payload);
   const target = payloads.migrate.safeParse(json);
   if (target.success && name === 'migrate') return appsOf(target.data);
@@ -72,23 +78,26 @@ export function appsOfEvent({ name, payload }: Fired): string[] {
   return parsed.success ? appsOf(parsed.data) : [];
 }
 
-function isKnown(name: string): name is EventName {
+function isEventName(name: string): name is EventName {
   return Object.hasOwn(payloads, name);
 }
 
-interface Meant {
+interface AppReference {
   repo: string;
   branch: string;
   target?: { repo?: string | null | undefined; branch?: string | null | undefined };
 }
 
-/** The apps of an event; none where its URLs are wrong. What `target` omits is the source's. */
-function appsOf({ repo: url, branch: name, target }: Meant): string[] {
+/**
+ * Returns the app names for an event's payload, or an empty list if its URLs are invalid. Fields
+ * that `target` omits default to those of the source.
+ */
+function appsOf({ repo: url, branch: name, target }: AppReference): string[] {
   try {
-    const own = identify(url, name).name;
-    return target ? [own, identify(target.repo ?? url, target.branch ?? name).name] : [own];
+    const source = identify(url, name).name;
+    return target ? [source, identify(target.repo ?? url, target.branch ?? name).name] : [source];
   } catch {
-    return []; // the event's operation says what is wrong with it
+    return []; // the event's operation reports the error
   }
 }
 
@@ -100,6 +109,6 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    return undefined; // the caller says what is expected
+    return undefined; // the caller reports the expected format
   }
 }

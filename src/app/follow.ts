@@ -7,16 +7,16 @@ import { FOLLOW_PREFIX, readKey } from './keys.ts';
 import { mergeRequestSchema } from './merge-requests.ts';
 
 const waitingSchema = z.looseObject({
-  /** Empty: it is not known, since the repository can't be read. */
+  /** Empty if the repository cannot be read. */
   commit: z.string(),
   why: z.string(),
   /** The `ErrorReason` of the failed deploy, if it has one. */
   reason: z.string().optional(),
-  /** Somebody has to look at it. */
+  /** True if a user has to intervene. */
   failed: z.boolean().default(false),
 });
 
-/** The newest commit, where it is not deployed, and why not. */
+/** The newest commit, if it is not deployed, and the reason. */
 export type Waiting = z.output<typeof waitingSchema>;
 
 const openStatusSchema = z.looseObject({
@@ -36,41 +36,44 @@ export type OpenStatus = z.output<typeof openStatusSchema>;
 
 export const roleSchema = z.enum(['peer', ...ROLES]);
 
-/** The value of `covey/follow/APP` in Consul: that an app follows its branch, and how far it is. */
+/** The value of `covey/follow/APP` in Consul: the follow settings of an app and its progress. */
 const followSchema = z.looseObject({
-  /** Who has it followed, and as what he was known then. */
+  /** The user who enabled following, and their role at that time. */
   by: z.string().min(1),
   role: roleSchema,
-  /** The compose file says so, not the command. */
+  /** Set if the compose file enabled following, rather than `covey follow`. */
   declared: z.literal(true).optional(),
-  /** UTC. */
+  /** When following was enabled, in UTC. */
   since: z.string().default(''),
-  /** When nothing is deployed by itself. */
+  /** The daily hours during which nothing is deployed automatically. */
   hours: hoursSchema.optional(),
-  /** What the secret of webhooks is made of, by `Vault.derive`; without it there is none. */
+  /** The inputs from which `Vault.derive` derives the webhook secret. Absent if there is none. */
   webhook: z.looseObject({ key: z.string(), id: z.string() }).optional(),
-  /** The API of the git server that is told how deploys go. */
+  /** The API URL of the git server that receives commit statuses. */
   report: z.string().optional(),
   statuses: z.array(openStatusSchema).optional(),
   /** Why the git server did not accept the last commit status. */
   reportError: z.string().optional(),
-  /** Grows whenever there may be something new; unix ms of when that was heard. */
+  /** When a check for new commits was last requested, in unix milliseconds. It always increases. */
   asked: z.number().default(0),
-  /** Commits that failed or were rolled back: each waits for a newer one, or for people. */
+  /**
+   * Commits that failed or were rolled back. Each is skipped until a newer commit arrives or a user
+   * intervenes.
+   */
   passed: z.array(z.string()).default([]),
   waiting: waitingSchema.optional(),
-  /** How long each open merge request has a try-out, such as `7d`; without it none gets one. */
+  /** The lifetime of each open merge request's preview, such as `7d`. If absent, they get none. */
   trials: z.string().optional(),
-  /** What the git server has told of merge requests, and what has become of their try-outs. */
+  /** The merge requests that the git server has reported, and the state of their previews. */
   requests: z.array(mergeRequestSchema).default([]),
 });
 
 export type Follow = z.output<typeof followSchema>;
 
-/** Somebody has ended it, though the compose file says that the app follows. */
+/** The value stored if a user disabled following although the compose file enables it. */
 export const OFF = '{"off":true}';
 
-/** @throws CoveyError `invalid`, which names the key in Consul */
+/** @throws CoveyError `invalid`, naming the Consul key */
 export function parseFollow(app: string, value: string): Follow {
   return readKey(
     `${FOLLOW_PREFIX}${app}`,
@@ -89,10 +92,10 @@ export const formatFollow = (follow: Follow): string => JSON.stringify(follow, n
  */
 export function parseApi(text: string, repo: string, { anyHost = false } = {}): string {
   const url = URL.parse(text);
-  const place = repositoryAt(repo);
-  const host = place?.host.replace(/:\d+$/, '');
+  const repository = repositoryAt(repo);
+  const host = repository?.host.replace(/:\d+$/, '');
   // GitHub and GitLab serve SSH over port 443 at ssh.github.com and altssh.gitlab.com.
-  const webHost = place?.scheme === 'ssh' ? host?.replace(/^(alt)?ssh\./, '') : host;
+  const webHost = repository?.scheme === 'ssh' ? host?.replace(/^(alt)?ssh\./, '') : host;
   const hosts = [host, webHost].flatMap((each) => (each === undefined ? [] : [each, `api.${each}`]));
   const isApi = url !== null && /^https?:$/.test(url.protocol) && url.href === `${url.origin}${url.pathname}`;
   if (isApi && (anyHost || hosts.includes(url.hostname))) return url.href.replace(/\/$/, '');
@@ -105,10 +108,10 @@ export function parseApi(text: string, repo: string, { anyHost = false } = {}): 
   );
 }
 
-/** So many commits that are passed over are remembered: a branch can be set back to any of them. */
-const MOST_PASSED = 20;
+/** Several skipped commits are stored, because a branch can be reset to any of them. */
+const MAX_SKIPPED_COMMITS = 20;
 
 export const passingOver = (follow: Follow, commit: string): Follow => ({
   ...follow,
-  passed: [...follow.passed.filter((each) => each !== commit), commit].slice(-MOST_PASSED),
+  passed: [...follow.passed.filter((each) => each !== commit), commit].slice(-MAX_SKIPPED_COMMITS),
 });

@@ -2,46 +2,49 @@ import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences, shortenOutput } from '../lib/output-block.ts';
 
-const place = z.object({ master: z.string(), slave: z.string().nullable() });
+const placement = z.object({ master: z.string(), slave: z.string().nullable() });
 
-/** What is known of an operation when it begins; it goes into the journal, for whoever ends it. */
+/**
+ * The facts that are available when an operation starts. They are stored in the journal, so that
+ * any node that finishes the operation can write its history entry.
+ */
 export const operationDraft = z.object({
-  /** "deploy", "destroy" and so on, or "maintenance on" and "maintenance off". */
+  /** The kind, such as "deploy", "destroy", "maintenance on" or "maintenance off". */
   operation: z.string(),
-  /** Who asked: the name in the caller's certificate, "event ID", or a node. */
+  /** The requester: the name in the caller's certificate, "event ID", or a node. */
   by: z.string(),
-  /** Unix milliseconds. */
+  /** The start time, in unix milliseconds. */
   begun: z.number(),
-  /** Another node took over from its replica. */
+  /** True if another node took over from its replicas. */
   takeover: z.boolean().optional(),
-  /** Of a migrate: the app whose data it is. */
+  /** For a migration, the app that the data comes from. */
   source: z.string().optional(),
-  /** Before; not there for a new app, and where it failed before there was a plan. */
-  from: place.optional(),
-  /** As it was to be. Not there for what moves nothing. */
-  to: place.optional(),
+  /** The placement before. Absent for a new app, or if the operation failed before planning. */
+  from: placement.optional(),
+  /** The intended placement. Absent for operations that move nothing. */
+  to: placement.optional(),
   commit: z.string().optional(),
 });
 
 export type OperationDraft = z.output<typeof operationDraft>;
 
 const pastOperation = operationDraft.extend({
-  /** The request's. */
+  /** The request ID. */
   id: z.string(),
   coordinator: z.string(),
-  /** Unix milliseconds. */
+  /** The end time, in unix milliseconds. */
   ended: z.number(),
   outcome: z.enum(['done', 'failed', 'cancelled']),
-  /** Something is left to be undone, or, where it is done, to be cleared up; it is tried again. */
+  /** True if an undo, or the cleanup after a success, is incomplete and will be retried. */
   pending: z.boolean(),
-  /** Node that undid or finished what the coordinator had left. */
+  /** The node that undid or finished the operation in place of the coordinator. */
   endedBy: z.string().optional(),
   error: z.object({ code: z.string(), message: z.string(), reason: z.string().optional() }).optional(),
-  /** Of a command by the clock that is done: what it wrote last. */
+  /** For a successful cron job, the end of its output. */
   output: z.string().optional(),
-  /** Consul's index of the record that it committed. */
+  /** Consul's index of the record that the operation committed. */
   generation: z.number().optional(),
-  /** For how long requests had to wait, in milliseconds; absent: none were held back. */
+  /** How long requests were held, in milliseconds. Absent if none were held. */
   held: z.number().optional(),
 });
 
@@ -49,27 +52,33 @@ export type PastOperation = z.output<typeof pastOperation>;
 
 const stored = z.object({ operations: z.array(pastOperation) });
 
-/** How many operations are kept of an app. */
-const MOST = 20;
+/** The limit per app. */
+const MAX_OPERATIONS = 20;
 
-/** Of operations that leave the app as it is: nightly snapshots must not push out all else. */
-const MOST_LOOKING_ON = 5;
-const isLookingOn = ({ operation }: PastOperation): boolean =>
+/**
+ * The limit for operations that leave the app unchanged, so that nightly snapshots do not displace
+ * everything else.
+ */
+const MAX_PASSIVE_OPERATIONS = 5;
+const isPassive = ({ operation }: PastOperation): boolean =>
   operation === 'snapshot' || operation === 'clone' || isCron(operation);
 
-/** Of an app, in Consul, in bytes. */
-const MOST_BYTES = 16 * 1024;
+/** The size limit of one app's history in Consul. */
+const MAX_HISTORY_BYTES = 16 * 1024;
 
-/** Of an error's message, in characters; the log of the coordinator has all of it. */
-const MOST_OF_MESSAGE = 500;
+/** Longer error messages are truncated. The coordinator's log has the full text. */
+const MAX_MESSAGE_CHARS = 500;
 
-/** So much of that is its end, which says what became of the data. */
-const MOST_OF_END = 300;
+/** A truncated message retains its end, which states what happened to the data. */
+const MESSAGE_TAIL_CHARS = 300;
 
-/** How many apps without a record keep their history. */
-const MOST_GONE = 50;
+/** How many apps without a record retain their history. */
+const MAX_DESTROYED_HISTORIES = 50;
 
-/** The operations of an app, in the order of their ends. @throws CoveyError `invalid` */
+/**
+ * Parses an app's operations, which are ordered by end time.
+ * @throws CoveyError `invalid`
+ */
 export function parseOperations(key: string, value: string): PastOperation[] {
   try {
     return stored.parse(JSON.parse(value)).operations;
@@ -86,65 +95,74 @@ export function formatOperations(operations: readonly PastOperation[]): string {
 }
 
 /**
- * The history with one more operation. Events come again under the same id: such an operation
- * stands there once, with its first begin and its last end.
+ * Returns the history with one more operation. An event can be retried under the same ID. Its
+ * attempts are merged into one entry with the first start time and the last end time.
  */
-export function withOperation(history: readonly PastOperation[], ended: PastOperation): PastOperation[] {
+export function withOperation(history: readonly PastOperation[], finished: PastOperation): PastOperation[] {
   const isSame = (each: PastOperation) =>
-    each.id === ended.id && each.operation === ended.operation && each.outcome !== 'done';
-  const begun = Math.min(ended.begun, ...history.filter(isSame).map((each) => each.begun));
+    each.id === finished.id && each.operation === finished.operation && each.outcome !== 'done';
+  const startedAt = Math.min(finished.begun, ...history.filter(isSame).map((each) => each.begun));
   const others = history.filter((each) => !isSame(each));
-  return bounded([...(isUnderLock(ended) ? others.map(settled) : others), { ...short(ended), begun }]);
+  return applyLimits([
+    ...(isUnderLock(finished) ? others.map(clearPending) : others),
+    { ...truncateTexts(finished), begun: startedAt },
+  ]);
 }
 
-/** What is done under the app's lock begins only once nothing is left of what came before. */
+/**
+ * Whether an operation succeeded under the app's lock. Such an operation starts only after all
+ * earlier ones are cleaned up, so none of them is still pending.
+ */
 const isUnderLock = ({ operation, outcome }: PastOperation): boolean =>
   outcome === 'done' &&
   !isCron(operation) &&
   operation !== maintenanceOperation(true) &&
   operation !== maintenanceOperation(false);
 
-const settled = (operation: PastOperation): PastOperation => ({ ...operation, pending: false });
+const clearPending = (operation: PastOperation): PastOperation => ({ ...operation, pending: false });
 
 export const maintenanceOperation = (on: boolean): string => `maintenance ${on ? 'on' : 'off'}`;
 
-/** A command that ran by the clock. */
+/** Returns the history name of a cron job's run. */
 export const cronOperation = (name: string): string => `cron ${name}`;
 
 const isCron = (operation: string): boolean => operation.startsWith('cron ');
 
-/** What somebody else found out who undid or finished what was left of an operation. */
+/** The result of a recovery, in which another node undid or finished an interrupted operation. */
 export interface Settled {
   id: string;
   coordinator: string;
   committed: boolean;
-  /** Null in journals of an older version. */
+  /** Null if an older version wrote the journal. */
   draft: OperationDraft | null;
-  /** As in the journal, for where there is no draft. */
+  /** The operation kind from the journal, used if there is no draft. */
   operation: string;
   endedBy: string;
-  /** Unix milliseconds. */
+  /** The time of the recovery, in unix milliseconds. */
   at: number;
-  /** What people have to know of what was undone, one sentence each without its full stop. */
+  /** Notes for the user about the undo, each a sentence without its final period. */
   remarks?: readonly string[];
 }
 
-/** The history once an operation is undone or finished. What its coordinator wrote stays. */
-export function withSettled(history: readonly PastOperation[], about: Settled): PastOperation[] {
-  const { id, coordinator, committed, endedBy, at, remarks = [] } = about;
+/** Returns the history after a recovery. An entry written by the coordinator is only updated. */
+export function withSettled(history: readonly PastOperation[], recovered: Settled): PastOperation[] {
+  const { id, coordinator, committed, endedBy, at, remarks = [] } = recovered;
   const withRemarks = (message: string) =>
     remarks.length === 0 ? message : joinSentences([message, ...remarks]);
-  const left = history.findLastIndex((each) => each.id === id && each.pending);
-  if (left !== -1) {
+  const pendingIndex = history.findLastIndex((each) => each.id === id && each.pending);
+  if (pendingIndex !== -1) {
     return history.map((each, index) => {
-      if (index !== left) return each;
+      if (index !== pendingIndex) return each;
       const { error, ...rest } = each;
-      const now = { ...rest, pending: false, endedBy };
-      if (committed) return { ...now, outcome: 'done' };
-      return short({ ...now, ...(error && { error: { ...error, message: withRemarks(error.message) } }) });
+      const updated = { ...rest, pending: false, endedBy };
+      if (committed) return { ...updated, outcome: 'done' };
+      return truncateTexts({
+        ...updated,
+        ...(error && { error: { ...error, message: withRemarks(error.message) } }),
+      });
     });
   }
-  const draft = about.draft ?? { operation: about.operation, by: '', begun: at };
+  const draft = recovered.draft ?? { operation: recovered.operation, by: '', begun: at };
   const message = withRemarks(`The coordinator ${coordinator} was lost before the operation finished.`);
   return withOperation(history, {
     ...draft,
@@ -158,25 +176,28 @@ export function withSettled(history: readonly PastOperation[], about: Settled): 
 }
 
 /**
- * For how long requests will have to wait, by how it was the last time: that of a move for a move,
- * if there was one. In milliseconds; undefined: nobody knows.
+ * Estimates how long requests will be held, in milliseconds, from the last successful operation
+ * that held any. A move is compared with a move if possible. Returns undefined without such data.
  */
 export function expectedHold(history: readonly PastOperation[], isMove: boolean): number | undefined {
-  const known = history.filter(({ held, outcome }) => held !== undefined && outcome === 'done');
+  const measured = history.filter(({ held, outcome }) => held !== undefined && outcome === 'done');
   const wasMove = ({ from, to }: PastOperation) => from?.master !== to?.master;
-  return (known.findLast((each) => wasMove(each) === isMove) ?? known.at(-1))?.held;
+  return (measured.findLast((each) => wasMove(each) === isMove) ?? measured.at(-1))?.held;
 }
 
-/** The newest `limit` of all, the newest last. */
+/** Returns the newest `limit` operations, oldest first. */
 export function newestOperations<T extends Pick<PastOperation, 'ended'>>(
   all: readonly T[],
   limit: number,
 ): T[] {
-  // Those of one app that ended at the same time keep their order.
+  // The sort is stable, so an app's operations with the same end time stay in order.
   return all.toSorted((a, b) => a.ended - b.ended).slice(-limit);
 }
 
-/** Histories of apps without a record, but for the newest 50. `index`: Consul's. */
+/**
+ * Returns the histories to delete: those of apps without a record, except the newest 50. `index` is
+ * Consul's index of the history.
+ */
 export function outdatedHistories<T extends { app: string; index: number }>(
   histories: readonly T[],
   apps: ReadonlySet<string>,
@@ -184,26 +205,26 @@ export function outdatedHistories<T extends { app: string; index: number }>(
   return histories
     .filter(({ app }) => !apps.has(app))
     .toSorted((a, b) => b.index - a.index)
-    .slice(MOST_GONE);
+    .slice(MAX_DESTROYED_HISTORIES);
 }
 
-function short(operation: PastOperation): PastOperation {
+function truncateTexts(operation: PastOperation): PastOperation {
   const { error, output } = operation;
-  if (output !== undefined && output.length > MOST_OF_MESSAGE)
-    return short({ ...operation, output: `…${output.slice(1 - MOST_OF_MESSAGE)}` });
-  if (error === undefined || error.message.length <= MOST_OF_MESSAGE) return operation;
-  const message = shortenOutput(error.message, MOST_OF_MESSAGE);
-  if (message.length <= MOST_OF_MESSAGE) return { ...operation, error: { ...error, message } };
-  const begin = message.slice(0, MOST_OF_MESSAGE - MOST_OF_END - 1);
-  return { ...operation, error: { ...error, message: `${begin}…${message.slice(-MOST_OF_END)}` } };
+  if (output !== undefined && output.length > MAX_MESSAGE_CHARS)
+    return truncateTexts({ ...operation, output: `…${output.slice(1 - MAX_MESSAGE_CHARS)}` });
+  if (error === undefined || error.message.length <= MAX_MESSAGE_CHARS) return operation;
+  const message = shortenOutput(error.message, MAX_MESSAGE_CHARS);
+  if (message.length <= MAX_MESSAGE_CHARS) return { ...operation, error: { ...error, message } };
+  const head = message.slice(0, MAX_MESSAGE_CHARS - MESSAGE_TAIL_CHARS - 1);
+  return { ...operation, error: { ...error, message: `${head}…${message.slice(-MESSAGE_TAIL_CHARS)}` } };
 }
 
-function bounded(all: readonly PastOperation[]): PastOperation[] {
-  const lookingOn = all.filter(isLookingOn);
-  const dropped = new Set(lookingOn.slice(0, Math.max(0, lookingOn.length - MOST_LOOKING_ON)));
-  const kept = all.filter((each) => !dropped.has(each)).slice(-MOST);
-  const first = kept.findIndex(
-    (_, index) => Buffer.byteLength(formatOperations(kept.slice(index))) <= MOST_BYTES,
+function applyLimits(all: readonly PastOperation[]): PastOperation[] {
+  const passive = all.filter(isPassive);
+  const dropped = new Set(passive.slice(0, Math.max(0, passive.length - MAX_PASSIVE_OPERATIONS)));
+  const retained = all.filter((each) => !dropped.has(each)).slice(-MAX_OPERATIONS);
+  const first = retained.findIndex(
+    (_, index) => Buffer.byteLength(formatOperations(retained.slice(index))) <= MAX_HISTORY_BYTES,
   );
-  return first === -1 ? [] : kept.slice(first);
+  return first === -1 ? [] : retained.slice(first);
 }

@@ -2,28 +2,28 @@ import { z } from 'zod';
 import { HOLD_PREFIX } from './keys.ts';
 
 /**
- * While an app is stopped for its cutover, requests for it wait. This says where, in
- * `covey/hold/<app>`; only the operation at work on the app writes it, under the app's lock. Who is
- * to receive has to be ready before anybody sends, so it goes through states:
+ * The value of `covey/hold/<app>`. It specifies where requests are held while the app is stopped
+ * for a cutover. Only the running operation writes it, under the app's lock. The receiving node
+ * must be ready before any node sends to it, so a hold passes through these states:
  *
- * - `preparing`, of a move alone: `node` lets requests wait that reach it, all others do as ever
- * - `held`: all send requests for the app to `node`, where they wait; `from` passes on what still
- *   comes to it
- * - `returning`, where a move is undone: `from` serves again, all others do as when they are held
- * - `open`: `node` serves, also those that wait, by the record that was committed with it; `from`
- *   passes on
- * - `returned`: `from` serves as before, also those that wait; `node` passes on
+ * - `preparing` (moves only): `node` holds the requests that reach it. Other nodes route as usual.
+ * - `held`: all nodes send the app's requests to `node`, which holds them. `from` forwards any that
+ *   still reach it.
+ * - `returning` (a move is being undone): `from` serves again. Other nodes route as in `held`.
+ * - `open`: `node` serves new and held requests, using the record that was committed together with
+ *   this state. `from` forwards.
+ * - `returned`: `from` serves new and held requests as before. `node` forwards.
  *
- * What has ended stays for a while, for those that waited and for connections that are kept alive.
+ * A finished hold stays in Consul for a while, for held requests and keep-alive connections.
  */
 const holdSchema = z.looseObject({
-  /** Node that is to serve the app. */
+  /** The node that will serve the app. */
   node: z.string(),
-  /** Node that served it when the hold began: the same one, where the app does not move. */
+  /** The node that served the app when the hold started. Same as `node` unless the app moves. */
   from: z.string(),
-  /** Seconds to wait beyond `cutover.hold`. Older peers let no request wait longer than that. */
+  /** Seconds to hold beyond `cutover.hold`. Older peers ignore this and stop at `cutover.hold`. */
   longer: z.int().positive().optional(),
-  /** Request id of the operation. */
+  /** The operation's request ID. */
   operation: z.string(),
   state: z.enum(['preparing', 'held', 'returning', 'open', 'returned']),
 });
@@ -32,18 +32,18 @@ export type Hold = z.output<typeof holdSchema>;
 
 export type HoldState = Hold['state'];
 
-/** Requests go on, by itself or by the record. */
+/** Whether requests are no longer held, because the operation was committed or undone. */
 export const hasEnded = ({ state }: Hold): boolean => state === 'open' || state === 'returned';
 
 export const holdKey = (app: string): string => `${HOLD_PREFIX}${app}`;
 
 export const formatHold = (hold: Hold): string => JSON.stringify(hold);
 
-/** Undefined for what can't be read: then nothing is held by it. */
+/** Returns undefined for an unreadable value, which holds no requests. */
 export function parseHold(value: string): Hold | undefined {
   try {
     return holdSchema.parse(JSON.parse(value));
   } catch {
-    return undefined; // as it says above
+    return undefined; // an unreadable value is treated as no hold
   }
 }

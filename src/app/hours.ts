@@ -4,18 +4,25 @@ import { nextRun } from './definition/cron.ts';
 
 export const hoursSchema = z.looseObject({ from: z.string(), to: z.string(), zone: z.string() });
 
-/** Hours of each day, such as 08:00 to 18:00, in a time zone of the IANA's list. */
+/** A daily time range, such as 08:00 to 18:00, in an IANA time zone. */
 export type Hours = z.output<typeof hoursSchema>;
 
 const HOURS = /^([01]\d|2[0-3]):[0-5]\d-([01]\d|2[0-3]):[0-5]\d$/;
 
-/** As people change them. Null for `none`; undefined for nothing: as before. @throws CoveyError */
+/**
+ * Parses a requested change of the hours. Returns null for `none`, and undefined for an empty
+ * string, which leaves them unchanged.
+ * @throws CoveyError `invalid`
+ */
 export function askedHours(text: string, zone: string): Hours | null | undefined {
   if (text === '') return undefined;
   return text === 'none' ? null : parseHours(text, zone);
 }
 
-/** Of `08:00-18:00`, or `22:00-06:00`. @throws CoveyError `invalid` */
+/**
+ * Parses a range such as `08:00-18:00` or `22:00-06:00`.
+ * @throws CoveyError `invalid`
+ */
 export function parseHours(text: string, zone: string): Hours {
   const [from = '', to = ''] = text.split('-');
   if (!HOURS.test(text) || from === to)
@@ -36,23 +43,23 @@ export function parseHours(text: string, zone: string): Hours {
 
 export const formatHours = ({ from, to, zone }: Hours): string => `${from}-${to} ${zone}`;
 
-/** @param now unix ms */
+/** @param now unix milliseconds */
 export function isWithin({ from, to, zone }: Hours, now: number): boolean {
   const clock = { timeZone: zone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
   const time = new Intl.DateTimeFormat('en-GB', clock).format(now);
   return from < to ? from <= time && time < to : from <= time || time < to;
 }
 
-/** The first moment of these hours that is not before `at`; both in unix milliseconds. */
+/** Returns the first time within the hours at or after `at`. Both are unix milliseconds. */
 export function firstWithin(hours: Hours, at: number): number {
   if (isWithin(hours, at)) return at;
   const [hour, minute] = hours.from.split(':').map(Number);
   return nextRun({ schedule: `${minute} ${hour} * * *`, timezone: hours.zone }, at);
 }
 
-/** How long a day is outside of them, in milliseconds. */
+/** Returns how many milliseconds of a day are outside the hours. */
 export function outsideOf({ from, to }: Hours): number {
-  const [begins = 0, ends = 0] = [from, to].map((time) => Date.parse(`1970-01-01T${time}Z`));
-  const DAY = 86_400_000;
-  return (begins - ends + DAY) % DAY;
+  const [start = 0, end = 0] = [from, to].map((time) => Date.parse(`1970-01-01T${time}Z`));
+  const DAY_MS = 86_400_000;
+  return (start - end + DAY_MS) % DAY_MS;
 }

@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto';
 import { CoveyError } from '../lib/errors.ts';
 
-/** Who an application is: a (repo URL, branch) pair and the names that follow from it. */
+/** The identity of an app: its repository URL and branch, and the names derived from them. */
 export interface Identity {
-  /** Trimmed, without a trailing `.git`. */
+  /** The URL, trimmed and without a trailing `.git`. */
   repoUrl: string;
   branch: string;
-  /** Key of the record, for example `foobar_master.ddb14`. */
+  /** The key of the record, for example `foobar_master.ddb14`. */
   name: string;
   /** The compose project, for example `foobarmasterddb14`. */
   project: string;
 }
 
-/** The identity by today's rule. Apps with a record keep their name: see `findIdentity`. */
+/** Derives an identity by the current naming rule. For existing apps, use `findIdentity`. */
 export function identify(repo: string, branch: string): Identity {
   const repoUrl = normaliseRepo(repo);
   const trimmed = branch.trim();
@@ -35,7 +35,7 @@ export function identify(repo: string, branch: string): Identity {
   const plain = /^[A-Za-z0-9._+-]+$/.test(trimmed);
   const slug = plain ? trimmed : trimmed.replace(/[^A-Za-z0-9._+-]+/g, '-');
   const hash = md5(plain ? path : `${path}#${trimmed}`).slice(0, 5);
-  return named(repoUrl, trimmed, `${last}_${slug}.${hash}`);
+  return createIdentity(repoUrl, trimmed, `${last}_${slug}.${hash}`);
 }
 
 export interface Known {
@@ -45,47 +45,48 @@ export interface Known {
 }
 
 /**
- * The identity of (repo, branch). An app with a record keeps its name, whatever the rule says now.
- * @throws CoveyError `conflict` where another app has the name or the project
+ * Returns the identity for a repository and branch. An app that has a record retains its name, even
+ * if the current naming rule would give it another.
+ * @throws CoveyError `conflict` if another app has the same name or compose project
  */
-export function findIdentity(repo: string, branch: string, known: readonly Known[]): Identity {
-  const wanted = identify(repo, branch);
-  const same = known.find(
-    (app) => normaliseRepo(app.repoUrl) === wanted.repoUrl && app.branch === wanted.branch,
+export function findIdentity(repo: string, branch: string, existing: readonly Known[]): Identity {
+  const derived = identify(repo, branch);
+  const same = existing.find(
+    (app) => normaliseRepo(app.repoUrl) === derived.repoUrl && app.branch === derived.branch,
   );
-  if (same) return named(wanted.repoUrl, wanted.branch, same.name);
-  for (const app of known) {
-    if (app.name === wanted.name) {
-      if (sameApp(app, wanted)) continue;
+  if (same) return createIdentity(derived.repoUrl, derived.branch, same.name);
+  for (const app of existing) {
+    if (app.name === derived.name) {
+      if (sameApp(app, derived)) continue;
       throw new CoveyError(
         'conflict',
-        `${wanted.repoUrl} (${wanted.branch}) would be named ${wanted.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,
+        `${derived.repoUrl} (${derived.branch}) would be named ${derived.name}, but that name already belongs to ${app.repoUrl} (${app.branch}).`,
         {
           hint: 'Use a different repository path or branch name. App names do not depend on the host of the repository.',
         },
       );
     }
-    if (projectOf(app.name) === wanted.project) {
+    if (projectOf(app.name) === derived.project) {
       throw new CoveyError(
         'conflict',
-        `${wanted.name} and ${app.name} would share the compose project ${wanted.project}.`,
+        `${derived.name} and ${app.name} would share the compose project ${derived.project}.`,
         { hint: 'Choose a branch name that differs in its lowercase letters or digits.' },
       );
     }
   }
-  return wanted;
+  return derived;
 }
 
 export function projectOf(name: string): string {
   return name.replace(/[^a-z0-9]/g, '');
 }
 
-/** Trimmed, without a trailing `.git`. */
+/** Trims the URL and removes a trailing `.git`. */
 export function normaliseRepo(repo: string): string {
   return repo.trim().replace(/\.git$/, '');
 }
 
-function named(repoUrl: string, branch: string, name: string): Identity {
+function createIdentity(repoUrl: string, branch: string, name: string): Identity {
   const project = projectOf(name);
   if (!project)
     throw new CoveyError(
@@ -98,14 +99,16 @@ function named(repoUrl: string, branch: string, name: string): Identity {
   return { repoUrl, branch, name, project };
 }
 
-/** `ssh://` and `https://` of one host are the same app. */
-function sameApp(app: Known, wanted: Identity): boolean {
-  return app.branch === wanted.branch && hostOf(app.repoUrl) === hostOf(wanted.repoUrl);
+/** The `ssh://` and `https://` URLs of one host refer to the same app. */
+function sameApp(app: Known, derived: Identity): boolean {
+  return app.branch === derived.branch && hostOf(app.repoUrl) === hostOf(derived.repoUrl);
 }
 
 const URL_PARTS = /^(?:[a-z][a-z0-9+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)/;
 
-/** The path as a URL parser sees it; `git@host:a/b` has no scheme, so all of it is the path. */
+/**
+ * Returns the path as a URL parser would. `git@host:a/b` has no scheme, so all of it is the path.
+ */
 function urlPath(url: string): string {
   return URL_PARTS.exec(url)?.[2] ?? '';
 }

@@ -1,15 +1,15 @@
 import { z } from 'zod';
 import { INTERNAL_ROOT_KEY, readKey } from './keys.ts';
 
-/** The root that the internal certificates of all nodes end in, as the cluster has agreed on it. */
+/** The cluster's agreed root CA, to which the internal certificates of all nodes chain. */
 const internalRoot = z.object({
   /** SHA-256 of the certificate, in hexadecimal with colons. */
   fingerprint: z.string().regex(/^([0-9A-F]{2}:){31}[0-9A-F]{2}$/),
-  /** PEM of the certificate: it is no secret. */
+  /** The certificate in PEM format. It is not secret. */
   certificate: z.string().min(1),
-  /** The node that had it first. */
+  /** The node that the root came from. */
   node: z.string().min(1),
-  /** When it became the cluster's, UTC. */
+  /** When it became the cluster's root, in UTC. */
   since: z.string(),
 });
 

@@ -1,46 +1,46 @@
 import type { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 
-/** Where Consul has the records, by the app's name. */
+/** The app records, by app name. */
 export const APP_PREFIX = 'app/';
 
-/** Where a key, whatever its value, puts the app of that name into maintenance. */
+/** A key under this prefix puts the app of that name into maintenance. Its value is ignored. */
 export const MAINTENANCE_PREFIX = 'maintenance/';
 
-/** Where covey notes when it last changed one of these keys. No app has that name. */
+/** Records when covey last changed a maintenance key. No app can have this name. */
 export const MAINTENANCE_MARK = `${MAINTENANCE_PREFIX}.changed`;
 
-/** Where an operator says what goes to services of a swarm: `swarm/<any name>`. */
+/** Routes to the services of a Docker swarm, written by an operator as `swarm/<any name>`. */
 export const SWARM_PREFIX = 'swarm/';
 
-/** Where the journals of operations are, by the app's name. */
+/** The journals of operations, by app name. */
 export const JOURNAL_PREFIX = 'covey/journal/';
 
-/** The cluster's root of internal certificates. Its key is not in Consul. */
+/** The cluster's root CA for internal certificates. Its private key is not in Consul. */
 export const INTERNAL_ROOT_KEY = 'covey/internal-root';
 
-/** Certificates of the nodes' peers, and renewed ones: they are checked, see `renewalOf`. */
+/** The peers' current and renewed certificates. A peer validates a renewed one before using it. */
 export const CERTIFICATE_PREFIX = 'covey/certificates/';
 
-/** Consul's keys of what is kept of releases, each followed by the app's name. */
+/** The list of each app's releases, by app name. */
 export const RELEASES_PREFIX = 'covey/releases/';
 
-/** The history of each app, by its name. Peers follow it only while somebody watches. */
+/** The history of each app, by app name. A peer watches these keys only while a client does. */
 export const OPERATIONS_PREFIX = 'covey/history/';
 
-/** When the commands of an app last ran that run by the clock; its name follows. */
+/** The last runs of each app's cron jobs, by app name. */
 export const CRON_PREFIX = 'covey/cron/';
 
-/** Each node's lease on the apps that others may take over by themselves, by its name. */
+/** Each node's lease on its apps with automatic failover, by node name. */
 export const LEASE_PREFIX = 'covey/lease/';
 
-/** Where the requests of an app wait while it is stopped for its cutover; its name follows. */
+/** The request hold during an app's cutover, by app name. */
 export const HOLD_PREFIX = 'covey/hold/';
 
-/** What nodes know of an app that its record does not say; its name follows. See `Known`. */
+/** An app's last known record or destroyed marker, by app name. See `KnownAppState`. */
 export const KNOWN_PREFIX = 'covey/known/';
 
-/** Who may do what, by name, and the tokens of programs, by id. See `access`. */
+/** Users by name, and tokens by ID. See `src/access`. */
 export const USER_PREFIX = 'covey/users/';
 export const TOKEN_PREFIX = 'covey/tokens/';
 
@@ -50,32 +50,34 @@ export const LOGIN_PREFIX = 'covey/logins/';
 /** Written together with each new or changed binding, to serialize these writes across nodes. */
 export const LOGIN_REVISION_KEY = 'covey/login-revision';
 
-/** Whose a destroyed app was, by its compose project, since what it has left is found by that. */
+/** The owner of a destroyed app. The key is the compose project, which identifies its leftovers. */
 export const LEFT_PREFIX = 'covey/left/';
 
-/** The last new release of a tenant's apps, by his name: it changes with each of them. */
+/** The latest new release among a tenant's apps, by tenant name. Each new release changes it. */
 export const TENANT_PREFIX = 'covey/tenants/';
 
-/** The apps that follow their branch, by their name. See `Follow`. */
+/** The apps that follow their branch, by app name. See `Follow`. */
 export const FOLLOW_PREFIX = 'covey/follow/';
 
-/** What was pushed to the cluster itself, by the app's name. See `Pushed`. */
+/** The branches that were pushed to the cluster itself, by app name. See `PushedBranch`. */
 export const PUSHED_PREFIX = 'covey/pushed/';
 
-/** What is kept of each secret, by the app's name and its own; and the rest of long ones. */
+/**
+ * The stored secrets, by app name and secret name. Long values continue under the second prefix.
+ */
 export const SECRET_PREFIX = 'covey/secrets/';
 export const SECRET_REST_PREFIX = 'covey/secrets-rest/';
 
-/** Which key the secrets are encrypted by. The key itself is not in Consul. */
+/** Identifies the key that encrypts the secrets. The key itself is not in Consul. */
 export const SECRET_KEY = 'covey/secret-key';
 
-/** Where backups go, but for what is secret of it. */
+/** The configuration of the backup store, without its secrets. */
 export const BACKUP_STORE_KEY = 'covey/backup-store';
 
-/** How the last backups of each app went; its name follows. */
+/** The results of each app's last backups, by app name. */
 export const BACKUP_PREFIX = 'covey/backups/';
 
-/** How it went to prove the backups of each app; its name follows. */
+/** The results of verifying each app's backups, by app name. */
 export const PROOF_PREFIX = 'covey/backup-proofs/';
 
 /** Results of the periodic tasks on the backup repository; the task's name follows. */
@@ -84,14 +86,17 @@ export const BACKUP_UPKEEP_PREFIX = 'covey/backup-upkeep/';
 /** Held by the node that checks or prunes the backup repository. */
 export const BACKUP_UPKEEP_LOCK = 'lock/backup-upkeep';
 
-/** Who has it proves a backup: a copy takes room, so there is one in the whole cluster. */
+/**
+ * Held by the node that verifies a backup. The restored copy needs disk space, so only one
+ * verification runs in the cluster at a time.
+ */
 export const PROOF_LOCK = 'lock/backup-proof';
 
 export const lockKey = (app: string): string => `lock/app/${app}`;
 
 /**
- * The value of a key that covey alone writes.
- * @throws CoveyError `invalid` with the hint
+ * Parses the JSON value of a key that only covey writes.
+ * @throws CoveyError `invalid`, with the given hint
  */
 export function readKey<T>(key: string, value: string, schema: z.ZodType<T>, hint: string): T {
   try {

@@ -1,99 +1,111 @@
 import { z } from 'zod';
 import { type AppRecord, parseDeployDate, parseRecord } from './record.ts';
 
-const knownSchema = z.union([
+const knownAppStateSchema = z.union([
   z.object({
-    /** The last known record, word for word, which Consul's own contradicts. */
+    /** The exact text of the last known record, which conflicts with the one in Consul. */
     record: z.string(),
-    /** Consul's index of the record that it has instead; 0: it has none. */
+    /** The index of the conflicting record in Consul, or 0 if Consul has none. */
     instead: z.number(),
   }),
-  /** An operation removed the app; this was the revision of its last record. */
+  /** An operation destroyed the app. The value is the revision of its last record. */
   z.object({ destroyed: z.number() }),
 ]);
 
-/** What is known of an app besides its record, for all nodes, also those that were away. */
-export type Known = z.output<typeof knownSchema>;
+/** The value of `covey/known/APP`. It informs all nodes, including those that were offline. */
+export type Known = z.output<typeof knownAppStateSchema>;
 
-/** Undefined for what nobody can read: then the record counts, as without it. */
+/** Returns undefined for an unreadable value. The record then applies as if the key were absent. */
 export function parseKnown(value: string): Known | undefined {
   try {
-    return knownSchema.parse(JSON.parse(value));
+    return knownAppStateSchema.parse(JSON.parse(value));
   } catch {
-    return undefined; // written by hand, or by a later version
+    return undefined; // edited manually, or written by a later version
   }
 }
 
 export const formatKnown = (known: Known): string => JSON.stringify(known);
 
-type Dated = Pick<AppRecord, 'revision' | 'deploy_id' | 'previous_deploy_id' | 'deploy_date'>;
+type Versioned = Pick<AppRecord, 'revision' | 'deploy_id' | 'previous_deploy_id' | 'deploy_date'>;
 
-/** Unix milliseconds, or a little more: see `nextRevision`. */
-const revisionOf = ({ revision, deploy_date }: Dated): number =>
+/** Returns unix milliseconds, or slightly more. See `nextRevision`. */
+const revisionOf = ({ revision, deploy_date }: Versioned): number =>
   revision ?? parseDeployDate(deploy_date) ?? 0;
 
 /**
- * The revision of a new record. It is a time, so it grows even where Consul lost the record before,
- * and higher than all known ones, whatever the clock says.
- * @param before the record that it replaces
- * @param destroyed the last revision of a destroyed app of this name
+ * Returns the revision for a new record. It is a timestamp, so it increases even if Consul has lost
+ * the previous record. It also exceeds all known revisions, even if the clock is wrong.
+ * @param before the record that the new one replaces
+ * @param destroyed the last revision of a destroyed app with this name
  */
-export function nextRevision(now: number, before: Dated | undefined, destroyed = 0): number {
+export function nextRevision(now: number, before: Versioned | undefined, destroyed = 0): number {
   return Math.max(now, (before === undefined ? 0 : revisionOf(before)) + 1, destroyed + 1);
 }
 
-/** Revision for the mark that an app is destroyed: no record of it up to this one counts. */
-export const lastRevision = (record: Dated): number => revisionOf(record);
+/** Returns the revision for a destroyed marker, which invalidates all records up to that one. */
+export const lastRevision = (record: Versioned): number => revisionOf(record);
 
-/** Whether covey wrote `one` after `other`. What somebody changed by hand is as new as before. */
-export function isNewer(one: Dated, other: Dated): boolean {
-  // Who writes a whole record by hand may leave out the revision: it is no older then.
+/** Whether covey wrote `one` after `other`. A manual edit does not make a record newer or older. */
+export function isNewer(one: Versioned, other: Versioned): boolean {
+  // A manually rewritten record may lack the revision. That does not make it older.
   if (other.revision === undefined && other.deploy_id && one.deploy_id === other.deploy_id) return false;
   if (one.revision !== other.revision) return revisionOf(one) > revisionOf(other);
-  // A version without revisions wrote both, or the later of them: it carries the revision on.
+  // A version without revisions wrote both records, or wrote the later one and copied the revision.
   if (one.deploy_id === other.deploy_id) return false;
   if (other.previous_deploy_id && other.previous_deploy_id === one.deploy_id) return false;
   if (one.previous_deploy_id && one.previous_deploy_id === other.deploy_id) return true;
   return revisionOf({ ...one, revision: undefined }) > revisionOf({ ...other, revision: undefined });
 }
 
-/** What is said of an app, each undefined where it says nothing. */
+/**
+ * The sources of an app's record. Each is undefined if it has no value. `said` is the record in
+ * Consul, and `known` is the value of `covey/known/APP`.
+ */
 export interface Sayings {
   said: string | undefined;
   known: Known | undefined;
-  /** The record that this node went by until now. */
+  /** The record that this node has used until now. */
   remembered: string | undefined;
 }
 
-/** Which record counts: Consul's, unless covey wrote a later one. Undefined: there is no app. */
-export function judge(name: string, { said, known, remembered }: Sayings): keyof Sayings | undefined {
+/**
+ * Returns the source whose record is authoritative: Consul, unless covey wrote a later record.
+ * Returns undefined if the app does not exist.
+ */
+export function judge(
+  name: string,
+  { said: inConsul, known, remembered }: Sayings,
+): keyof Sayings | undefined {
   const others = [
-    ...(known && 'record' in known ? [{ by: 'known' as const, record: readable(name, known.record) }] : []),
-    ...(remembered === undefined || remembered === said
+    ...(known && 'record' in known
+      ? [{ by: 'known' as const, record: tryParseRecord(name, known.record) }]
+      : []),
+    ...(remembered === undefined || remembered === inConsul
       ? []
-      : [{ by: 'remembered' as const, record: readable(name, remembered) }]),
+      : [{ by: 'remembered' as const, record: tryParseRecord(name, remembered) }]),
   ];
   let best: { by: keyof Sayings; record: AppRecord | undefined } | undefined;
-  if (said !== undefined) {
+  if (inConsul !== undefined) {
     if (others.length === 0) return 'said';
-    best = { by: 'said', record: readable(name, said) };
-    // Somebody is at work on it by hand: it is told, and the last good part of the app stays live.
+    best = { by: 'said', record: tryParseRecord(name, inConsul) };
+    // The record is unreadable, probably after a manual edit. That is reported, and the app's last
+    // working configuration stays active.
     if (best.record === undefined) return 'said';
   }
   const destroyed = known && 'destroyed' in known ? known.destroyed : undefined;
   for (const other of others) {
     const isLater = best?.record && other.record ? isNewer(other.record, best.record) : best === undefined;
-    const isGone =
+    const isDestroyed =
       destroyed !== undefined && (other.record === undefined || revisionOf(other.record) <= destroyed);
-    if (isLater && !isGone) best = other;
+    if (isLater && !isDestroyed) best = other;
   }
   return best?.by;
 }
 
-function readable(name: string, value: string): AppRecord | undefined {
+function tryParseRecord(name: string, value: string): AppRecord | undefined {
   try {
     return parseRecord(name, value);
   } catch {
-    return undefined; // the view tells what is wrong with it
+    return undefined; // the cluster view reports the error
   }
 }

@@ -8,25 +8,27 @@ interface Entry {
   modifyIndex: number;
 }
 
-/** The keys that put apps into maintenance, and what covey has noted of their last change. */
+/** The keys that put apps into maintenance, and the marker of covey's last change to them. */
 export interface Maintained {
   maintenance: readonly string[];
-  /** The entry of `MAINTENANCE_MARK`. Absent: covey has changed none yet. */
+  /** The entry of `MAINTENANCE_MARK`. Absent if covey has not changed any key yet. */
   mark?: Entry | undefined;
 }
 
 const markSchema = z.object({
-  /** Unix milliseconds, or a little more: each change has a later one, whatever the clock says. */
+  /** The time of the last change, in unix milliseconds. It increases even if the clock does not. */
   at: z.number(),
-  /** Apps whose newer state Consul had forgotten, until somebody changes it. */
+  /**
+   * The apps whose newer state Consul had lost. An app is listed until a user changes its state.
+   */
   kept: z.array(z.string()),
 });
 
-/** What nobody can read is as old as none: it is written anew. */
-const read = ({ mark }: Pick<Maintained, 'mark'>) =>
+/** An unreadable marker is treated as missing, so it is written again. */
+const parseMark = ({ mark }: Pick<Maintained, 'mark'>) =>
   (mark && readJson(mark.value, markSchema)) ?? { at: 0, kept: [] };
 
-export const keptIn = (said: Pick<Maintained, 'mark'>): readonly string[] => read(said).kept;
+export const keptIn = (state: Pick<Maintained, 'mark'>): readonly string[] => parseMark(state).kept;
 
 export const maintainedOf = (entries: readonly Entry[]): Maintained => ({
   maintenance: entries.flatMap(({ key }) => (key === MAINTENANCE_MARK ? [] : [key])),
@@ -34,22 +36,23 @@ export const maintainedOf = (entries: readonly Entry[]): Maintained => ({
 });
 
 /**
- * Whether Consul has forgotten a change that this node knows of. What is done by hand has no mark.
+ * Whether Consul has lost a change that this node has seen. Manual edits do not update the marker,
+ * so they are not detected.
  */
-export const isForgotten = (said: Maintained, known: Maintained | undefined): known is Maintained =>
-  known !== undefined && read(said).at < read(known).at;
+export const isForgotten = (inConsul: Maintained, cached: Maintained | undefined): cached is Maintained =>
+  cached !== undefined && parseMark(inConsul).at < parseMark(cached).at;
 
-/** The mark's value once an app has been put into maintenance, or taken out of it. */
+/** Returns the marker's value after an app has entered or left maintenance. */
 export function markOfChange(mark: Entry | undefined, app: string, now: number): string {
-  const { at, kept } = read({ mark });
+  const { at, kept } = parseMark({ mark });
   return JSON.stringify({ at: Math.max(now, at + 1), kept: kept.filter((each) => each !== app) });
 }
 
 /**
- * The same once the state of these apps is written back.
- * @param of what Consul knows from then on: all that this node does, or no more than before
+ * Returns the marker's value after the state of these apps has been written back to Consul.
+ * @param base this node's state if everything was written back, otherwise Consul's previous state
  */
-export function markOfReturn(of: Maintained, apps: readonly string[]): string {
-  const { at, kept } = read(of);
+export function markOfReturn(base: Maintained, apps: readonly string[]): string {
+  const { at, kept } = parseMark(base);
   return JSON.stringify({ at, kept: [...new Set([...kept, ...apps])] });
 }

@@ -2,86 +2,90 @@ import { z } from 'zod';
 import { parseInterval } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 
-/** A merge request of an app's repository, as the git server has told of it last. */
+/** A merge request in an app's repository, as last reported by the git server. */
 export const mergeRequestSchema = z.looseObject({
-  /** By which people call it. */
+  /** The number that the git server shows to users. */
   number: z.number(),
-  /** The one that is to be merged. */
+  /** The source branch. */
   branch: z.string(),
   isOpen: z.boolean(),
-  /** Its newest commit. It is only compared: another one says that there is something new. */
+  /** The newest commit. It is only compared, to detect a change. */
   commit: z.string(),
-  /** When that was, by the clock of the git server, in unix milliseconds. */
+  /** The time of the last change by the git server's clock, in unix milliseconds. */
   changed: z.number(),
-  /** The commit for which its try-out was seen to last. */
+  /** The last commit for which the preview was handled. */
   seen: z.string().optional(),
-  /** When its try-out goes, in unix milliseconds; not there: covey has made none for it. */
+  /** When the preview expires, in unix milliseconds. Absent if covey has not created one. */
   until: z.number().optional(),
-  /** Why it has no try-out, or one without data. */
+  /** Why the merge request has no preview, or a preview without data. */
   why: z.string().optional(),
 });
 
 export type MergeRequest = z.output<typeof mergeRequestSchema>;
 
-/** What a webhook tells of one. */
+/** The fields of a merge request that a webhook reports. */
 export type ToldRequest = Pick<MergeRequest, 'number' | 'branch' | 'isOpen' | 'commit' | 'changed'>;
 
-/** So many try-outs an app has at a time by itself. */
+/** How many automatic previews an app can have at a time. */
 export const MOST_TRIALS = 10;
 
-/** So many others are remembered, so that a word that comes late does not open them again. */
-const MOST_PAST = 50;
+/**
+ * How many merge requests without a preview are stored, so that a late webhook cannot reopen them.
+ */
+const MAX_INACTIVE_REQUESTS = 50;
 
-/** Whether there is something to do for its try-out. */
+/** Whether the preview still has to be created or updated for the newest commit. */
 export const isPending = ({ isOpen, commit, seen }: MergeRequest): boolean => isOpen && seen !== commit;
 
-/** Whether it has a try-out, or is to get one. */
-const takesRoom = (request: MergeRequest, now: number): boolean =>
+/** Whether the merge request has a preview or is about to get one. */
+const usesPreviewSlot = (request: MergeRequest, now: number): boolean =>
   isPending(request) || (request.isOpen && (request.until ?? 0) > now);
 
 /**
- * What is known of merge requests after the git server has told of one; the same list where that is
- * no news. Undefined: there is no room for another try-out.
+ * Returns the merge requests after a webhook has reported one. Returns the same list if the report
+ * is not new, and undefined if the app has reached its limit of previews.
  */
 export function heard(
   all: readonly MergeRequest[],
-  told: ToldRequest,
+  report: ToldRequest,
   now: number,
 ): readonly MergeRequest[] | undefined {
-  const known = all.find(({ number }) => number === told.number);
-  if (known && isNoNews(known, told)) return all;
-  // Whoever opens it again wants to see it again.
-  const seen = known?.isOpen ? known.seen : undefined;
-  const next: MergeRequest = { ...known, ...told, seen };
-  const others = all.filter((each) => each !== known);
-  const having = others.filter((each) => takesRoom(each, now));
-  if (takesRoom(next, now) && having.length >= MOST_TRIALS) return undefined;
-  const past = others.filter((each) => !takesRoom(each, now)).toSorted((a, b) => a.changed - b.changed);
-  return [...past.slice(-MOST_PAST), ...having, next];
+  const stored = all.find(({ number }) => number === report.number);
+  if (stored && isStaleOrDuplicate(stored, report)) return all;
+  // A reopened merge request gets its preview again.
+  const seen = stored?.isOpen ? stored.seen : undefined;
+  const next: MergeRequest = { ...stored, ...report, seen };
+  const others = all.filter((each) => each !== stored);
+  const active = others.filter((each) => usesPreviewSlot(each, now));
+  if (usesPreviewSlot(next, now) && active.length >= MOST_TRIALS) return undefined;
+  const inactive = others
+    .filter((each) => !usesPreviewSlot(each, now))
+    .toSorted((a, b) => a.changed - b.changed);
+  return [...inactive.slice(-MAX_INACTIVE_REQUESTS), ...active, next];
 }
 
-/** Git servers send some webhooks twice, and not always in their order. */
-function isNoNews(known: MergeRequest, { branch, isOpen, commit, changed }: ToldRequest): boolean {
-  if (changed < known.changed) return true;
-  if (changed === known.changed && isOpen && !known.isOpen) return true;
-  return isOpen === known.isOpen && commit === known.commit && branch === known.branch;
+/** Git servers send some webhooks twice, and not always in order. */
+function isStaleOrDuplicate(stored: MergeRequest, { branch, isOpen, commit, changed }: ToldRequest): boolean {
+  if (changed < stored.changed) return true;
+  if (changed === stored.changed && isOpen && !stored.isOpen) return true;
+  return isOpen === stored.isOpen && commit === stored.commit && branch === stored.branch;
 }
 
 /**
- * Whether a try-out was made for merge requests of its branch that are all closed or merged.
- * Another end than was written down is one that somebody has given it by `covey preview`.
+ * Whether a preview was created for merge requests of its branch that are now all closed or merged.
+ * If its expiry differs from the stored one, a user has set it with `covey preview`, and it stays.
  */
 export function isDone(
   all: readonly MergeRequest[],
   { branch, until }: { branch: string; until: number },
 ): boolean {
-  const its = all.filter((each) => each.branch === branch);
-  return its.some((each) => each.until === until) && !its.some(({ isOpen }) => isOpen);
+  const ofBranch = all.filter((each) => each.branch === branch);
+  return ofBranch.some((each) => each.until === until) && !ofBranch.some(({ isOpen }) => isOpen);
 }
 
 /**
- * For how long merge requests have try-outs, as it was asked for; null: none any more; undefined:
- * nothing was said.
+ * Parses a requested lifetime for the previews of merge requests. Returns null to disable them, and
+ * undefined if nothing was specified.
  * @throws CoveyError `invalid`
  */
 export function askedTrials(text: string): string | null | undefined {

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
 /**
- * What images came from, by their ids: names in registries -> digests that these had there. For one
- * that was pulled it is its own name, for one that was built those that it is built upon. An empty
- * digest is not known.
+ * The origins of images: image ID -> registry name -> the digest that the name had in the registry.
+ * A pulled image lists its own name, and a built image lists its base images. A digest is empty if
+ * it is unknown.
  */
 export const originsSchema = z.record(z.string(), z.record(z.string(), z.string()));
 

@@ -6,39 +6,41 @@ import { type ComposeConfig, composeSchema, replicas } from './definition/compos
 
 const names = z.array(z.string()).default([]);
 
-/** What an app has outside of its compose project, by names that another app could give too. */
+/** An app's resources outside its compose project, whose names another app could also use. */
 export const outsideSchema = z.looseObject({
-  /** Full names of its own volumes that are not replicated. */
+  /** The full names of the app's own volumes that are not replicated. */
   volumes: names,
-  /** External volumes by full name: the app writes there alone, with others, or only reads. */
+  /**
+   * External volumes by full name. The app writes to each alone, writes with others, or only reads.
+   */
   external: z
     .array(z.looseObject({ name: z.string(), use: z.enum(['alone', 'shared', 'read']) }))
     .default([]),
-  /** Names of the networks that compose makes for it. */
+  /** The names of the networks that compose creates for the app. */
   networks: names,
-  /** Folders of the machine that it writes to. */
+  /** The host directories that the app writes to. */
   folders: names,
 });
 
 export type Outside = z.output<typeof outsideSchema>;
 
-/** Volumes and folders in which the app keeps data that stays on this node. */
+/** Returns the volumes and directories whose data stays on the node if the app moves. */
 export function stayingPlaces({ volumes, external, folders }: Outside): string[] {
   return [...volumes, ...external.filter(({ use }) => use !== 'read').map(({ name }) => name), ...folders];
 }
 
-/** Returns a warning for each of those. `driver` is the driver of replicated volumes. */
+/** Returns a warning for each of those locations. `driver` is the driver of replicated volumes. */
 export function stayingWarnings(outside: Outside, driver: string): Problem[] {
-  return stayingPlaces(outside).map((place) =>
-    outside.folders.includes(place)
-      ? notReplicated(`Directory ${place}`, { subject: place }, driver)
-      : notReplicated(`Volume ${place}`, { volume: place }, driver),
+  return stayingPlaces(outside).map((location) =>
+    outside.folders.includes(location)
+      ? notReplicated(`Directory ${location}`, { subject: location }, driver)
+      : notReplicated(`Volume ${location}`, { volume: location }, driver),
   );
 }
 
 /** The same for anonymous volumes, each given as `service:/path`. */
-export function unnamedWarnings(places: readonly string[], driver = 'anybox/buttervolume:latest'): Problem[] {
-  return places.map((subject) => notReplicated(`The anonymous volume at ${subject}`, { subject }, driver));
+export function unnamedWarnings(mounts: readonly string[], driver = 'anybox/buttervolume:latest'): Problem[] {
+  return mounts.map((subject) => notReplicated(`The anonymous volume at ${subject}`, { subject }, driver));
 }
 
 function notReplicated(what: string, object: Pick<Problem, 'volume' | 'subject'>, driver: string): Problem {
@@ -49,17 +51,19 @@ function notReplicated(what: string, object: Pick<Problem, 'volume' | 'subject'>
   });
 }
 
-/** What no app keeps data in. */
-const SYSTEM = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
+/** System directories, in which no app stores data. */
+const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
 
 /**
- * What a release has outside of its project, and what is wrong with its `shared`.
- * @param about `shared`: short names of volumes that others may write to; `folder`: the release's;
- * `files`: mounted plain files; `common`: the network of all apps
+ * Returns a release's resources outside its project, and the problems with `x-covey.shared`.
+ * @param options.shared the short names of the volumes that other apps may write to
+ * @param options.folder the release directory
+ * @param options.files the mounted paths that are regular files
+ * @param options.common the network that all apps share
  */
 export function outsideOf(
   config: ComposeConfig,
-  about: {
+  options: {
     volumes: readonly { full: string; replicated: boolean }[];
     shared: readonly string[];
     folder: string | undefined;
@@ -67,21 +71,24 @@ export function outsideOf(
     common: string;
   },
 ): { outside: Outside; problems: string[] } {
-  const { volumes, shared, folder, files, common } = about;
+  const { volumes, shared, folder, files, common } = options;
   const external = Object.entries(config.volumes ?? {}).filter(([, volume]) => volume?.external);
   const mounts = Object.values(config.services).flatMap((service) => service.volumes ?? []);
   const written = mounts.filter(({ read_only: readOnly }) => !readOnly);
   const isWritten = (short: string) =>
     written.some(({ type, source }) => type === 'volume' && source === short);
   const useOf = (short: string) => (shared.includes(short) ? 'shared' : isWritten(short) ? 'alone' : 'read');
-  const isOwn = (path: string) => folder !== undefined && (path === folder || path.startsWith(`${folder}/`));
+  const isInRelease = (path: string) =>
+    folder !== undefined && (path === folder || path.startsWith(`${folder}/`));
   const folders = written.flatMap(({ type, source }) =>
-    type === 'bind' && source && !isOwn(source) && !SYSTEM.test(source) && !files.has(source) ? [source] : [],
+    type === 'bind' && source && !isInRelease(source) && !SYSTEM_PATH.test(source) && !files.has(source)
+      ? [source]
+      : [],
   );
   const networks = Object.values(config.networks ?? {}).flatMap((network) =>
     network?.name && !network.external && network.name !== common ? [network.name] : [],
   );
-  const strange = shared.filter((short) => !external.some(([key]) => key === short));
+  const invalidShared = shared.filter((short) => !external.some(([key]) => key === short));
   return {
     outside: {
       volumes: volumes.filter(({ replicated }) => !replicated).map(({ full }) => full),
@@ -89,7 +96,7 @@ export function outsideOf(
       networks,
       folders: [...new Set(folders)],
     },
-    problems: strange.map(
+    problems: invalidShared.map(
       (short) =>
         `x-covey: shared: ${short} must be a volume with \`external: true\` that a service uses, because an app cannot share its own volumes`,
     ),
@@ -97,8 +104,9 @@ export function outsideOf(
 }
 
 /**
- * Warns of folders of the release that services write to: the next release has a new folder.
- * @param files the mounted paths that are plain files, such as settings, hardly ever written
+ * Warns about services that can write to the release directory, because the next release gets a new
+ * directory.
+ * @param files the mounted paths that are regular files, such as settings, which are rarely written
  */
 export function ownFolderWarnings(
   { services }: ComposeConfig,
@@ -109,22 +117,25 @@ export function ownFolderWarnings(
     replicas(service) === 0
       ? []
       : (service.volumes ?? []).flatMap(({ type, source, target, read_only: readOnly }) => {
-          const isOwn = type === 'bind' && source && (source === folder || source.startsWith(`${folder}/`));
-          if (!isOwn || readOnly || files.has(source)) return [];
-          const isAll = source === folder;
-          const place = isAll ? 'the whole repository' : `./${relative(folder, source)} of the repository`;
-          // A volume in the place of the repository would hide its files.
-          const at = isAll ? 'at the subdirectory that the service writes to' : 'at that path instead';
+          const isInRelease =
+            type === 'bind' && source && (source === folder || source.startsWith(`${folder}/`));
+          if (!isInRelease || readOnly || files.has(source)) return [];
+          const isRoot = source === folder;
+          const location = isRoot
+            ? 'the whole repository'
+            : `./${relative(folder, source)} of the repository`;
+          // A volume mounted in place of the repository would hide its files.
+          const at = isRoot ? 'at the subdirectory that the service writes to' : 'at that path instead';
           return createWarning('release-directory-writable', {
             subject: `${name}:${target}`,
-            message: `Service ${name} can write to ${place}, mounted at ${target}. The next release starts without those changes.`,
+            message: `Service ${name} can write to ${location}, mounted at ${target}. The next release starts without those changes.`,
             fix: `To keep the data, mount a volume ${at}. If the service only reads the files, add \`:ro\`.`,
           });
         }),
   );
 }
 
-/** The host's paths that services mount; none where the configuration is not understood. */
+/** Returns the host paths that services mount, or an empty list if the configuration is invalid. */
 export function mountedPaths(config: unknown): string[] {
   const { data } = composeSchema.safeParse(config);
   const mounts = Object.values(data?.services ?? {}).flatMap(({ volumes }) => volumes ?? []);

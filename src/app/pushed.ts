@@ -4,23 +4,23 @@ import { PUSHED_PREFIX, readKey } from './keys.ts';
 import type { AppRecord } from './record.ts';
 
 /**
- * The address of what was pushed to the cluster itself: it names no server. With a slash or a user
- * it is one of SSH, on a host that is named so.
+ * The address of a repository that was pushed to the cluster itself. It names no server. With a
+ * slash or a user, it would be an SSH address on a host named `covey`.
  */
 const ADDRESS = /^covey:[a-z0-9][a-z0-9._-]{0,99}$/;
 
 export const isPushed = (repo: string): boolean => ADDRESS.test(normaliseRepo(repo));
 
-/** What Consul has of a branch that was pushed to the cluster. */
+/** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({
-  /** The newest commit: this is what the branch is at, whatever a node has. */
+  /** The head of the branch. This value is authoritative, regardless of a node's copy. */
   commit: z.string().regex(/^[0-9a-f]{40}([0-9a-f]{24})?$/),
-  /** When it was last pushed, in unix milliseconds, and by whom. */
+  /** The time of the last push, in unix milliseconds, and the user who pushed. */
   at: z.number(),
   by: z.string(),
-  /** The nodes that have the commit with all before it. */
+  /** The nodes that have the commit and all of its ancestors. */
   nodes: z.array(z.string()),
-  /** Those that are to have it while there is no app yet. */
+  /** The nodes that should have the commit until the app exists. */
   wanted: z.array(z.string()),
 });
 
@@ -34,30 +34,33 @@ export function parsePushed(app: string, value: string): Pushed {
 
 export const formatPushed = (pushed: Pushed): string => JSON.stringify(pushed);
 
-/** So long nodes keep what was pushed and is no app of theirs, in milliseconds. */
-const SPARE = 24 * 3_600_000;
-
-/** What a node has to do about its copy, and from when on, in unix milliseconds. */
-type Due = { what: 'take' | 'drop'; due: number } | undefined;
+/** How long a node retains a pushed branch that none of its apps needs. */
+const SPARE_COPY_RETENTION_MS = 24 * 3_600_000;
 
 /**
- * Master and slave have a copy; before there is an app those that are to be that. Other nodes may
- * give theirs up after a day, once these have one.
+ * Whether a node must fetch (`take`) or delete (`drop`) its copy, and when, in unix milliseconds.
+ */
+type CopyTask = { what: 'take' | 'drop'; due: number } | undefined;
+
+/**
+ * Returns the next task for a node's copy of a pushed branch. The master and the slave must have a
+ * copy, or the intended ones if the app does not exist yet. Once they do, other nodes may delete
+ * theirs a day after the push.
  */
 export function dueOf(
   pushed: Pushed,
   record: Pick<AppRecord, 'master' | 'slave'> | undefined,
   node: string,
   now: number,
-): Due {
-  const spareUntil = pushed.at + SPARE;
+): CopyTask {
+  const spareUntil = pushed.at + SPARE_COPY_RETENTION_MS;
   const isNew = record === undefined && now < spareUntil;
-  const keepers = record ? [record.master, record.slave ?? ''] : isNew ? pushed.wanted : [];
+  const holders = record ? [record.master, record.slave ?? ''] : isNew ? pushed.wanted : [];
   const has = pushed.nodes.includes(node);
-  if (keepers.includes(node)) {
+  if (holders.includes(node)) {
     if (!has) return { what: 'take', due: pushed.at };
     return isNew ? { what: 'drop', due: spareUntil } : undefined;
   }
-  const isSpare = keepers.every((keeper) => keeper === '' || pushed.nodes.includes(keeper));
+  const isSpare = holders.every((holder) => holder === '' || pushed.nodes.includes(holder));
   return has && isSpare ? { what: 'drop', due: spareUntil } : undefined;
 }

@@ -9,7 +9,7 @@ import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside.ts';
 import { trialSchema } from './trial.ts';
 
-/** A key that Consul's older readers can walk: a plain identifier, `-` allowed. */
+/** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
 const text = z.string();
 
 const orEmpty = <T extends z.ZodType>(values: T) =>
@@ -18,7 +18,10 @@ const orEmpty = <T extends z.ZodType>(values: T) =>
     .nullish()
     .transform((value) => value ?? {});
 
-/** The value of `app/<name>` in Consul. The original handler named the fields; others stay. */
+/**
+ * The value of `app/<name>` in Consul. The field names come from the original handler. Unknown
+ * fields are preserved.
+ */
 export const recordSchema = z.looseObject({
   repo_url: text.min(1),
   branch: text.min(1),
@@ -27,7 +30,7 @@ export const recordSchema = z.looseObject({
   /** True after a takeover left the app without a slave, until a deploy names or declines one. */
   slave_lost: z.boolean().nullish(),
   ip: text.default(''),
-  /** Missing in old records: the folder is then `/deploy/<name>@<deploy_date>`. */
+  /** Missing in old records, whose directory is `/deploy/<name>@<deploy_date>`. */
   deploy_id: text.optional(),
   previous_deploy_id: text.nullish(),
   deploy_date: text.default(''),
@@ -36,7 +39,7 @@ export const recordSchema = z.looseObject({
   /** Comma-separated site addresses. */
   urls: text.default(''),
   caddyfile: text.default(''),
-  /** HAPROXY of the app, merged over its services; `ct` filled in. */
+  /** The app's HAPROXY, merged across its services, with `ct` filled in. */
   haproxy: orEmpty(z.unknown()),
   /** Service -> name of its container. */
   ct: orEmpty(text),
@@ -45,45 +48,51 @@ export const recordSchema = z.looseObject({
     .array(text)
     .nullish()
     .transform((value) => value ?? []),
-  /** Of the volumes whose labels say how often something is done; all others go by the defaults. */
+  /** The schedules of volumes that have schedule labels. All other volumes use the defaults. */
   schedules: z.array(scheduleSchema).nullish(),
-  /** When the slave takes over by itself; not there, or null: never. */
+  /** The automatic failover settings. Absent or null if the app has no automatic failover. */
   takeover: takeoverSchema.nullish(),
-  /** What runs by the clock, on the master; not there, or null: nothing. */
+  /** The cron jobs, which run on the master. Absent or null if there are none. */
   cron: z.array(cronSchema).nullish(),
-  /** When newer images are taken; not there, or null: only if somebody asks for it. */
+  /** The schedule for image updates. If absent or null, images are updated only on request. */
   update: updateSchema.nullish(),
-  /** That the compose file has it follow its branch; not there, or null: it says nothing. */
+  /** The follow options from the compose file. Absent or null if it has none. */
   follow: followingSchema.nullish(),
-  /** Who has asked for the release, by whose rights it is updated and follows its branch. */
+  /**
+   * The user who requested the release. Scheduled updates and automatic deploys run as this user.
+   */
   deployed_by: z.looseObject({ name: text, role: text }).nullish(),
-  /** How it wants to be backed up; not there, or null: as the cluster says. */
+  /** The backup settings. If absent or null, the cluster's settings apply. */
   backup: backupSchema.nullish(),
-  /** The services that run on several nodes, and which nodes; without it all run on the master. */
+  /** The multi-node services and their nodes. If absent, all services run on the master. */
   balanced: balancedSchema.nullish(),
   /** URLs that are checked besides the site addresses (CONSUL_CHECK_URLS). */
   check_urls: z.array(text).nullish(),
-  /** The text of the app's `service.json`: a string, since its keys may be anything. */
+  /** The text of the app's `service.json`. It is a string because its keys are arbitrary. */
   service_json: text.nullish(),
-  /** Grows with each record of the app, see `nextRevision`. Version 0.1.0 wrote none. */
+  /** Increases with each record of the app (see `nextRevision`). Version 0.1.0 wrote none. */
   revision: z.number().optional(),
-  /** What it has outside of its project; not there in records of older versions. */
+  /** The app's resources outside its compose project. Absent in records of older versions. */
   outside: outsideSchema.nullish(),
-  /** `service:/path` of data in volumes without a name; without it nobody has looked. */
+  /**
+   * The anonymous volumes that contain data, as `service:/path`. Absent if they were not checked.
+   */
   unnamed: z.array(text).nullish(),
-  /** The secrets that it asks for, and which services do; not there in older records: none. */
+  /**
+   * The secrets that the app uses, with their services. Absent in older records, which use none.
+   */
   secrets: z.array(z.looseObject({ name: text, services: z.array(text) })).nullish(),
-  /** The same of variables without a value, which may be secrets. */
+  /** The same for variables declared without a value, which secrets may supply. */
   variables: z.array(z.looseObject({ name: text, services: z.array(text) })).nullish(),
-  /** Commit of the release; missing in records that the original wrote. */
+  /** The release's commit. Missing in records that the original handler wrote. */
   commit: text.optional(),
-  /** The tenant whose app it is; without it, it is the operators'. */
+  /** The tenant who owns the app. If absent, the app belongs to the operators. */
   owner: text.nullish(),
-  /** What its services may take of processors and memory (bytes) at most; of tenants' apps. */
+  /** For a tenant's app, the maximum CPUs and memory (in bytes) that its services may use. */
   takes: z.looseObject({ cpus: z.number(), memory: z.number() }).nullish(),
-  /** It is there to try its branch, as a copy of another app; not there, or null: it is not. */
+  /** Set if the app is a preview of another app. */
   trial: trialSchema.nullish(),
-  /** The last migrate into the app: id of the request, name of the source, and when (UTC). */
+  /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });
 
@@ -97,8 +106,8 @@ export function siteUrls({ urls }: Pick<AppRecord, 'urls'>): string[] {
 }
 
 /**
- * Reads a record, also with the raw control characters that the original wrote. @throws CoveyError
- * `invalid` naming all wrong fields
+ * Parses a record. Accepts the raw control characters that the original handler wrote.
+ * @throws CoveyError `invalid`, naming all invalid fields
  */
 export function parseRecord(name: string, value: string): AppRecord {
   let json: unknown;
@@ -136,7 +145,10 @@ export function deployFolder(
   return record.deploy_id ? `${root}/${name}-${record.deploy_id}` : `${root}/${name}@${record.deploy_date}`;
 }
 
-/** Whether its names are of compose version 1, with "_". Whoever starts it has to say so. */
+/**
+ * Whether the containers have compose v1 names, with "_". The caller must then pass that option
+ * when it starts the app.
+ */
 export function hasUnderscores(project: string, { ct }: Pick<AppRecord, 'ct'>): boolean {
   return Object.entries(ct).some(([service, name]) => name === `${project}_${service}_1`);
 }
@@ -164,14 +176,14 @@ function escapeControls(value: string): string {
   return out;
 }
 
-/** `%Y-%m-%dT%H%M%S.%f` in UTC, as in `deploy_date`: six digits of fraction. */
+/** Formats a `deploy_date`: `%Y-%m-%dT%H%M%S.%f` in UTC, with six fractional digits. */
 export function formatDeployDate(date: Date): string {
   const [day, rest] = date.toISOString().split('T') as [string, string];
   const [time, milliseconds] = rest.replace('Z', '').split('.') as [string, string];
   return `${day}T${time.replaceAll(':', '')}.${milliseconds}000`;
 }
 
-/** Unix milliseconds of a `deploy_date`; null for what is none. */
+/** Converts a `deploy_date` to unix milliseconds. Returns null if it is invalid. */
 export function parseDeployDate(text: string): number | null {
   const match = /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)\.(\d{1,6})$/.exec(text);
   if (!match) return null;
@@ -181,11 +193,11 @@ export function parseDeployDate(text: string): number | null {
 }
 
 /**
- * Refuses a start without a volume that the release had: Docker would make an empty one, and covey
- * would replicate it over what is left of the data.
- * @param used full names of the volumes that the release uses
- * @param present those that its master has
- * @throws CoveyError `refused` naming the lost ones
+ * Rejects a start if a volume of the release has disappeared. Docker would create an empty one, and
+ * covey would replicate it over the remaining copy of the data.
+ * @param used the full names of the volumes that the release uses
+ * @param present the volumes that exist on the master
+ * @throws CoveyError `refused`, naming the lost volumes
  */
 export function assertNoVolumeLost(
   { master, slave, volumes }: Pick<AppRecord, 'master' | 'slave' | 'volumes'>,

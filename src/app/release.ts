@@ -9,14 +9,16 @@ import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside.ts';
 
 const volume = z.object({
-  /** Name in the compose file. */
+  /** The name in the compose file. */
   short: z.string(),
-  /** Name that Docker knows, usually `project_short`. */
+  /** The name in Docker, usually `project_short`. */
   full: z.string(),
   driver: z.string(),
-  /** True where our driver keeps it: it moves with the app. */
+  /** True if the volume uses covey's driver and moves with the app. */
   replicated: z.boolean(),
-  /** True where our driver keeps one of that name on each of several nodes; else absent. */
+  /**
+   * True if covey's driver stores a separate volume of this name on each node. Otherwise absent.
+   */
   ofEach: z.boolean().optional(),
   labels: z.record(z.string(), z.string()),
   /** Digest of its `driver_opts`; absent if it has none. */
@@ -25,69 +27,75 @@ const volume = z.object({
   noCopyOnWrite: z.boolean().optional(),
 });
 
-/** What may come up beside the release before. */
+/** The services that may start while the previous release is still running (start-first). */
 const swap = z.object({
   services: z.array(z.string()),
-  /** The others, which stay as they run; and those of them that can't, so that nothing may. */
+  /** The other services, which keep running unchanged. */
   kept: z.array(z.string()),
-  /** Also has the services to be replaced whose network compose would recreate. */
+  /**
+   * The services that prevent start-first: those in `kept` that have changed, and those in
+   * `services` whose network compose would recreate.
+   */
   changed: z.array(z.string()),
   asked: z.boolean(),
 });
 
-const takes = z.object({ cpus: z.number(), memory: z.number() });
+const resourceLimits = z.object({ cpus: z.number(), memory: z.number() });
 
-/** What a node reads of a checked-out commit, for the whole cluster. */
+/** The description of a checked-out commit. One node reads it for the whole cluster. */
 export const releaseSchema = z.object({
   commit: z.string(),
   /** Service -> container. */
   containers: z.record(z.string(), z.string()),
   volumes: z.array(volume),
-  /** CADDYFILEs of all services, `$CONTAINER` replaced; empty where there is none. */
+  /** The CADDYFILEs of all services, with `$CONTAINER` replaced. Empty if there is none. */
   caddyfile: z.string(),
   /** Site addresses as URLs. */
   urls: z.array(z.string()),
   /** host[:port] of the site addresses. */
   domains: z.array(z.string()),
-  /** HAPROXY of all services merged, `ct` filled in; empty where there is none. */
+  /** The merged HAPROXY of all services, with `ct` filled in. Empty if there is none. */
   haproxy: z.record(z.string(), z.unknown()),
   hasUpdateScript: z.boolean(),
   hasPostMigrateScript: z.boolean(),
   /** URLs to check besides the site addresses. */
   checkUrls: z.array(z.string()),
-  /** The text of `service.json`; empty where there is none. */
+  /** The text of `service.json`. Empty if there is none. */
   serviceJson: z.string(),
   takeover: takeoverSchema.nullish(),
-  /** What runs by the clock. */
+  /** The cron jobs. */
   cron: z.array(cronSchema).nullish(),
-  /** When newer images are taken. */
+  /** The schedule for image updates. */
   update: updateSchema.nullish(),
-  /** What is pushed is deployed. */
+  /** Set if new commits are deployed automatically. */
   follow: followingSchema.nullish(),
-  /** How it is to be backed up. */
+  /** The backup settings. */
   backup: backupSchema.nullish(),
-  /** What may be done without a stop. */
+  /** The services that can be replaced without stopping the app. */
   swap: swap.nullish(),
   balanced: askedBalance.nullish(),
-  /** Services whose images are built, and others that are as in the release that runs there. */
+  /** The services whose images are built, and those that are the same as in the running release. */
   built: z.array(z.string()),
   unchanged: z.array(z.string()),
-  /** What it takes of its node. A peer of an older version does not tell. */
+  /** The Docker resources that the release needs on its node. Older peers omit this. */
   host: hostNeedsSchema.optional(),
-  /** Variables that it leaves to covey, and which services do. Older peers do not tell. */
+  /** The variables that covey supplies, with the services that use them. Older peers omit this. */
   variables: z.array(z.object({ name: z.string(), services: z.array(z.string()) })).optional(),
-  /** Faults that do not keep it from being deployed. Older peers tell none. */
+  /** Faults that do not prevent a deploy. Older peers send none. */
   warnings: z.array(z.string()).default([]),
-  /** The same with fields. Use `readWarnings`. */
+  /** The same warnings with structured fields. Use `readWarnings`. */
   warningDetails: warningDetailsSchema,
-  /** The driver of volumes that move. A peer of an older version does not tell. */
+  /** The driver of replicated volumes. Older peers omit this. */
   driver: z.string().optional(),
-  /** What it has outside of its project. A peer of an older version does not tell. */
+  /** The release's resources outside its compose project. Older peers omit this. */
   outside: outsideSchema.nullish(),
-  /** What its services may take at most; only of a tenant's app, which has been judged then. */
-  takes: takes.optional(),
-  /** Of that, what those take that run on further nodes too. */
-  takesBeside: takes.optional(),
+  /**
+   * The maximum resources that the services may use. Set only for a tenant's app, after the tenant
+   * policy has been checked.
+   */
+  takes: resourceLimits.optional(),
+  /** The part of `takes` that belongs to services that also run on additional nodes. */
+  takesBeside: resourceLimits.optional(),
 });
 
 export type Release = z.output<typeof releaseSchema>;

@@ -4,21 +4,27 @@ import { type Origins, originsSchema } from './origins.ts';
 import { type AppRecord, recordSchema } from './record.ts';
 
 const pastRelease = z.object({
-  /** As it was committed. */
+  /** The record as it was committed. */
   record: recordSchema,
-  /** Its images' ids by name and service, and who has them. Version 0.1.0 kept names only. */
+  /**
+   * The image IDs by image name and by service, and the node that has the images. Version 0.1.0
+   * stored them only by name.
+   */
   images: z.object({
     node: z.string(),
     ids: z.record(z.string(), z.string()),
     services: z.record(z.string(), z.string()).optional(),
-    /** Not there in releases of older versions. */
+    /** Absent in releases of older versions. */
     origins: originsSchema.optional(),
     /** The CPU architecture of the node that ran them. Version 0.2.0 stored none. */
     architecture: z.string().optional(),
   }),
-  /** When another release followed (unix ms), and its volumes' snapshots then. Null: it runs. */
+  /**
+   * When the release was replaced (unix ms), and its volumes' snapshots from that time. Null for
+   * the current release.
+   */
   ended: z.object({ at: z.number(), snapshots: z.record(z.string(), z.string()) }).nullable(),
-  /** A later release took its place, though the next one listed looks like a move of it. */
+  /** Set if a later release replaced this one, although the next listed one looks like a move. */
   replaced: z.literal(true).optional(),
 });
 
@@ -26,13 +32,16 @@ export type PastRelease = z.output<typeof pastRelease>;
 
 const stored = z.object({ releases: z.array(pastRelease) });
 
-/** How many releases are kept, the present one included. */
-const MOST = 10;
+/** The limit includes the current release. */
+const MAX_RELEASES = 10;
 
-/** Consul takes 512 kB in base64 in a transaction, and the record is in it twice more. */
-const MOST_BYTES = 128 * 1024;
+/** A Consul transaction is limited to 512 kB in base64, and also contains the record twice. */
+const MAX_RELEASES_BYTES = 128 * 1024;
 
-/** The releases of an app, oldest first, the present one last. @throws CoveyError `invalid` */
+/**
+ * Parses an app's releases, oldest first, with the current one last.
+ * @throws CoveyError `invalid`
+ */
 export function parseReleases(key: string, value: string): PastRelease[] {
   try {
     return stored.parse(JSON.parse(value)).releases;
@@ -49,54 +58,59 @@ export function formatReleases(releases: readonly PastRelease[]): string {
 }
 
 interface Change {
-  /** What runs until now, or undefined. Its `images` count where the release was never kept. */
+  /**
+   * The release that has run until now, if any. Its `images` apply only if it is not yet listed.
+   */
   leaving: { record: AppRecord; images: PastRelease['images']; ended: PastRelease['ended'] } | undefined;
   arriving: { record: AppRecord; images: PastRelease['images'] };
 }
 
-/** The releases after a commit: no more than 10, and no more than fit into Consul. */
+/** Returns the releases after a commit: at most 10, and no more than fit into Consul. */
 export function withRelease(all: readonly PastRelease[], { leaving, arriving }: Change): PastRelease[] {
   const others = all.filter(
     ({ record }) => ![leaving?.record.deploy_id, arriving.record.deploy_id].includes(record.deploy_id),
   );
-  const known = all.find(({ record }) => record.deploy_id === leaving?.record.deploy_id);
-  // What the original deployed has no commit that one could go back to.
-  const left =
+  const listed = all.find(({ record }) => record.deploy_id === leaving?.record.deploy_id);
+  // A release from the original handler has no commit to roll back to.
+  const retainsLeaving =
     leaving?.record.deploy_id !== undefined &&
     leaving.record.deploy_id !== arriving.record.deploy_id &&
     leaving.record.commit !== undefined;
   let past = keptAfter([
     ...others,
-    ...(left ? [{ ...leaving, images: known?.images ?? leaving.images }] : []),
+    ...(retainsLeaving ? [{ ...leaving, images: listed?.images ?? leaving.images }] : []),
   ]);
   const present = { ...arriving, ended: null };
-  while (Buffer.byteLength(formatReleases([...past, present])) > MOST_BYTES) {
+  while (Buffer.byteLength(formatReleases([...past, present])) > MAX_RELEASES_BYTES) {
     if (past.length === 0) return [];
-    past = withoutLeast(past);
+    past = withoutLeastUseful(past);
   }
   return [...past, present];
 }
 
-/** The releases that are left when one more comes: what of the old ones is worth keeping. */
+/** Returns the past releases that are retained when one more is added. */
 export function keptAfter(all: readonly PastRelease[]): readonly PastRelease[] {
-  return all.length < MOST ? all : keptAfter(withoutLeast(all));
+  return all.length < MAX_RELEASES ? all : keptAfter(withoutLeastUseful(all));
 }
 
-/** Without the one that is missed least: the oldest that only moved, else the oldest. */
-function withoutLeast(all: readonly PastRelease[]): PastRelease[] {
+/** Drops the least useful release: the oldest one that only moved, or else the oldest one. */
+function withoutLeastUseful(all: readonly PastRelease[]): PastRelease[] {
   const at = Math.max(
     all.findIndex((_, index) => movedTo(all, index) !== undefined),
     0,
   );
-  const left = all.toSpliced(at, 1);
-  // None before the first that moved has moved, whatever follows it now.
-  const before = left[at - 1];
-  return before && movedTo(left, at - 1) !== undefined
-    ? left.with(at - 1, { ...before, replaced: true })
-    : left;
+  const remaining = all.toSpliced(at, 1);
+  // The preceding release did not move, even if its new successor makes it look that way.
+  const before = remaining[at - 1];
+  return before && movedTo(remaining, at - 1) !== undefined
+    ? remaining.with(at - 1, { ...before, replaced: true })
+    : remaining;
 }
 
-/** Where the release at `at` moved: the next one has its commit and another master. */
+/**
+ * Returns the node that the release at index `at` moved to, if the next release has the same commit
+ * and another master.
+ */
 export function movedTo(all: readonly PastRelease[], at: number): string | undefined {
   const [release, next] = [all[at], all[at + 1]];
   if (release === undefined || next === undefined || release.replaced) return undefined;
@@ -105,9 +119,9 @@ export function movedTo(all: readonly PastRelease[], at: number): string | undef
 }
 
 /**
- * The release to go back to: the one whose id begins with `to`, or the last one before the present
- * one.
- * @throws CoveyError `not-found`, `invalid` (several), `refused` (the present one)
+ * Returns the release to roll back to: the one whose ID starts with `to`, or the previous release
+ * if `to` is empty.
+ * @throws CoveyError `not-found`, `invalid` (several match), or `refused` (it is the current one)
  */
 export function findRelease(
   app: string,
@@ -141,15 +155,17 @@ export function findRelease(
   return release;
 }
 
-/** Ids of all images of a release. After a start-first swap one name may have several. */
+/** Returns all image IDs of a release. After a start-first deploy, one name may have several. */
 export function idsOf({ ids, services = {} }: PastRelease['images']): string[] {
   return [...new Set([...Object.values(ids), ...Object.values(services)])];
 }
 
-/** What images came from: those that a release has again are the same as before. */
+/**
+ * Returns the origins of the given images. An image reused from a past release retains its origins.
+ */
 export function originsOf(ids: readonly string[], fresh: Origins, releases: readonly PastRelease[]): Origins {
-  const known = Object.assign({}, ...releases.map(({ images }) => images.origins ?? {}), fresh);
-  return Object.fromEntries(ids.flatMap((id) => (known[id] ? [[id, known[id]]] : [])));
+  const origins = Object.assign({}, ...releases.map(({ images }) => images.origins ?? {}), fresh);
+  return Object.fromEntries(ids.flatMap((id) => (origins[id] ? [[id, origins[id]]] : [])));
 }
 
 export function snapshotsOfReleases(all: readonly PastRelease[]): string[] {

@@ -5,27 +5,31 @@ import { withoutSnippets } from '../render/caddyfile/snippets.ts';
 import { PROXIES, upstreamsOf } from './definition/sites.ts';
 
 /**
- * A container's name on Docker's networks that stays, whatever its own name becomes. An alias can't
- * be added on a network that it is on, and its address may be another one's next.
+ * Returns a container's short ID, which Docker resolves even after the container is renamed. An
+ * alias cannot be added on a network that the container has already joined, and its address may be
+ * reused by another container.
  */
 export const upstreamName = (id: string): string => id.slice(0, 12);
 
-/** Whether Caddy takes it for a host: Go's resolver refuses digits alone, one id in 281. */
+/** Whether Caddy can resolve the short ID. Go's resolver rejects all-digit names (1 ID in 281). */
 export const hasUpstreamName = (id: string): boolean => /\D/.test(upstreamName(id));
 
-/** Container -> the hosts that stand in for it; in lower case, as hosts have no other. */
-type StandingIn = Readonly<Record<string, readonly string[]>>;
+/**
+ * Maps a container name to the hosts that replace it. Keys are lower case, as hosts ignore case.
+ */
+type Replacements = Readonly<Record<string, readonly string[]>>;
 
 /**
- * The CADDYFILE with other upstreams. @throws CoveyError `invalid`
- * @param asking the directives that are looked at
+ * Returns the CADDYFILE with its upstreams replaced.
+ * @param directiveNames the directives in which upstreams are replaced
+ * @throws CoveyError `invalid`
  */
-export function withStandIns(caddyfile: string, names: StandingIn, asking = PROXIES): string {
+export function withStandIns(caddyfile: string, names: Replacements, directiveNames = PROXIES): string {
   const file = withoutSnippets(readCaddyfile(caddyfile));
-  // A comment alone would be a file that lacks its sites.
+  // A file with only the header comment would be rejected for having no sites.
   if (file.sites.length === 0) return '';
   const replaced = (directives: readonly Directive[]) =>
-    directives.map((each) => replaceIn(each, names, asking));
+    directives.map((each) => replaceIn(each, names, directiveNames));
   const text = printCaddyfile({
     ...file,
     sites: file.sites.map((site) => ({ ...site, directives: replaced(site.directives) })),
@@ -34,39 +38,40 @@ export function withStandIns(caddyfile: string, names: StandingIn, asking = PROX
 }
 
 /**
- * The CADDYFILE with containers in the place of services of the app that it asks by their names: on
- * the network of all apps others may have such services too.
- * @param containers service -> container. Errors: as `withStandIns`
+ * Returns the CADDYFILE with the app's service names replaced by their container names. Other apps
+ * on the shared network may have services with the same names.
+ * @param containers service -> container
+ * @throws CoveyError `invalid`
  */
 export function withOwnContainers(caddyfile: string, containers: Readonly<Record<string, string>>): string {
   const names = Object.entries(containers).map(([service, container]) => [
     service.toLowerCase(),
     [container],
   ]);
-  const asking = [...PROXIES, 'forward_auth'];
-  const text = withStandIns(caddyfile, Object.fromEntries(names), asking);
-  return text === withStandIns(caddyfile, {}, asking) ? caddyfile : text;
+  const directiveNames = [...PROXIES, 'forward_auth'];
+  const text = withStandIns(caddyfile, Object.fromEntries(names), directiveNames);
+  return text === withStandIns(caddyfile, {}, directiveNames) ? caddyfile : text;
 }
 
 /**
- * Whether another upstream can stand in for these containers without anybody noticing: they speak
- * plain HTTP, which ignores the host's name, and the CADDYFILE names them nowhere else.
+ * Whether the upstreams can be replaced without any visible effect. They must use plain HTTP, which
+ * ignores the upstream's host name, and the CADDYFILE must not name the containers elsewhere.
  */
 export function canStandIn(served: { caddyfile: string; ct: Readonly<Record<string, string>> }): boolean {
   if (!upstreamsOf(served).every(({ http }) => http)) return false;
   const names = Object.values(served.ct).map((name) => name.toLowerCase());
   try {
-    const left = withStandIns(served.caddyfile, Object.fromEntries(names.map((name) => [name, ['x']])));
-    return !names.some((name) => left.toLowerCase().includes(name));
+    const rewritten = withStandIns(served.caddyfile, Object.fromEntries(names.map((name) => [name, ['x']])));
+    return !names.some((name) => rewritten.toLowerCase().includes(name));
   } catch {
-    return false; // whoever renders it says what is wrong with it
+    return false; // rendering reports the error
   }
 }
 
-function replaceIn(item: Directive, names: StandingIn, asking: readonly string[]): Directive {
+function replaceIn(item: Directive, names: Replacements, directiveNames: readonly string[]): Directive {
   const { block } = item;
-  const within = (each: Directive) => replaceIn(each, names, asking);
-  if (!asking.includes(item.name.text))
+  const within = (each: Directive) => replaceIn(each, names, directiveNames);
+  if (!directiveNames.includes(item.name.text))
     return block === undefined ? item : { ...item, block: block.map(within) };
   const hosts = (words: readonly Word[]) => words.flatMap((each) => replaceHost(each, names));
   const args = hosts(item.args);
@@ -74,27 +79,28 @@ function replaceIn(item: Directive, names: StandingIn, asking: readonly string[]
     line.name.text === 'to' ? { ...line, args: hosts(line.args) } : within(line),
   );
   const count = (of: readonly Directive[]) => of.reduce((sum, line) => sum + line.args.length, 0);
-  const isSpread = args.length + count(lines ?? []) > item.args.length + count(block ?? []);
-  const isOurs = isSpread && !block?.some(({ name }) => /^lb_(?:retr|try_)/.test(name.text));
-  const all = [...(isOurs ? AMONG_SEVERAL : []), ...(lines ?? [])];
-  return { ...item, args, ...((block || isOurs) && { block: all }) };
+  const hasMoreUpstreams = args.length + count(lines ?? []) > item.args.length + count(block ?? []);
+  const addsRetries = hasMoreUpstreams && !block?.some(({ name }) => /^lb_(?:retr|try_)/.test(name.text));
+  const all = [...(addsRetries ? RETRY_DIRECTIVES : []), ...(lines ?? [])];
+  return { ...item, args, ...((block || addsRetries) && { block: all }) };
 }
 
 /**
- * Caddy asks another container at once where one has just gone, unless the app sets retries. It
- * chooses by chance, so there are many more tries than containers; `lb_try_duration` would end
- * them.
+ * Makes Caddy try another container immediately if one has just stopped. It applies unless the app
+ * configures its own retries. Caddy chooses at random, so there are many more tries than
+ * containers. `lb_try_duration` would cut them short.
  *
- * It does not repeat requests that a container took and did not answer: they could end one after
- * the other. Nor does it avoid that container (`fail_duration`): nginx gives some no answer (444),
- * and would soon be there for nobody.
+ * Caddy does not retry a request that a container accepted without responding, because that request
+ * could crash one container after another. It does not avoid that container either
+ * (`fail_duration`): nginx deliberately leaves some requests without a response (444), and would
+ * soon receive no requests at all.
  */
-const AMONG_SEVERAL: readonly Directive[] = [
+const RETRY_DIRECTIVES: readonly Directive[] = [
   directive(['lb_retries', '20']),
   directive(['lb_retry_match'], [directive(['not', 'path', '*'])]),
 ];
 
-function replaceHost(word: Word, names: StandingIn): Word[] {
+function replaceHost(word: Word, names: Replacements): Word[] {
   const [, scheme = '', host = '', port = ''] =
     /^(\w+:\/\/)?([^/:{}@*]+)(:[\d-]+)?\/?$/.exec(word.text) ?? [];
   const found = names[host.toLowerCase()];

@@ -6,7 +6,7 @@ import type { HaproxyDefinition } from '../render/haproxy/sections.ts';
 import { SWARM_PREFIX } from './keys.ts';
 
 export interface SwarmKey {
-  /** Its name behind `swarm/`. */
+  /** The part of the key after `swarm/`. */
   key: string;
   /** Hosts whose traffic goes to `swarm_reverse`. */
   domains: string[];
@@ -21,13 +21,16 @@ const schema = z.object({
   haproxy: z.unknown().optional(),
 });
 
-/** The name of a swarm key in Consul; undefined for a folder, as Consul's web page makes it. */
+/** Returns the name of a swarm key, or undefined for a directory key that Consul's UI creates. */
 export function swarmKeyOf(path: string): string | undefined {
   const key = path.slice(SWARM_PREFIX.length);
   return key === '' || key.endsWith('/') ? undefined : key;
 }
 
-/** Reads the value of `swarm/<key>`; unknown fields are ignored. @throws CoveyError `invalid` */
+/**
+ * Parses the value of `swarm/<key>`. Unknown fields are ignored.
+ * @throws CoveyError `invalid`
+ */
 export function parseSwarm(key: string, value: string): SwarmKey {
   const name = `${SWARM_PREFIX}${key}`;
   const hint = `Correct the key ${name} in Consul.`;
@@ -56,7 +59,7 @@ export function parseSwarm(key: string, value: string): SwarmKey {
   try {
     const haproxy = readHaproxy(parsed.data.haproxy, 'swarm');
     const refused = refusedIn(haproxy, 'swarm');
-    // What the key may not have said of HAProxy, each with its path.
+    // The error lists each forbidden HAProxy setting with its path.
     if (refused.length > 0) throw new CoveyError('invalid', refused.join('\n'));
     return { key, domains, haproxy };
   } catch (thrown) {

@@ -3,22 +3,22 @@ import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { normaliseRepo } from './identity.ts';
 
-/** What a record says of an app that is there to try a branch: a copy of another app. */
+/** The record field of a preview, which is a copy of another app that runs a different branch. */
 export const trialSchema = z.looseObject({
-  /** Name of that app. */
+  /** The name of the original app. */
   of: z.string(),
-  /** Stands before its hosts. */
+  /** The prefix of the preview's hosts. */
   label: z.string(),
-  /** Each host of that one -> what this one has in its place. */
+  /** Maps each host of the original app to the preview's host. */
   hosts: z.record(z.string(), z.string()),
-  /** When it goes by itself, in unix milliseconds; 0: it stays. */
+  /** When the preview is destroyed automatically, in unix milliseconds. 0 means never. */
   until: z.number(),
 });
 
 export type Trial = z.output<typeof trialSchema>;
 
-/** As much of a record as this asks for. */
-interface Recorded {
+/** The fields of a record that this module reads. */
+interface RecordFields {
   repo_url: string;
   branch: string;
   domains: readonly string[];
@@ -26,20 +26,20 @@ interface Recorded {
   trial?: Trial | null | undefined;
 }
 
-/** What stands before the hosts of the app: a name of letters, digits and hyphens. */
+/** A valid host prefix: letters, digits and hyphens. */
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
 
 /**
- * A copy of `source` for a branch of its repository.
+ * Describes a preview of `source` for another branch of its repository.
  * @param source.labels the labels of the app's other previews
- * @param wanted.label empty: as it is, at first made of the branch
- * @throws CoveyError `invalid`, `refused` where that branch has an app that is none, or where a
- *   copy would be taken for further members of the app
+ * @param options.label if empty, the existing label, or one derived from the branch
+ * @throws CoveyError `invalid`, or `refused` if the branch already has an app that is not a
+ * preview, or if the copy would be mistaken for more members of the app's quorum
  */
 export function trialOf(
-  source: { name: string; record: Recorded; labels?: readonly string[] },
-  target: { name: string; repoUrl: string; branch: string; record: Recorded | undefined },
-  wanted: { label: string; until: number },
+  source: { name: string; record: RecordFields; labels?: readonly string[] },
+  target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
+  options: { label: string; until: number },
   now: number,
 ): Trial {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
@@ -64,20 +64,20 @@ export function trialOf(
       `Cannot create a preview of ${source.name}: the quorum members of ${balanced.quorum.join(', ')} use node ports and shared consensus state, so a copy would conflict with them.`,
       { hint: 'Deploy the branch on another cluster.' },
     );
-  const label = wanted.label || target.record?.trial?.label || labelFor(target.branch, source.labels ?? []);
+  const label = options.label || target.record?.trial?.label || labelFor(target.branch, source.labels ?? []);
   if (!LABEL.test(label))
     throw fail(
       `${JSON.stringify(label)} is not a valid host name prefix.`,
       'Choose a name of at most 40 lowercase letters, digits and hyphens, without a hyphen at either end.',
     );
-  if (wanted.until !== 0 && wanted.until <= now)
+  if (options.until !== 0 && options.until <= now)
     throw fail('The expiry time of the preview is in the past.', 'Specify a lifetime, such as 7d.');
   const hosts = new Set(domains.map((domain) => domain.replace(/:\d+$/, '')));
   return {
     of: source.name,
     label,
     hosts: Object.fromEntries([...hosts].map((host) => [host, `${label}.${host}`])),
-    until: wanted.until,
+    until: options.until,
   };
 }
 

@@ -6,40 +6,40 @@ import { told } from './told.ts';
 
 const commandSchema = z.looseObject({ service: z.string(), command: z.array(z.string()) });
 
-/** How an app wants to be backed up, as the record keeps it. What it lacks goes by the cluster. */
+/** An app's backup settings as stored in its record. Missing settings use the cluster's values. */
 export const backupSchema = z.looseObject({
-  /** Between two backups, as an interval; `off`: only by hand. */
-  every: z.string().superRefine(told(readEvery)).nullish(),
-  /** Which backups stay, as a pattern like that of snapshots. */
+  /** The interval between backups, or `off` for manual backups only. */
+  every: z.string().superRefine(told(parseBackupInterval)).nullish(),
+  /** The retention pattern, in the same format as for snapshots. */
   keep: z.string().superRefine(told(parseRetention)).nullish(),
-  /** What is left out: the full name of a volume, or with `/` a path in it. */
+  /** Exclusions. Each is the full name of a volume, optionally followed by `/` and a path in it. */
   exclude: z.array(z.string()).nullish(),
-  /** Runs in a container of the app before the snapshots are made. */
+  /** Runs in a container of the app before the snapshots are taken. */
   before: commandSchema.nullish(),
-  /** Ends what `before` began, also where the backup fails. */
+  /** Cleans up after `before`. It also runs if the backup fails. */
   after: commandSchema.nullish(),
 });
 
 export type BackupWishes = z.output<typeof backupSchema>;
 
-/** In milliseconds: an app's backups share the node's line and the store with those of others. */
-const SHORTEST = 10 * 60_000;
+/** The lower limit exists because all apps share the node's bandwidth and the backup store. */
+const MIN_INTERVAL_MS = 10 * 60_000;
 
 const command = z.strictObject({ service: z.string().optional(), command: commandExtension });
 
-/** As `x-covey: { backup: … }` of the compose file says it. */
+/** The schema of `x-covey.backup` in the compose file. */
 export const backupExtension = z.strictObject({
-  every: z.string().superRefine(told(readEvery)).nullish(),
+  every: z.string().superRefine(told(parseBackupInterval)).nullish(),
   keep: z.string().superRefine(told(parseRetention)).nullish(),
   exclude: z.array(z.string()).nullish(),
   before: command.nullish(),
   after: command.nullish(),
 });
 
-/** By restic's rules `*`, `?` and `**` stand for others. */
+/** A relative path. restic treats `*`, `?` and `**` in it as wildcards. */
 const PATH = /^[^/\\\p{Cc}]+(\/[^/\\\p{Cc}]+)*$/u;
 
-/** What a compose file says of its backups, and what is wrong with it, one line each. */
+/** Returns the backup settings that a compose file declares, and one line for each problem. */
 export function backupOf(
   declared: z.output<typeof backupExtension> | undefined,
   services: readonly string[],
@@ -48,7 +48,7 @@ export function backupOf(
   if (declared === undefined) return { backup: null, problems: [] };
   const { every, keep, exclude, before, after } = declared;
   const problems: string[] = [];
-  const found = (exclude ?? []).flatMap((each) => {
+  const exclusions = (exclude ?? []).flatMap((each) => {
     const [short = '', ...path] = each.split('/');
     const volume = volumes.find((one) => one.short === short);
     const isPath =
@@ -61,20 +61,20 @@ export function backupOf(
       );
     return volume ? [[volume.full, ...path].join('/')] : [];
   });
-  const commandOf = (name: string, given: typeof before) => {
-    if (!given) return undefined;
-    const service = given.service ?? services[0] ?? '';
-    if (given.service === undefined && services.length > 1)
+  const commandOf = (name: string, hook: typeof before) => {
+    if (!hook) return undefined;
+    const service = hook.service ?? services[0] ?? '';
+    if (hook.service === undefined && services.length > 1)
       problems.push(
         `x-covey: backup.${name}: \`service\` is required and must be one of ${services.join(', ')}`,
       );
-    if (given.service !== undefined && !services.includes(service))
+    if (hook.service !== undefined && !services.includes(service))
       problems.push(`x-covey: backup.${name}: the compose file has no service ${service}`);
-    return { service, command: wordsOf(given.command) };
+    return { service, command: wordsOf(hook.command) };
   };
   const commands = { before: commandOf('before', before), after: commandOf('after', after) };
   if (after && !before) problems.push('x-covey: backup.after: requires a `before` command');
-  if (before && !volumes.some(({ full, replicated }) => replicated && !found.includes(full)))
+  if (before && !volumes.some(({ full, replicated }) => replicated && !exclusions.includes(full)))
     problems.push(
       'x-covey: backup.before: the backups include no volume of the app, so the files that the command writes would not be backed up',
     );
@@ -82,7 +82,7 @@ export function backupOf(
     backup: {
       ...(every && { every }),
       ...(keep && { keep }),
-      ...(found.length > 0 && { exclude: found }),
+      ...(exclusions.length > 0 && { exclude: exclusions }),
       ...(commands.before && { before: commands.before }),
       ...(commands.after && { after: commands.after }),
     },
@@ -90,32 +90,33 @@ export function backupOf(
   };
 }
 
-interface Recorded {
+interface RecordFields {
   volumes: readonly string[];
   backup?: BackupWishes | null | undefined;
 }
 
-/** Full names of the volumes that go into the backups of an app. */
-export const volumesBackedUp = ({ volumes, backup }: Recorded): string[] =>
+/** Returns the full names of the volumes that the app's backups include. */
+export const volumesBackedUp = ({ volumes, backup }: RecordFields): string[] =>
   volumes.filter((volume) => !backup?.exclude?.includes(volume));
 
-/** What is left out of these: each with the full name of its volume. */
-export const pathsLeftOut = ({ backup }: Pick<Recorded, 'backup'>): string[] =>
+/** Returns the paths excluded from those volumes. Each starts with its volume's full name. */
+export const pathsLeftOut = ({ backup }: Pick<RecordFields, 'backup'>): string[] =>
   (backup?.exclude ?? []).filter((each) => each.includes('/'));
 
 /**
- * Between two backups of an app by the clock, in milliseconds; 0: only by hand.
- * @param every the same of the cluster, whose 0 counts for all apps
+ * Returns the interval between an app's scheduled backups in milliseconds, or 0 if it has only
+ * manual backups.
+ * @param every the cluster's interval; 0 disables scheduled backups for all apps
  */
-export function backupEvery({ backup }: Pick<Recorded, 'backup'>, every: number): number {
+export function backupEvery({ backup }: Pick<RecordFields, 'backup'>, every: number): number {
   return every === 0 || !backup?.every ? every : parseInterval(backup.every);
 }
 
-function readEvery(text: string): number {
+function parseBackupInterval(text: string): number {
   const every = parseInterval(text);
-  if (every === 0 || every >= SHORTEST) return every;
+  if (every === 0 || every >= MIN_INTERVAL_MS) return every;
   throw new CoveyError(
     'invalid',
-    `The interval ${text} is too short: use at least ${formatDuration(SHORTEST)}, or "off".`,
+    `The interval ${text} is too short: use at least ${formatDuration(MIN_INTERVAL_MS)}, or "off".`,
   );
 }

@@ -7,192 +7,206 @@ import type { HaproxyPart } from '../../render/haproxy/sections.ts';
 import { type ComposeConfig, type ComposeService, containerName } from './compose.ts';
 import { upstreamsOf } from './sites.ts';
 
-/** The label of a service that asks for several nodes: `all`, or their names with commas. */
-const LABEL = 'covey.nodes';
-const REPLICATE = 'covey.replicate';
-/** The label of one of them whose members agree by majority, such as those of a database. */
-const QUORUM = 'covey.quorum';
-/** Of two neither may be lost. */
-const FEWEST = 3;
+/** The label that runs a service on several nodes: `all`, or comma-separated node names. */
+const NODES_LABEL = 'covey.nodes';
+const REPLICATE_LABEL = 'covey.replicate';
+/** The label of a multi-node service whose members need a majority, such as a database cluster. */
+const QUORUM_LABEL = 'covey.quorum';
+/** With only two members, losing either one leaves no majority. */
+const MIN_QUORUM_NODES = 3;
 
 const services = z.array(z.string());
-/** Hosts of the sites of these services, in lower case. */
+/** The hosts of these services' sites, in lower case. */
 const hosts = z.array(z.string());
 
-/** What goes with services that have data of their own on each node; absent where none has. */
-const own = {
-  /** Full names of their volumes: each node has its own. */
+/** Fields for services that store separate data on each node. They are absent otherwise. */
+const perNodeDataFields = {
+  /** The full names of their volumes. Each node has its own volume of that name. */
   volumes: z.array(z.string()).optional(),
-  /** Those that have no site, and whose HAPROXY leads to all of the nodes. */
+  /** The services without a site, whose HAPROXY routes to all of the nodes. */
   ports: services.optional(),
-  /** Those that go on as long as most of their members do. */
+  /** The services that stay available as long as a majority of their members does. */
   quorum: services.optional(),
 };
 
-/** What a release asks for: the services that run on several nodes, all on the same ones. */
+/** The multi-node services that a release requests. All of them run on the same nodes. */
 export const askedBalance = z.object({
   nodes: z.union([z.literal('all'), z.array(z.string())]),
   services,
   hosts,
-  ...own,
+  ...perNodeDataFields,
 });
 
-/** What the record keeps of it: `nodes` are those that it was deployed to, the master first. */
-export const balancedSchema = z.looseObject({ nodes: z.array(z.string()), services, hosts, ...own });
+/** The same as stored in the record. `nodes` lists the deployed nodes, with the master first. */
+export const balancedSchema = z.looseObject({
+  nodes: z.array(z.string()),
+  services,
+  hosts,
+  ...perNodeDataFields,
+});
 
 export type AskedBalance = z.output<typeof askedBalance>;
 export type Balanced = z.output<typeof balancedSchema>;
 
-/** Of a record, where it runs. */
-interface Placed {
+/** The fields of a record that determine where the app runs. */
+interface Placement {
   master: string;
   balanced?: Balanced | null | undefined;
 }
 
-export function furtherNodes({ master, balanced }: Placed): string[] {
+export function furtherNodes({ master, balanced }: Placement): string[] {
   return (balanced?.nodes ?? []).filter((node) => node !== master);
 }
 
-export function servicesOn(node: string, record: Placed): readonly string[] {
+export function servicesOn(node: string, record: Placement): readonly string[] {
   return record.balanced && furtherNodes(record).includes(node) ? record.balanced.services : [];
 }
 
-/** The volumes that a node keeps whoever is the master: nobody else has what is in them. */
-export const ownVolumesOn = (node: string, { balanced }: Pick<Placed, 'balanced'>): readonly string[] =>
+/**
+ * Returns the per-node volumes on a node. The node retains them regardless of which node is the
+ * master, because no other node has their data.
+ */
+export const ownVolumesOn = (node: string, { balanced }: Pick<Placement, 'balanced'>): readonly string[] =>
   (balanced?.nodes.includes(node) && balanced.volumes) || [];
 
-/** Where requests for all sites of the app may go to any of several nodes. */
-export function isBalancedWhole({ balanced, domains }: Placed & { domains: readonly string[] }): boolean {
+/** Whether every site of the app can be served by any of several nodes. */
+export function isBalancedWhole({ balanced, domains }: Placement & { domains: readonly string[] }): boolean {
   if (!balanced || balanced.nodes.length < 2) return false;
   return domains.every((domain) => balanced.hosts.includes(domain.toLowerCase().replace(/:\d+$/, '')));
 }
 
-/** So many members of a service have to be well that decides by majority. */
+/** Returns how many members of a quorum service must be healthy. */
 export const majorityOf = (members: number): number => Math.floor(members / 2) + 1;
 
-/** What the record keeps of it. A node that has only failed counts. @throws CoveyError `invalid` */
+/**
+ * Resolves the requested nodes into the value that the record stores. Failed nodes are included,
+ * but nodes that have left are not.
+ * @throws CoveyError `invalid`
+ */
 export function placeBalanced(
-  asked: AskedBalance | null | undefined,
+  spec: AskedBalance | null | undefined,
   master: string,
   members: readonly { name: string; state: string }[],
 ): Balanced | null {
-  if (!asked) return null;
-  const known = members.filter(({ state }) => state !== 'left').map(({ name }) => name);
-  const wanted = asked.nodes === 'all' ? known.toSorted() : asked.nodes;
-  const unknown = wanted.filter((node) => !known.includes(node));
+  if (!spec) return null;
+  const clusterNodes = members.filter(({ state }) => state !== 'left').map(({ name }) => name);
+  const requested = spec.nodes === 'all' ? clusterNodes.toSorted() : spec.nodes;
+  const unknown = requested.filter((node) => !clusterNodes.includes(node));
   if (unknown.length > 0) {
     throw new CoveyError(
       'invalid',
       `The label \`covey.nodes\` lists nodes that are not in the cluster: ${unknown.join(', ')}.`,
       {
-        hint: `Correct the compose file, commit, and deploy again. The cluster's nodes are ${known.join(', ')}.`,
+        hint: `Correct the compose file, commit, and deploy again. The cluster's nodes are ${clusterNodes.join(', ')}.`,
       },
     );
   }
-  const nodes = [...new Set([master, ...wanted])];
-  if (asked.quorum && nodes.length < FEWEST) {
+  const nodes = [...new Set([master, ...requested])];
+  if (spec.quorum && nodes.length < MIN_QUORUM_NODES) {
     throw new CoveyError(
       'invalid',
-      `The label \`covey.quorum\` of ${asked.quorum.join(', ')} requires at least ${FEWEST} nodes, but the app would run only on ${nodes.join(' and ')}. With fewer members, losing one leaves no majority.`,
+      `The label \`covey.quorum\` of ${spec.quorum.join(', ')} requires at least ${MIN_QUORUM_NODES} nodes, but the app would run only on ${nodes.join(' and ')}. With fewer members, losing one leaves no majority.`,
       { hint: 'List at least three nodes in `covey.nodes`, commit, and deploy again.' },
     );
   }
-  return { ...asked, nodes };
+  return { ...spec, nodes };
 }
 
-/** One that the compose file declares. */
+/** A volume that the compose file declares. */
 interface Volume {
   short: string;
   full: string;
   replicated: boolean;
 }
 
-interface Balancing {
+interface BalanceContext {
   project: string;
-  /** Each service's CADDYFILE, `$CONTAINER` replaced. */
+  /** Each service's CADDYFILE, with `$CONTAINER` replaced. */
   sites: ReadonlyMap<string, string>;
   /** Each service's HAPROXY. */
   ports: ReadonlyMap<string, HaproxyPart>;
-  /** Those that nobody else gives the app. */
+  /** The app's own volumes, without the external ones. */
   volumes: readonly Volume[];
 }
 
-/** Which services ask to run on several nodes, or what is wrong with that, one line each. */
+/** Returns the services that request several nodes, or one line for each problem. */
 export function balancedOf(
   config: ComposeConfig,
-  about: Balancing,
+  context: BalanceContext,
 ): { balanced: AskedBalance | null; problems: string[] } {
-  const asking = Object.entries(config.services).flatMap(([name, { labels }]) => {
-    const label = labels?.[LABEL];
-    return label === undefined || label === null ? [] : [{ name, nodes: nodesIn(String(label)) }];
+  const labelled = Object.entries(config.services).flatMap(([name, { labels }]) => {
+    const label = labels?.[NODES_LABEL];
+    return label === undefined || label === null ? [] : [{ name, nodes: parseNodesLabel(String(label)) }];
   });
-  const [first] = asking;
-  const names = asking.map(({ name }) => name);
-  const { deciding, problems } = decidingOf(config, names);
+  const [first] = labelled;
+  const names = labelled.map(({ name }) => name);
+  const { deciding, problems } = findQuorumServices(config, names);
   if (first === undefined) return { balanced: null, problems };
   problems.push(
-    ...asking.flatMap(({ name, nodes }) =>
-      (typeof nodes === 'string' ? [nodes] : faultsOf(name, names, config, about)).map(
-        (fault) => `service ${name}: \`${LABEL}\` ${fault}`,
+    ...labelled.flatMap(({ name, nodes }) =>
+      (typeof nodes === 'string' ? [nodes] : serviceFaults(name, names, config, context)).map(
+        (fault) => `service ${name}: \`${NODES_LABEL}\` ${fault}`,
       ),
     ),
   );
-  const differing = asking.filter(({ nodes }) => `${nodes}` !== `${first.nodes}`).map(({ name }) => name);
+  const differing = labelled.filter(({ nodes }) => `${nodes}` !== `${first.nodes}`).map(({ name }) => name);
   if (differing.length > 0)
     problems.push(
-      `\`${LABEL}\` of ${differing.join(', ')} differs from that of ${first.name}: use the same value in all services that have the label`,
+      `\`${NODES_LABEL}\` of ${differing.join(', ')} differs from that of ${first.name}: use the same value in all services that have the label`,
     );
   if (problems.length > 0 || typeof first.nodes === 'string') return { balanced: null, problems };
   const balanced: AskedBalance = {
     nodes: first.nodes.length === 0 ? 'all' : first.nodes,
     services: names,
-    hosts: [...new Set(names.flatMap((name) => hostsIn(about.sites.get(name) ?? '')))],
+    hosts: [...new Set(names.flatMap((name) => hostsIn(context.sites.get(name) ?? '')))],
   };
-  const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, about.volumes));
+  const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, context.volumes));
   if (mounted.length > 0) balanced.volumes = [...new Set(mounted.map(({ full }) => full))];
-  const ports = names.filter((name) => isByPort(config.services[name] ?? {}) && about.ports.has(name));
+  const ports = names.filter((name) => isByPort(config.services[name] ?? {}) && context.ports.has(name));
   if (ports.length > 0) balanced.ports = ports;
   if (deciding.length > 0) balanced.quorum = deciding;
   return { balanced, problems };
 }
 
-/** Which services go on as long as most of their members do, and what is wrong with that. */
-function decidingOf({ services }: ComposeConfig, spread: readonly string[]) {
+/** Returns the services that have the quorum label, and the problems with that label. */
+function findQuorumServices({ services }: ComposeConfig, balancedServices: readonly string[]) {
   const deciding: string[] = [];
   const problems: string[] = [];
   for (const [name, { labels }] of Object.entries(services)) {
-    const said = String(labels?.[QUORUM] ?? 'off').trim();
-    if (said === 'off') continue;
-    if (said !== 'on') problems.push(`service ${name}: \`${QUORUM}\` must be "on" or "off", not "${said}"`);
-    else if (!spread.includes(name))
+    const value = String(labels?.[QUORUM_LABEL] ?? 'off').trim();
+    if (value === 'off') continue;
+    if (value !== 'on')
+      problems.push(`service ${name}: \`${QUORUM_LABEL}\` must be "on" or "off", not "${value}"`);
+    else if (!balancedServices.includes(name))
       problems.push(
-        `service ${name}: \`${QUORUM}\` requires \`${LABEL}\`, which lists the nodes of the members`,
+        `service ${name}: \`${QUORUM_LABEL}\` requires \`${NODES_LABEL}\`, which lists the nodes of the members`,
       );
     else deciding.push(name);
   }
   return { deciding, problems };
 }
 
-/** Whether a service runs on several nodes and has no site: who wants it goes by a port. */
+/** Whether a service runs on several nodes and has no site, so that clients reach it by port. */
 export const isByPort = ({ labels, environment }: ComposeService): boolean =>
-  labels?.[LABEL] != null && !environment?.CADDYFILE?.trim();
+  labels?.[NODES_LABEL] != null && !environment?.CADDYFILE?.trim();
 
 const mountedBy = (service: ComposeService, volumes: readonly Volume[]): Volume[] =>
   volumes.filter(({ short }) => service.volumes?.some(({ source }) => source === short));
 
 /**
- * Whether each node has a volume of its own by that name: it says that it is never replicated, and
- * a service on several nodes has it.
+ * Whether each node has its own volume of this name. That is the case if its label turns
+ * replication off and a multi-node service mounts it.
  */
 export function isOwnOfEach({ services, volumes }: ComposeConfig, short: string): boolean {
-  if (volumes?.[short]?.labels?.[REPLICATE]?.trim().toLowerCase() !== 'off') return false;
+  if (volumes?.[short]?.labels?.[REPLICATE_LABEL]?.trim().toLowerCase() !== 'off') return false;
   return Object.values(services).some(
-    (service) => service.labels?.[LABEL] != null && service.volumes?.some(({ source }) => source === short),
+    (service) =>
+      service.labels?.[NODES_LABEL] != null && service.volumes?.some(({ source }) => source === short),
   );
 }
 
-/** Names of nodes, none for all of them; or why the label is none. */
-function nodesIn(label: string): string[] | string {
+/** Returns the node names in the label, an empty list for `all`, or a problem as a string. */
+function parseNodesLabel(label: string): string[] | string {
   if (label.trim() === 'all') return [];
   const names = label.split(',').map((name) => name.trim());
   const fault = names.find((name) => !isIdentifier(name));
@@ -200,11 +214,11 @@ function nodesIn(label: string): string[] | string {
   return [...new Set(names)];
 }
 
-function faultsOf(
+function serviceFaults(
   name: string,
   all: readonly string[],
   config: ComposeConfig,
-  { project, sites, ports, volumes }: Balancing,
+  { project, sites, ports, volumes }: BalanceContext,
 ): string[] {
   const service = config.services[name] ?? {};
   const caddyfile = sites.get(name) ?? '';
@@ -217,9 +231,9 @@ function faultsOf(
   return [
     ...shared.map(
       ({ short }) =>
-        `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE}: "off"\``,
+        `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE_LABEL}: "off"\``,
     ),
-    ...(isByPort(service) ? closedPorts(service, ports.get(name) ?? {}) : []),
+    ...(isByPort(service) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
     ...(caddyfile !== '' && (upstreams.length === 0 || upstreams.some(({ http }) => !http))
       ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),
@@ -233,12 +247,17 @@ function faultsOf(
   ];
 }
 
-/** HAProxy of each node reaches the service on all, so its ports have to be those of nodes. */
-function closedPorts({ network_mode: mode, ports }: ComposeService, part: HaproxyPart): string[] {
+/**
+ * Reports each `peer_port` that the service does not publish. HAProxy on each node connects to the
+ * service on all nodes, so these ports must be open on the nodes themselves.
+ */
+function unpublishedPortFaults({ network_mode: mode, ports }: ComposeService, part: HaproxyPart): string[] {
   if (mode === 'host') return [];
   const open = (ports ?? []).map(({ published }) => String(published ?? ''));
-  const wanted = Object.values(part).flatMap(({ backends }) => backends.map((each) => each.peer_port ?? 0));
-  return [...new Set(wanted)]
+  const peerPorts = Object.values(part).flatMap(({ backends }) =>
+    backends.map((each) => each.peer_port ?? 0),
+  );
+  return [...new Set(peerPorts)]
     .filter((port) => !open.includes(String(port)))
     .map(
       (port) =>
@@ -250,17 +269,20 @@ function hostsIn(caddyfile: string): string[] {
   return [...new Set(siteAddresses(readCaddyfile(caddyfile)).map(({ host }) => host))];
 }
 
-/** What a node that is not the app's master has to have of its release: the folder, and this. */
+/** The parts of a release that a node other than the master needs, besides its directory. */
 export interface Needs {
-  /** The services whose images it has to have; `all`: of all that are started. */
+  /** The services whose images the node needs. `all` means every service that is started. */
   images: 'all' | readonly string[];
   runs: readonly string[];
 }
 
-/** What a record wants of a node: of its slave all, to take over; of others what runs there. */
+/**
+ * Returns what a record requires of a node. The slave needs all images, so that it can take over.
+ * Other nodes need only the images of the services that they run.
+ */
 export function needsOf(
   node: string,
-  record: Placed & { slave: string | null; commit?: string | undefined },
+  record: Placement & { slave: string | null; commit?: string | undefined },
 ): Needs | undefined {
   if (!record.commit || record.master === node) return undefined;
   const runs = servicesOn(node, record);

@@ -3,16 +3,17 @@ import { faultOfAsked } from '../../lib/node-ports.ts';
 import { readYaml } from '../../render/yaml.ts';
 import { type AppRecord, siteUrls } from '../record.ts';
 
-/** What is registered with Consul for an app, on its master. */
+/** The health checks that are registered with Consul for an app, on its master. */
 export interface Checks {
   urls: string[];
-  /** The app's `service.json`, which stands in for all of that; empty where there is none. */
+  /** The app's `service.json`, which replaces the URL checks. Empty if the app has none. */
   definition: string;
 }
 
 /**
- * What Consul checks: the site addresses, and the URLs of CONSUL_CHECK_URLS. A site answers at the
- * ports 80 and 443 whatever port its address says, so nothing is lost with one of the node's own.
+ * Returns the app's checks: its site addresses and the URLs in CONSUL_CHECK_URLS. A site address
+ * with one of the node's own ports is skipped. That is harmless, because sites are served on ports
+ * 80 and 443 regardless of the port in their address.
  */
 export function checksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'>): Checks {
   return {
@@ -24,8 +25,9 @@ export function checksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'servic
 const isAllowed = (url: string): boolean => !/^https?:/i.test(url) || faultOfAsked(url) === undefined;
 
 /**
- * Reads CONSUL_CHECK_URLS: URLs in YAML or JSON, or one alone. @throws CoveyError `invalid`
- * @param isOld the release ran before there was a rule where Consul may ask
+ * Parses CONSUL_CHECK_URLS: a YAML or JSON list of URLs, or a single URL.
+ * @param isOld the release has already run, so the newer limits on check targets do not apply
+ * @throws CoveyError `invalid`
  */
 export function parseCheckUrls(source: string, { isOld = false } = {}): string[] {
   const value = readYaml('CONSUL_CHECK_URLS', source);
@@ -34,7 +36,7 @@ export function parseCheckUrls(source: string, { isOld = false } = {}): string[]
     const fault = faultOf(item) ?? (isOld ? undefined : faultOfAsked(String(item)));
     return fault === undefined ? [] : [`CONSUL_CHECK_URLS ${JSON.stringify(item)}: ${fault}`];
   });
-  // Every address of the list with what is wrong with it.
+  // The error lists every invalid URL with its problem.
   if (faults.length > 0) throw new CoveyError('invalid', `${faults.join('; ')}.`);
   return items as string[];
 }
@@ -43,7 +45,8 @@ function faultOf(item: unknown): string | undefined {
   if (typeof item !== 'string' || !URL.canParse(item)) return 'it is not a valid URL';
   if (/\s/.test(item)) return 'it contains whitespace';
   if (!/^https?:$/.test(new URL(item).protocol)) return 'only http and https URLs can be checked';
-  // The agent asks the host's resolver, which knows no containers: the check would always fail.
+  // The agent uses the host's resolver, which cannot resolve containers. The check would always
+  // fail.
   if (item.includes('$CONTAINER'))
     return 'the Consul agent cannot resolve container names, so use a site address';
   return undefined;

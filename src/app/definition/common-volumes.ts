@@ -1,37 +1,37 @@
 import type { Release, Volume } from '../release.ts';
 
-/** The label by which an app keeps a volume's data to itself. */
-const NONMIGRABLE = 'com.github.mlfmonde.cluster.nonmigrable';
+/** The label that protects a volume from being overwritten by a migration. */
+const NONMIGRABLE_LABEL = 'com.github.mlfmonde.cluster.nonmigrable';
 
-/** A volume of the target and the source's of the same short name, both by their full names. */
+/** The full names of a source volume and of the target volume with the same short name. */
 interface Pair {
   source: string;
   target: string;
 }
 
-/** What the target takes of the source's data. But for `unwanted`, names are the target's. */
+/** The source's data that a migration copies to the target, and the volumes that it skips. */
 export interface Common {
   pairs: Pair[];
-  /** Labelled as not to be overwritten. */
+  /** Target volumes whose label forbids overwriting them. */
   nonmigrable: string[];
-  /** The source has no replicated volume of that name. */
+  /** Target volumes for which the source has no replicated volume of the same name. */
   missing: string[];
-  /** The source's replicated volumes that the target has none for. */
+  /** Replicated source volumes for which the target has no volume of the same name. */
   unwanted: string[];
 }
 
-/** Pairs the replicated volumes of both apps by their short names. Others stay on their node. */
+/** Pairs the replicated volumes of two apps by short name. Other volumes stay on their node. */
 export function commonVolumes(source: Pick<Release, 'volumes'>, target: Pick<Release, 'volumes'>): Common {
-  const given = new Map(replicated(source).map((volume) => [volume.short, volume.full]));
-  const taken = new Set(replicated(target).map((volume) => volume.short));
+  const sourceVolumes = new Map(replicated(source).map((volume) => [volume.short, volume.full]));
+  const targetNames = new Set(replicated(target).map((volume) => volume.short));
   const common: Common = { pairs: [], nonmigrable: [], missing: [], unwanted: [] };
   for (const volume of replicated(target)) {
-    const from = given.get(volume.short);
+    const from = sourceVolumes.get(volume.short);
     if (isNonmigrable(volume)) common.nonmigrable.push(volume.full);
     else if (from === undefined) common.missing.push(volume.full);
     else common.pairs.push({ source: from, target: volume.full });
   }
-  common.unwanted = [...given].filter(([short]) => !taken.has(short)).map(([, full]) => full);
+  common.unwanted = [...sourceVolumes].filter(([short]) => !targetNames.has(short)).map(([, full]) => full);
   return common;
 }
 
@@ -40,5 +40,5 @@ function replicated({ volumes }: Pick<Release, 'volumes'>): Volume[] {
 }
 
 function isNonmigrable({ labels }: Volume): boolean {
-  return ['true', '1'].includes((labels[NONMIGRABLE] ?? '').trim().toLowerCase());
+  return ['true', '1'].includes((labels[NONMIGRABLE_LABEL] ?? '').trim().toLowerCase());
 }

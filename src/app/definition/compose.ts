@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** What covey reads of `docker compose config --format json`. */
+/** The fields that covey reads from the output of `docker compose config --format json`. */
 export const composeSchema = z.object({
   services: z.record(
     z.string(),
@@ -81,12 +81,15 @@ export function replicas(service: ComposeService): number {
   return service.scale ?? service.deploy?.replicas ?? 1;
 }
 
-/** The first container's name, as compose v2 gives it. */
+/** Returns the name that compose v2 gives the service's first container. */
 export function containerName(project: string, name: string, service: ComposeService): string {
   return service.container_name ?? `${project}-${name}-1`;
 }
 
-/** Why no proxy finds such a container, to follow on `the name`; undefined: both find it. */
+/**
+ * Returns why the proxy cannot resolve a container name, as a clause that follows "its name".
+ * Returns undefined if the name is usable.
+ */
 export function nameFault(container: string, proxy: 'caddy' | 'haproxy'): string | undefined {
   const labels = container.split('.');
   const long = labels.find((label) => label.length > 63);
@@ -108,7 +111,7 @@ export function volumeName(project: string, short: string, volume: { name?: stri
   return volume?.name ?? `${project}_${short}`;
 }
 
-/** Full names of the app's own volumes. Compose prints only those that services use. */
+/** Returns the full names of the app's own volumes. Compose prints only those that are in use. */
 export function volumeNames({ volumes }: ComposeConfig, project: string): string[] {
   return Object.entries(volumes ?? {})
     .filter(([, volume]) => !volume?.external)

@@ -3,11 +3,11 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { told } from './told.ts';
 
-/** A command that runs by the clock, as the record keeps it. */
+/** A cron job as stored in the record. */
 export const cronSchema = z.looseObject({
   name: z.string(),
   schedule: z.string(),
-  /** IANA's name of the time zone that the schedule means. */
+  /** The IANA name of the schedule's time zone. */
   timezone: z.string(),
   service: z.string(),
   command: z.array(z.string()),
@@ -15,49 +15,49 @@ export const cronSchema = z.looseObject({
 
 export type CronCommand = z.output<typeof cronSchema>;
 
-/** Of an app: all that are due begin at once. */
-const MOST = 20;
+/** The limit per app. All jobs that are due start at the same time. */
+const MAX_JOBS = 20;
 
-const COMMAND = 'must be a shell command or a list of arguments';
+const COMMAND_ERROR = 'must be a shell command or a list of arguments';
 
-const when = {
+const scheduleFields = {
   schedule: z
     .string({ error: 'must be a cron expression, such as "*/15 * * * *"' })
-    .superRefine(told(readSchedule)),
-  timezone: z.string().superRefine(told(readTimezone)).default('UTC'),
+    .superRefine(told(assertSchedule)),
+  timezone: z.string().superRefine(told(assertTimezone)).default('UTC'),
 };
 
-/** As `x-covey: { update: … }` says when an app takes newer images, and as the record keeps it. */
-export const updateExtension = z.strictObject(when);
+/** The schedule for image updates: `x-covey.update` in the compose file, and its stored form. */
+export const updateExtension = z.strictObject(scheduleFields);
 export const updateSchema = z.looseObject({ schedule: z.string(), timezone: z.string() });
 
-/** What runs in a container: a line for its `sh`, or words. */
+/** A command to run in a container: a line for its `sh`, or a list of arguments. */
 export const commandExtension = z.union(
-  [z.string().min(1, { error: COMMAND }), z.array(z.string()).min(1, { error: COMMAND })],
-  { error: COMMAND },
+  [z.string().min(1, { error: COMMAND_ERROR }), z.array(z.string()).min(1, { error: COMMAND_ERROR })],
+  { error: COMMAND_ERROR },
 );
 
 export const wordsOf = (command: z.output<typeof commandExtension>): string[] =>
   typeof command === 'string' ? ['sh', '-c', command] : command;
 
-/** As `x-covey: { cron: { NAME: … } }` of the compose file says it. */
+/** The schema of `x-covey.cron` in the compose file, which maps names to jobs. */
 export const cronExtension = z.record(
   z.string(),
   z.strictObject({
-    ...when,
+    ...scheduleFields,
     service: z.string().optional(),
     command: commandExtension,
   }),
 );
 
-/** The commands of a compose file, and what is wrong with them, one line each. */
+/** Returns the cron jobs that a compose file declares, and one line for each problem. */
 export function cronOf(
   declared: z.output<typeof cronExtension>,
   services: readonly string[],
 ): { cron: CronCommand[]; problems: string[] } {
   const problems: string[] = [];
-  if (Object.keys(declared).length > MOST)
-    problems.push(`x-covey: cron: an app can have at most ${MOST} cron jobs`);
+  if (Object.keys(declared).length > MAX_JOBS)
+    problems.push(`x-covey: cron: an app can have at most ${MAX_JOBS} cron jobs`);
   const cron = Object.entries(declared).map(([name, { service: chosen, command, ...times }]) => {
     const service = chosen ?? services[0] ?? '';
     if (!/^[\w.-]{1,40}$/.test(name))
@@ -75,18 +75,18 @@ export function cronOf(
   return { cron, problems };
 }
 
-/** When it runs next after `from`, both in unix milliseconds. */
+/** Returns the time of the next run after `from`. Both are unix milliseconds. */
 export function nextRun({ schedule, timezone }: z.output<typeof updateSchema>, from: number): number {
-  return clock(schedule, timezone).nextRun(new Date(from))?.getTime() ?? Number.POSITIVE_INFINITY;
+  return createCron(schedule, timezone).nextRun(new Date(from))?.getTime() ?? Number.POSITIVE_INFINITY;
 }
 
-const clock = (schedule: string, timezone?: string) =>
+const createCron = (schedule: string, timezone?: string) =>
   new Cron(schedule, { mode: '5-part', paused: true, ...(timezone && { timezone }) });
 
-function readSchedule(text: string): void {
+function assertSchedule(text: string): void {
   let next: Date | null;
   try {
-    next = clock(text).nextRun();
+    next = createCron(text).nextRun();
   } catch (cause) {
     const message = `"${text}" is not a valid cron expression: use five fields (minute, hour, day, month, weekday), such as "30 3 * * 1-5".`;
     throw new CoveyError('invalid', message, { cause });
@@ -94,7 +94,7 @@ function readSchedule(text: string): void {
   if (next === null) throw new CoveyError('invalid', `The schedule "${text}" never matches a date.`);
 }
 
-function readTimezone(text: string): void {
+function assertTimezone(text: string): void {
   try {
     new Intl.DateTimeFormat('en', { timeZone: text });
   } catch (cause) {

@@ -39,7 +39,7 @@ import { describeVolumeOptions } from './volume-options.ts';
 
 const CONTAINER = '$CONTAINER';
 
-const UNREACHABLE = createWarning('no-routes', {
+const NO_ROUTES_WARNING = createWarning('no-routes', {
   message: 'No service has a `CADDYFILE` or `HAPROXY` variable, so the proxies send no requests to the app.',
 });
 
@@ -52,31 +52,34 @@ export const noLongerAllowedWarning = (fault: string): Problem =>
   });
 
 export interface Source {
-  /** What `docker compose config --format json` prints, parsed. */
+  /** The parsed output of `docker compose config --format json`. */
   config: unknown;
   project: string;
   commit: string;
-  /** The same of the release that runs there; absent: none does, or nobody has looked. */
+  /** The same for the release that runs on the node. Absent if none runs or it was not read. */
   before?: unknown;
-  /** Where it is checked out; absent: nobody knows what is its own there. */
+  /** The checkout directory. If absent, no mounted path is treated as part of the release. */
   folder?: string;
-  /** Of what services mount, the paths of plain files. */
+  /** The mounted paths that are regular files. */
   files?: ReadonlySet<string>;
   driver: string;
   hasUpdateScript: boolean;
   hasPostMigrateScript?: boolean;
-  /** Addresses of the cluster's nodes; absent: nobody knows them here. */
+  /** The addresses of the cluster's nodes. Absent if the caller does not have them. */
   nodes?: readonly string[];
   /**
-   * What is described ran already, and goes on elsewhere or again: what a deploy would refuse by
-   * now for the good of the node is a warning.
+   * True if the release has already run and is being moved or restarted. Settings that a deploy now
+   * rejects to protect the node are then only warnings.
    */
   isOld?: boolean;
-  /** The text of `service.json`, a definition that Consul takes; none or empty: there is none. */
+  /** The text of `service.json`, a Consul service definition. Absent or empty if there is none. */
   serviceJson?: string;
 }
 
-/** What a release is, from its compose file. @throws CoveyError `invalid` listing all faults */
+/**
+ * Builds the description of a release from its compose file.
+ * @throws CoveyError `invalid`, listing all problems
+ */
 export function describeRelease(source: Source): Release {
   const { release, problems } = examineRelease(source);
   if (release !== undefined) return release;
@@ -100,7 +103,7 @@ export function examineRelease(source: Source): { release?: Release; problems: s
       return work();
     } catch (thrown) {
       if (!(thrown instanceof CoveyError) || thrown.code !== 'invalid') throw thrown;
-      // HAPROXY tells all of its faults, one a line
+      // A HAPROXY error lists all of its faults, one per line.
       const faults = thrown.message.split(/\n(?=HAPROXY )/);
       problems.push(...faults.map((fault) => `service ${service}: ${fault}`));
       return undefined;
@@ -113,13 +116,13 @@ export function examineRelease(source: Source): { release?: Release; problems: s
       services.map(([name, service]) => [name, containerName(source.project, name, service)]),
     );
   const containers = namesOf(running);
-  const reached = namesOf(running.filter(([, service]) => joins(config, service, CLUSTER_NETWORK)));
+  const reachable = namesOf(running.filter(([, service]) => joins(config, service, CLUSTER_NETWORK)));
   const sites = new Map<string, string>();
   const haproxies = new Map<string, { ct: string; part: HaproxyPart }>();
   const checkUrls: string[] = [];
-  /** What a new commit may not have: it ran, and goes on. */
-  const kept: string[] = [];
-  (isOld ? kept : problems).push(...keyProblems(source.config));
+  /** Faults that would reject a new commit, but are tolerated in a release that has run. */
+  const tolerated: string[] = [];
+  (isOld ? tolerated : problems).push(...keyProblems(source.config));
   for (const [name, service] of Object.entries(config.services)) {
     const container = containers[name];
     const { CADDYFILE: caddyfile, HAPROXY: haproxy, CONSUL_CHECK_URLS: urls } = service.environment ?? {};
@@ -128,13 +131,15 @@ export function examineRelease(source: Source): { release?: Release; problems: s
       const faults = caddyfileProblems(text ?? caddyfile);
       problems.push(...faults.map((fault) => `service ${name}: ${fault}`));
       const unsafe = unsafeIn(caddyfile, source.nodes).map((fault) => `service ${name}: ${fault}`);
-      (isOld ? kept : problems).push(...unsafe);
-      if (text !== undefined && faults.length === 0) sites.set(name, withOwnContainers(text, reached));
+      (isOld ? tolerated : problems).push(...unsafe);
+      if (text !== undefined && faults.length === 0) sites.set(name, withOwnContainers(text, reachable));
     }
     if (haproxy?.trim()) {
-      const located = { name, service, config, container };
+      const serviceContext = { name, service, config, container };
       const ct =
-        isByPort(service) && container ? container : attempt(name, () => onNetwork(located, 'HAPROXY'));
+        isByPort(service) && container
+          ? container
+          : attempt(name, () => reachableContainer(serviceContext, 'HAPROXY'));
       const part = attempt(name, () => parseHaproxy(haproxy, { isOld }));
       if (part !== undefined && ct !== undefined) haproxies.set(name, { part, ct });
     }
@@ -143,36 +148,36 @@ export function examineRelease(source: Source): { release?: Release; problems: s
   const caddyfile =
     attempt(Object.keys(containers).join(', '), () => joinCaddyfiles([...sites.values()])) ?? '';
   const addresses = siteAddresses(readCaddyfile(caddyfile));
-  // those that it names itself, without $CONTAINER
+  // Also check the containers that the CADDYFILE names directly, without $CONTAINER.
   for (const { container } of upstreamsOf({ caddyfile, ct: containers })) {
     const fault = nameFault(container, 'caddy');
-    if (fault !== undefined) problems.push(unnamed('CADDYFILE', container, fault).message);
+    if (fault !== undefined) problems.push(unresolvableNameError('CADDYFILE', container, fault).message);
   }
   const haproxy =
     attempt(Object.keys(containers).join(', '), () => mergeHaproxy([...haproxies.values()], { isOld })) ?? {};
-  if (isOld) kept.push(...refusedIn(haproxy));
+  if (isOld) tolerated.push(...refusedIn(haproxy));
   const volumes = volumesOf(config, source);
   problems.push(...volumes.flatMap(scheduleProblems));
-  const wanted = takeoverOf(config['x-covey']);
+  const failover = takeoverOf(config['x-covey']);
   const host = hostNeedsOf(config, source.project, CLUSTER_NETWORK);
   const services = Object.keys(config.services);
   const { cron, update, follow } = declaredByItself(config['x-covey']);
   const commands = cronOf(cron, services);
-  const { backup, problems: untold } = backupOf(declaredBackup(config['x-covey']), services, volumes);
-  problems.push(...wanted.problems, ...commands.problems, ...untold, ...portProblems(host.ports));
+  const { backup, problems: backupProblems } = backupOf(declaredBackup(config['x-covey']), services, volumes);
+  problems.push(...failover.problems, ...commands.problems, ...backupProblems, ...portProblems(host.ports));
   if (problems.length > 0) return { problems };
   const ports = new Map([...haproxies].map(([name, { part }]) => [name, part]));
-  const spread = balancedOf(config, { project: source.project, sites, ports, volumes });
+  const balancing = balancedOf(config, { project: source.project, sites, ports, volumes });
   const { folder, before, files = new Set() } = source;
   const shared = sharedOf(config['x-covey']);
-  const about = { volumes, shared, folder, files, common: CLUSTER_NETWORK };
-  const { outside, problems: strange } = outsideOf(config, about);
+  const outsideOptions = { volumes, shared, folder, files, common: CLUSTER_NETWORK };
+  const { outside, problems: sharingProblems } = outsideOf(config, outsideOptions);
   const startFirst = swapOf(config, { folder, now: source.config, before });
-  problems.push(...spread.problems, ...startFirst.problems, ...strange);
+  problems.push(...balancing.problems, ...startFirst.problems, ...sharingProblems);
   if (problems.length > 0) return { problems };
   const variables = variablesOf(config);
-  // Each node is to have its own of these.
-  const apart = new Set(
+  // Each node has its own copy of these volumes by design, so they get no warning.
+  const perNodeVolumes = new Set(
     volumes.flatMap((volume) => (volume.driver === source.driver && !volume.replicated ? [volume.full] : [])),
   );
   const release = {
@@ -187,24 +192,24 @@ export function examineRelease(source: Source): { release?: Release; problems: s
     hasPostMigrateScript: source.hasPostMigrateScript ?? false,
     checkUrls: [...new Set(checkUrls)],
     serviceJson: source.serviceJson ?? '',
-    ...(wanted.takeover && { takeover: wanted.takeover }),
+    ...(failover.takeover && { takeover: failover.takeover }),
     ...(commands.cron.length > 0 && { cron: commands.cron }),
     ...(update && { update }),
     ...(follow && { follow }),
     ...(backup && { backup }),
     ...(startFirst.swap && { swap: startFirst.swap }),
-    ...(spread.balanced && { balanced: spread.balanced }),
+    ...(balancing.balanced && { balanced: balancing.balanced }),
     built: Object.keys(config.services).filter((name) => config.services[name]?.build),
     unchanged: unchangedServices(config, source.config, before),
     host,
     ...(variables.length > 0 && { variables }),
     ...warningFields([
-      ...kept.map(noLongerAllowedWarning),
-      ...(caddyfile === '' && Object.keys(haproxy).length === 0 ? [UNREACHABLE] : []),
+      ...tolerated.map(noLongerAllowedWarning),
+      ...(caddyfile === '' && Object.keys(haproxy).length === 0 ? [NO_ROUTES_WARNING] : []),
       ...swarmKeyWarnings(source.config),
       ...ownFolderWarnings(config, { folder, files }),
       ...stayingWarnings(
-        { ...outside, volumes: outside.volumes.filter((name) => !apart.has(name)) },
+        { ...outside, volumes: outside.volumes.filter((name) => !perNodeVolumes.has(name)) },
         source.driver,
       ),
     ]),
@@ -214,64 +219,64 @@ export function examineRelease(source: Source): { release?: Release; problems: s
   return { release, problems };
 }
 
-/** Those without a value: `NAME:`. */
+/** Returns the environment variables that are declared without a value (`NAME:`). */
 function variablesOf({ services }: ComposeConfig): NonNullable<Release['variables']> {
-  const open = Object.entries(services).flatMap(([service, { environment }]) =>
+  const unset = Object.entries(services).flatMap(([service, { environment }]) =>
     Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [{ name, service }] : [])),
   );
-  const byName = Map.groupBy(open, ({ name }) => name);
+  const byName = Map.groupBy(unset, ({ name }) => name);
   return [...byName].map(([name, all]) => ({ name, services: all.map(({ service }) => service) }));
 }
 
-interface Located {
+interface ServiceContext {
   name: string;
   service: ComposeService;
   config: ComposeConfig;
   container: string | undefined;
 }
 
-function bind(caddyfile: string, located: Located): string {
+function bind(caddyfile: string, serviceContext: ServiceContext): string {
   if (!caddyfile.includes(CONTAINER)) return caddyfile;
-  return caddyfile.replaceAll(CONTAINER, onNetwork(located, 'CADDYFILE'));
+  return caddyfile.replaceAll(CONTAINER, reachableContainer(serviceContext, 'CADDYFILE'));
 }
 
-/** The container's name, where it is one that the proxies can reach. */
-function onNetwork({ service, config, container }: Located, what: string): string {
+/** Returns the container's name, or throws `invalid` if the proxies cannot reach it. */
+function reachableContainer({ service, config, container }: ServiceContext, variable: string): string {
   if (container === undefined) {
-    throw new CoveyError('invalid', `${what} requires a container, but the service has 0 replicas.`);
+    throw new CoveyError('invalid', `${variable} requires a container, but the service has 0 replicas.`);
   }
   if (service.network_mode) {
     const [, other] = /^service:(.+)$/.exec(service.network_mode) ?? [];
     const advice = other
-      ? `put ${what} on service ${other}, whose network it shares, and connect ${other} to ${CLUSTER_NETWORK}`
+      ? `put ${variable} on service ${other}, whose network it shares, and connect ${other} to ${CLUSTER_NETWORK}`
       : `remove \`network_mode\`, and connect the service to ${CLUSTER_NETWORK}`;
     throw new CoveyError(
       'invalid',
-      `${what} cannot reach a service with \`network_mode: ${service.network_mode}\`: ${advice}.`,
+      `${variable} cannot reach a service with \`network_mode: ${service.network_mode}\`: ${advice}.`,
     );
   }
   if (!joins(config, service, CLUSTER_NETWORK)) {
     throw new CoveyError(
       'invalid',
-      `${what} requires the service to be on the external network ${CLUSTER_NETWORK}.`,
+      `${variable} requires the service to be on the external network ${CLUSTER_NETWORK}.`,
     );
   }
-  const fault = nameFault(container, what === 'HAPROXY' ? 'haproxy' : 'caddy');
-  if (fault !== undefined) throw unnamed(what, container, fault);
+  const fault = nameFault(container, variable === 'HAPROXY' ? 'haproxy' : 'caddy');
+  if (fault !== undefined) throw unresolvableNameError(variable, container, fault);
   return container;
 }
 
-function unnamed(what: string, container: string, fault: string): CoveyError {
-  const cure = 'give the service a shorter or simpler `container_name`';
+function unresolvableNameError(variable: string, container: string, fault: string): CoveyError {
+  const advice = 'give the service a shorter or simpler `container_name`';
   return new CoveyError(
     'invalid',
-    `${what} cannot reach container ${container}, because its name ${fault}: ${cure}.`,
+    `${variable} cannot reach container ${container}, because its name ${fault}: ${advice}.`,
   );
 }
 
 function volumesOf(config: ComposeConfig, source: Source): Volume[] {
   return Object.entries(config.volumes ?? {}).flatMap(([short, volume]) => {
-    if (volume?.external) return []; // somebody else's
+    if (volume?.external) return []; // not owned by the app
     const driver = volume?.driver ?? 'local';
     const isOurs = driver === source.driver;
     const ofEach = isOurs && isOwnOfEach(config, short);
@@ -290,21 +295,21 @@ function volumesOf(config: ComposeConfig, source: Source): Volume[] {
 }
 
 export interface Examined {
-  /** Everything that keeps it from being deployed; with any of them there is no release. */
+  /** Every problem that prevents a deploy. If there are any, `release` is absent. */
   problems: string[];
-  /** What keeps nobody from deploying it, but may not be meant. */
+  /** Settings that do not prevent a deploy, but may be unintended. */
   warnings: Problem[];
   release?: Release;
 }
 
-/** Judges a compose file as a deploy does, but for what only shows on a node or in a proxy. */
+/** Validates a compose file as a deploy does, except for checks that need a node or a proxy. */
 export function examine(source: Source, name: string): Examined {
   const { release, problems } = examineRelease(source);
   const asSentence = (problem: string) => joinSentences([problem]);
   if (release === undefined) return { problems: problems.map(asSentence), warnings: [] };
   const refused = renderingProblems(name, release);
   if (refused.length > 0) return { problems: refused.map(asSentence), warnings: [] };
-  // Who its slave is, is said by the deploy.
+  // The slave is chosen at deploy time, so assume that there is one.
   return {
     problems: [],
     warnings: [...readWarnings(release), ...takeoverCaveats(release, 'any')],
@@ -312,7 +317,7 @@ export function examine(source: Source, name: string): Examined {
   };
 }
 
-/** What only shows when the parts for the proxies are written. */
+/** Returns the problems that appear only when the proxy configuration is rendered. */
 function renderingProblems(name: string, { caddyfile, domains, haproxy }: Release): string[] {
   const node = 'node';
   const app = { name, master: node, maintenance: false };
@@ -333,20 +338,23 @@ function renderingProblems(name: string, { caddyfile, domains, haproxy }: Releas
   });
 }
 
-/** An app port: its frontend, and the argument of its `bind`. */
+/** A port that an app opens: its HAProxy frontend, and the argument of its `bind`. */
 export interface AppPort {
   frontend: string;
   bind: string;
 }
 
-/** The ports that a release opens on every node; rules for ports 80 and 443 are not among them. */
+/** Returns the ports that a release opens on every node, excluding rules for ports 80 and 443. */
 export function appPorts(release: Pick<Release, 'haproxy'>): AppPort[] {
   return Object.entries(release.haproxy as HaproxyDefinition).flatMap(([frontend, entry]) =>
     isBuiltIn(frontend) ? [] : (entry.frontend?.bind ?? []).map((bind) => ({ frontend, bind })),
   );
 }
 
-/** Each readable CADDYFILE in the syntax of Caddy 2, by service. `$CONTAINER` stays as it is. */
+/**
+ * Converts each service's CADDYFILE to Caddy 2 syntax, leaving `$CONTAINER` unchanged. Skips those
+ * that cannot be parsed.
+ */
 export function caddyfilesInV2(config: unknown): { service: string; caddyfile: string }[] {
   const parsed = composeSchema.safeParse(config);
   if (!parsed.success) return [];
@@ -356,7 +364,7 @@ export function caddyfilesInV2(config: unknown): { service: string; caddyfile: s
     try {
       return [{ service, caddyfile: printCaddyfile(readCaddyfile(text)) }];
     } catch {
-      // told among the problems
+      // `validateRelease` reports the parse error.
       return [];
     }
   });

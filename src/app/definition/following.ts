@@ -4,9 +4,9 @@ import { parseHours } from '../hours.ts';
 import { askedTrials } from '../merge-requests.ts';
 import { told } from './told.ts';
 
-/** As `x-covey: { follow: … }` of the compose file says it: `true`, or with options. */
+/** The schema of `x-covey.follow` in the compose file: `true`, or a mapping of options. */
 export const followExtension = z.preprocess(
-  (given) => (given === true ? {} : given || null),
+  (value) => (value === true ? {} : value || null),
   z
     .strictObject(
       {
@@ -20,16 +20,16 @@ export const followExtension = z.preprocess(
           'must be `true` or a mapping with the keys `not-between` (such as "08:00-18:00"), `zone`, `report` or `try`',
       },
     )
-    .superRefine(({ 'not-between': hours = SOME, zone = '' }, issue) =>
+    .superRefine(({ 'not-between': hours = PLACEHOLDER_HOURS, zone = '' }, issue) =>
       told(() => parseHours(hours, zone))(hours, issue),
     )
     .nullable(),
 );
 
-/** Where there are no hours, a time zone is read all the same. */
-const SOME = '00:00-01:00';
+/** Used if no hours are set, so that the time zone is still validated. */
+const PLACEHOLDER_HOURS = '00:00-01:00';
 
-/** The same as the record keeps it; empty texts: nothing is said. */
+/** The same options as stored in the record. An empty string means that the option is not set. */
 export const followingSchema = z.looseObject({
   not_between: z.string(),
   zone: z.string(),
@@ -45,33 +45,34 @@ export function followingOf(declared: z.output<typeof followExtension> | undefin
   return { not_between: hours, zone, report, trials };
 }
 
-/** Of a record: what its compose file says, and who has deployed that. */
-interface Declared {
+/** The fields of a record that hold its follow options and the user who deployed it. */
+interface RecordFields {
   follow?: DeclaredFollow | null | undefined;
   deployed_by?: { name: string; role: string } | null | undefined;
   trial?: unknown;
 }
 
 /**
- * How an app follows its branch by its compose file, with the rights of who has deployed it last;
- * undefined: it does not. What somebody has said by the command goes before.
+ * Returns the follow state that the compose file declares, which runs as the user who last deployed
+ * the app. Returns undefined if the app does not follow its branch. A setting made with `covey
+ * follow` takes precedence.
  */
 export function declaredFollow(
   before: Follow | undefined,
-  { follow, deployed_by: who, trial }: Declared,
+  { follow, deployed_by: deployer, trial }: RecordFields,
 ): Follow | undefined {
   if (before && !before.declared) return before;
-  const role = roleSchema.safeParse(who?.role).data;
-  if (!follow || !who || role === undefined) return undefined;
+  const role = roleSchema.safeParse(deployer?.role).data;
+  if (!follow || !deployer || role === undefined) return undefined;
   const { not_between: hours, zone, report, trials } = follow;
   return {
     ...(before ?? { since: new Date().toISOString(), asked: Date.now(), passed: [], requests: [] }),
-    by: who.name,
+    by: deployer.name,
     role,
     declared: true,
     hours: hours === '' ? undefined : parseHours(hours, zone),
     report: report || undefined,
-    // A try-out has the compose file of the app, and no try-outs of its own.
+    // A preview may share the app's compose file, but never gets previews of its own.
     trials: (!trial && askedTrials(trials)) || undefined,
   };
 }

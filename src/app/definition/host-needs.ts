@@ -2,7 +2,10 @@ import { z } from 'zod';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import { type ComposeConfig, replicas } from './compose.ts';
 
-/** A port of the node that Docker is to open: one of `from` to `to`. `address` empty: all. */
+/**
+ * A node port that Docker must publish, chosen from the range `from` to `to`. An empty `address`
+ * means all addresses.
+ */
 const port = z.object({
   service: z.string(),
   from: z.int(),
@@ -12,10 +15,10 @@ const port = z.object({
 });
 export type PublishedPort = z.output<typeof port>;
 
-/** Of a compose file, which services it is for: a node that runs others does without. */
+/** The services that need a resource. A node that runs none of them does not need it. */
 const services = z.array(z.string());
 
-/** A network that compose makes for the app. Without `subnets` Docker chooses one. */
+/** A network that compose creates for the app. Without `subnets`, Docker chooses a subnet. */
 const network = z.object({
   name: z.string(),
   services,
@@ -23,17 +26,20 @@ const network = z.object({
   ipv6: z.boolean().optional(),
 });
 
-/** What a release takes of its node by Docker, which Docker says only when the containers start. */
+/**
+ * The Docker resources that a release needs on its node. Docker itself reports a conflict only when
+ * the containers start.
+ */
 export const hostNeedsSchema = z.object({
   ports: z.array(port),
   networks: z.array(network),
-  /** What has to be there, since the compose file calls it external. */
+  /** Resources that must already exist, because the compose file declares them as external. */
   external: z.array(z.object({ kind: z.enum(['network', 'volume', 'secret']), name: z.string(), services })),
 });
 export type HostNeeds = z.output<typeof hostNeedsSchema>;
 
-/** @param given the network of all apps, which each node has */
-export function hostNeedsOf(config: ComposeConfig, project: string, given: string): HostNeeds {
+/** @param clusterNetwork the network that all apps share, which exists on every node */
+export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwork: string): HostNeeds {
   const running = Object.entries(config.services).filter(([, service]) => replicas(service) > 0);
   const used = new Set(running.flatMap(([, service]) => Object.keys(service.networks ?? {})));
   const networks = [...used].map((short) => {
@@ -48,10 +54,8 @@ export function hostNeedsOf(config: ComposeConfig, project: string, given: strin
   });
   const secrets = Object.entries(config.secrets ?? {}).flatMap(([short, secret]) => {
     if (!secret.external) return [];
-    const asking = running.filter(([, service]) => service.secrets?.some(({ source }) => source === short));
-    return asking.length === 0
-      ? []
-      : [{ name: secret.name ?? short, services: asking.map(([name]) => name) }];
+    const users = running.filter(([, service]) => service.secrets?.some(({ source }) => source === short));
+    return users.length === 0 ? [] : [{ name: secret.name ?? short, services: users.map(([name]) => name) }];
   });
   return {
     ports: portsOf(config),
@@ -65,7 +69,7 @@ export function hostNeedsOf(config: ComposeConfig, project: string, given: strin
       })),
     external: [
       ...networks.flatMap(({ external, name, services }) =>
-        external && name !== given ? [{ kind: 'network' as const, name, services }] : [],
+        external && name !== clusterNetwork ? [{ kind: 'network' as const, name, services }] : [],
       ),
       ...volumes.map((volume) => ({ kind: 'volume' as const, ...volume })),
       ...secrets.map((secret) => ({ kind: 'secret' as const, ...secret })),
@@ -82,14 +86,14 @@ export function needsFor(services: readonly string[], { ports, networks, externa
   };
 }
 
-/** Ports that nobody can have, on whichever node, one text each. */
+/** Returns one line for each port that cannot be published on any node. */
 export function portProblems(ports: readonly PublishedPort[]): string[] {
-  const own = Object.values(haproxyDefaults.ports);
+  const reserved = Object.values(haproxyDefaults.ports);
   const single = ports.filter(({ from, to }) => from === to);
   return single.flatMap((each, index) => {
     const { service, from, protocol } = each;
     const where = `service ${service}: port ${from}`;
-    if (protocol === 'tcp' && own.includes(from))
+    if (protocol === 'tcp' && reserved.includes(from))
       return [
         `${where} is reserved on every node for covey's HAProxy, which serves all sites: remove it from \`ports\`, and give the service a CADDYFILE`,
       ];
@@ -103,26 +107,34 @@ export function portProblems(ports: readonly PublishedPort[]): string[] {
   });
 }
 
-/** Whether only one of the two can be open. Without an address a port is that of IPv4 and IPv6. */
+/** Whether two published ports conflict. A port without an address covers both IPv4 and IPv6. */
 export function isSamePort(
   one: Pick<PublishedPort, 'from' | 'protocol' | 'address'>,
   other: Pick<PublishedPort, 'from' | 'protocol' | 'address'>,
 ): boolean {
-  return one.from === other.from && one.protocol === other.protocol && isMet(one.address, other.address);
+  return (
+    one.from === other.from && one.protocol === other.protocol && addressesOverlap(one.address, other.address)
+  );
 }
 
-function isMet(one: string, other: string): boolean {
+function addressesOverlap(one: string, other: string): boolean {
   if (one === '' || other === '' || one === other) return true;
-  return one.includes(':') === other.includes(':') && [one, other].some((each) => ALL.includes(each));
+  return (
+    one.includes(':') === other.includes(':') &&
+    [one, other].some((each) => WILDCARD_ADDRESSES.includes(each))
+  );
 }
 
-const ALL = ['0.0.0.0', '::'];
+const WILDCARD_ADDRESSES = ['0.0.0.0', '::'];
 
-/** One for each container. Ports that Docker chooses are always free. */
+/**
+ * Returns the published ports of each container. Ports that Docker chooses are omitted, because
+ * they are always free.
+ */
 function portsOf({ services }: ComposeConfig): PublishedPort[] {
-  return Object.entries(services).flatMap(([service, about]) => {
-    if (['host', 'none'].includes(about.network_mode ?? '')) return [];
-    const declared = (about.ports ?? []).flatMap(({ published, protocol, host_ip: address }) => {
+  return Object.entries(services).flatMap(([service, definition]) => {
+    if (['host', 'none'].includes(definition.network_mode ?? '')) return [];
+    const declared = (definition.ports ?? []).flatMap(({ published, protocol, host_ip: address }) => {
       const [, from = '', to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
       if (from === '' || Number(from) === 0) return [];
       const numbers = { from: Number(from), to: Number(to) };
@@ -135,6 +147,6 @@ function portsOf({ services }: ComposeConfig): PublishedPort[] {
         },
       ];
     });
-    return Array.from({ length: replicas(about) }, () => declared).flat();
+    return Array.from({ length: replicas(definition) }, () => declared).flat();
   });
 }

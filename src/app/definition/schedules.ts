@@ -8,7 +8,7 @@ import { type Balanced, ownVolumesOn } from './balanced.ts';
 import { takeoverBounds } from './takeover.ts';
 import { told } from './told.ts';
 
-/** Labels of a volume: how often it is replicated and snapshotted, which snapshots stay. */
+/** The volume labels for the replication interval, the snapshot interval and the retention. */
 const LABELS = { replicate: 'covey.replicate', snapshot: 'covey.snapshot', retention: 'covey.retention' };
 
 const DEFAULTS = { replicate: '60m', snapshot: '60m', retention: '1h:1d:1w:4w:1y' };
@@ -17,7 +17,10 @@ const PARSERS = { replicate: parseInterval, snapshot: parseInterval, retention: 
 
 const KINDS = ['replicate', 'snapshot', 'retention'] as const;
 
-/** One volume's labels. The record has a list: its keys have to be plain identifiers. */
+/**
+ * One volume's schedule labels. The record stores these in a list, not by volume name, because its
+ * keys must be plain identifiers.
+ */
 export const scheduleSchema = z.looseObject({
   /** Full name of the volume. */
   volume: z.string(),
@@ -34,23 +37,23 @@ interface Scheduled {
   balanced?: Balanced | null | undefined;
 }
 
-/** Of a record, where its volumes are. */
-interface Placed extends Scheduled {
+/** The fields of a record that determine where the app's volumes are. */
+interface Placement extends Scheduled {
   master: string;
   volumes: readonly string[];
 }
 
-/** Our labels of a volume that is on BTRFS, as they say it. */
+/** Returns the schedule labels of a BTRFS volume, with their values as written. */
 function labelsOf({ replicated, ofEach, labels }: Volume): [(typeof KINDS)[number], string][] {
   const own = KINDS.map((kind) => [kind, labels[LABELS[kind]]] as const);
   return own.flatMap(([kind, text]) => ((replicated || ofEach) && text !== undefined ? [[kind, text]] : []));
 }
 
-/** Whether a volume of any driver says that it holds nothing which anybody would miss. */
+/** Whether a volume of any driver is labelled as having no data worth a snapshot. */
 export const wantsNoSnapshots = (labels: Readonly<Record<string, string>>): boolean =>
   labels[LABELS.snapshot]?.trim().toLowerCase() === 'off';
 
-/** The schedules that a release asks for: only volumes that have a label of ours are named. */
+/** Returns the schedules that a release declares. Volumes without a schedule label are omitted. */
 export function schedulesOf(volumes: readonly Volume[]): Schedule[] {
   const labelled = volumes.filter((volume) => labelsOf(volume).length > 0);
   return labelled.map((volume) => ({ volume: volume.full, ...Object.fromEntries(labelsOf(volume)) }));
@@ -68,85 +71,90 @@ export function scheduleProblems(volume: Volume): string[] {
 }
 
 /**
- * How many snapshots there may be of a volume with these labels, on each of its nodes. Errors:
- * `invalid`.
+ * Returns how many snapshots each node may retain of a volume with these labels. Errors: `invalid`.
  */
 export function mostSnapshots(labels: Readonly<Record<string, string>>): number {
-  const said = (kind: (typeof KINDS)[number]) => labels[LABELS[kind]] ?? DEFAULTS[kind];
-  const every = [parseInterval(said('replicate')), parseInterval(said('snapshot'))].filter(
+  const valueOfLabel = (kind: (typeof KINDS)[number]) => labels[LABELS[kind]] ?? DEFAULTS[kind];
+  const every = [parseInterval(valueOfLabel('replicate')), parseInterval(valueOfLabel('snapshot'))].filter(
     (each) => each > 0,
   );
   if (every.length === 0) return 0;
-  const ages = parseRetention(said('retention'));
+  const ages = parseRetention(valueOfLabel('retention'));
   if (ages.length === 0) return Number.POSITIVE_INFINITY;
   return ages.reduce((sum, age, at) => sum + age / (ages[at - 1] ?? Math.min(...every)), 0);
 }
 
-/** How often a volume of an app goes to its slave, in milliseconds; 0: never. */
+/** Returns how often a volume is replicated to the slave, in milliseconds. 0 means never. */
 export function replicateEvery(record: Scheduled, volume: string): number {
   if (record.slave === null) return 0;
-  return parseInterval(ownOf(record, volume)?.replicate ?? DEFAULTS.replicate);
+  return parseInterval(scheduleOf(record, volume)?.replicate ?? DEFAULTS.replicate);
 }
 
 /**
- * The volumes on BTRFS of which each of several nodes has its own. These alone of such volumes have
- * a schedule, as they are made what they are by a label.
+ * Returns the per-node volumes that are on BTRFS. They are the only per-node volumes with a
+ * schedule, because a schedule label is what makes a BTRFS volume per-node.
  */
 export const volumesOfEach = (record: Scheduled): string[] =>
-  (record.balanced?.volumes ?? []).filter((volume) => ownOf(record, volume) !== undefined);
+  (record.balanced?.volumes ?? []).filter((volume) => scheduleOf(record, volume) !== undefined);
 
-/** All volumes of an app that have snapshots, on whichever node. */
-export const snapshotted = (record: Placed): string[] => [...record.volumes, ...volumesOfEach(record)];
+/** Returns all volumes of the app that have snapshots on any node. */
+export const snapshotted = (record: Placement): string[] => [...record.volumes, ...volumesOfEach(record)];
 
-/** Those of them that are written to on that node. */
-export function writtenOn(node: string, record: Placed): string[] {
+/** Returns the volumes with snapshots that the app writes to on the given node. */
+export function writtenOn(node: string, record: Placement): string[] {
   const own = volumesOfEach(record).filter((volume) => ownVolumesOn(node, record).includes(volume));
   return [...(record.master === node ? record.volumes : []), ...own];
 }
 
 /**
- * How often a volume is snapshotted where it is written to, in ms; 0: never. One that has a slave
- * takes the label for it.
+ * Returns how often a volume is snapshotted on the node that writes to it, in milliseconds. 0 means
+ * never. A volume that has a slave is snapshotted only if it has the label `covey.snapshot`.
  */
 export function snapshotEvery(record: Scheduled, volume: string): number {
-  const label = ownOf(record, volume)?.snapshot;
+  const label = scheduleOf(record, volume)?.snapshot;
   if (label === undefined && record.slave !== null && !volumesOfEach(record).includes(volume)) return 0;
   return parseInterval(label ?? DEFAULTS.snapshot);
 }
 
 export interface Retention {
   pattern: string;
-  /** The node that the volume goes to or comes from; null where it is not replicated. */
+  /** The node that the volume is replicated to or from. Null if it is not replicated. */
   partner: string | null;
 }
 
-/** How a node purges the snapshots of a volume; null where the record gives it no part in that. */
-export function retentionOn(node: string, record: Placed, volume: string): Retention | null {
+/**
+ * Returns how a node purges a volume's snapshots. Returns null if the record makes the node neither
+ * a writer of the volume nor its slave.
+ */
+export function retentionOn(node: string, record: Placement, volume: string): Retention | null {
   const { master, slave } = record;
   const isReplica = slave === node && record.volumes.includes(volume);
   if (!isReplica && !writtenOn(node, record).includes(volume)) return null;
-  const pattern = ownOf(record, volume)?.retention ?? DEFAULTS.retention;
+  const pattern = scheduleOf(record, volume)?.retention ?? DEFAULTS.retention;
   return { pattern, partner: replicateEvery(record, volume) === 0 ? null : master === node ? slave : master };
 }
 
-function ownOf({ schedules }: Scheduled, volume: string): Schedule | undefined {
+function scheduleOf({ schedules }: Scheduled, volume: string): Schedule | undefined {
   return schedules?.find((schedule) => schedule.volume === volume);
 }
 
-/** Why a takeover that a release asks for may fail or lose data. `slave` null: there is none. */
+/**
+ * Returns warnings about why the release's automatic failover may fail or lose data.
+ * @param slave null if the app has no slave
+ */
 export function takeoverCaveats(
   { takeover, volumes }: Pick<Release, 'takeover' | 'volumes'>,
   slave: string | null,
 ): Problem[] {
-  const bounds = takeoverBounds({ takeover });
-  if (bounds === undefined) return [];
+  const limits = takeoverBounds({ takeover });
+  if (limits === undefined) return [];
   const schedules = schedulesOf(volumes);
   const needsSlave = createWarning('failover-no-slave', {
     message: 'Automatic failover is not possible, because the app has no slave.',
     fix: 'Deploy with `--slave NODE`.',
   });
-  const none = slave === null ? [needsSlave] : [];
-  const each = volumes.flatMap(({ full: volume, replicated }) => {
+  const slaveWarnings = slave === null ? [needsSlave] : [];
+  const volumeWarnings = volumes.flatMap(({ full: volume, replicated }) => {
     if (!replicated) {
       const message = `Volume ${volume} is not replicated, so it starts empty after an automatic failover.`;
       return createWarning('failover-volume-empty', { volume, message });
@@ -158,14 +166,14 @@ export function takeoverCaveats(
         message: `Automatic failover is not possible, because replication is off for volume ${volume}.`,
         fix: 'Set an interval in the label `covey.replicate`.',
       });
-    if (every < bounds.maxAge) return [];
+    if (every < limits.maxAge) return [];
     return createWarning('failover-replica-interval', {
       volume,
-      message: `Volume ${volume} is replicated every ${formatDuration(every)}, but automatic failover requires replicas newer than ${formatDuration(bounds.maxAge)}, so it will often be refused.`,
+      message: `Volume ${volume} is replicated every ${formatDuration(every)}, but automatic failover requires replicas newer than ${formatDuration(limits.maxAge)}, so it will often be refused.`,
       fix: 'Set a shorter interval in the label `covey.replicate`.',
     });
   });
-  return [...none, ...each];
+  return [...slaveWarnings, ...volumeWarnings];
 }
 
 /** Warns if the app has automatic failover, and Consul would have no majority after a loss. */

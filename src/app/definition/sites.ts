@@ -5,28 +5,28 @@ import { expandAll } from '../../render/caddyfile/snippets.ts';
 import { hostsOf } from '../../render/haproxy/domains.ts';
 import { isBuiltIn } from '../../render/haproxy/sections.ts';
 
-/** Where the sites of an app send requests. */
+/** A container port to which an app's sites send requests. */
 export const upstreamSchema = z.object({
   container: z.string(),
   port: z.int(),
-  /** Plain HTTP; else all that is known is that it takes connections. */
+  /** True for plain HTTP. Otherwise, covey can assume only that the port accepts connections. */
   http: z.boolean(),
 });
 
 export type Upstream = z.output<typeof upstreamSchema>;
 
-interface Served {
+interface SiteFields {
   caddyfile: string;
   ct: Readonly<Record<string, string>>;
 }
 
-/** The app's containers that its sites send requests to, each port once, in their order. */
-export function upstreamsOf({ caddyfile, ct }: Served): Upstream[] {
+/** Returns the app's containers that its sites send requests to, in order, each port once. */
+export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   const names = new Map(Object.values(ct).map((name) => [name.toLowerCase(), name]));
   const found = proxiesOf(caddyfile).flatMap((proxy) =>
     targetsOf(proxy).flatMap(({ scheme, host, port }) => {
       const container = names.get(host);
-      const isPlain = scheme === 'http' && !speaksOther(proxy);
+      const isPlain = scheme === 'http' && !usesOtherTransport(proxy);
       return container === undefined ? [] : [{ container, port, http: isPlain }];
     }),
   );
@@ -37,9 +37,9 @@ export function upstreamsOf({ caddyfile, ct }: Served): Upstream[] {
 }
 
 export function asksForCertificates(caddyfile: string): boolean {
-  const asks = (directives: readonly Directive[]): boolean =>
-    directives.some(({ name, block = [] }) => name.text === 'client_auth' || asks(block));
-  return asks(directivesOf(caddyfile));
+  const hasClientAuth = (directives: readonly Directive[]): boolean =>
+    directives.some(({ name, block = [] }) => name.text === 'client_auth' || hasClientAuth(block));
+  return hasClientAuth(directivesOf(caddyfile));
 }
 
 function proxiesOf(caddyfile: string): Directive[] {
@@ -53,14 +53,17 @@ function directivesOf(caddyfile: string): Directive[] {
   try {
     file = readCaddyfile(caddyfile);
   } catch {
-    return []; // written by hand: whoever renders it says what is wrong with it
+    return []; // edited manually; rendering reports the error
   }
   return file.sites.flatMap(({ directives }) => expandAll(directives, file.snippets));
 }
 
 export const PROXIES: readonly string[] = ['reverse_proxy', 'php_fastcgi'];
 
-/** Matchers, placeholders and sockets have no container's name. */
+/**
+ * Returns the upstreams of a proxy directive. Matchers, placeholders and sockets are skipped,
+ * because they do not name a container.
+ */
 function targetsOf({ args, block = [], name }: Directive): { scheme: string; host: string; port: number }[] {
   const to = block.filter((line) => line.name.text === 'to').flatMap(argTexts);
   return [...argTexts({ args, name }), ...to].flatMap((text) => {
@@ -71,8 +74,8 @@ function targetsOf({ args, block = [], name }: Directive): { scheme: string; hos
   });
 }
 
-/** By its transport: TLS, HTTP/2 alone, or no HTTP at all. */
-function speaksOther({ name, block = [] }: Directive): boolean {
+/** Whether the directive's transport is TLS, HTTP/2 only, or not HTTP at all. */
+function usesOtherTransport({ name, block = [] }: Directive): boolean {
   if (name.text === 'php_fastcgi') return true;
   const transport = block.find((line) => line.name.text === 'transport');
   if (transport === undefined) return false;
@@ -82,16 +85,16 @@ function speaksOther({ name, block = [] }: Directive): boolean {
   );
 }
 
-/** The hosts of an app's sites; none where one is invalid, which its routes tell. */
+/** Returns the hosts of an app's sites, or an empty list if one of them is invalid. */
 export function siteHosts(name: string, { domains }: { domains: string[] }): string[] {
   try {
     return hostsOf(name, domains);
   } catch {
-    return []; // told of by the routes, as said above
+    return []; // rendering the routes reports the error
   }
 }
 
-/** Whether HAPROXY of an app opens ports of its own, besides rules for those of sites. */
+/** Whether an app's HAPROXY opens ports of its own, besides rules for the ports of sites. */
 export function hasOwnPorts(haproxy: Readonly<Record<string, unknown>>): boolean {
   return Object.keys(haproxy).some((key) => !isBuiltIn(key));
 }

@@ -6,70 +6,79 @@ import { cronExtension, updateExtension } from './cron.ts';
 import { followExtension, followingOf } from './following.ts';
 import { told } from './told.ts';
 
-/** In milliseconds. A master that is cut off has stopped the app by then (src/lease/bounds.ts). */
+/** A master that is cut off from the cluster has stopped the app within this time. */
 export const SHORTEST_AFTER = 10_000;
 
 const DEFAULT_AFTER = '10s';
 
-/** As `x-covey: { takeover: … }` of the compose file says it, and as the record keeps it. */
+/** `x-covey.takeover` from the compose file, as stored in the record. */
 export const takeoverSchema = z.looseObject({
-  /** How long the master has to be gone. */
-  after: z.string().superRefine(told(readAfter)),
-  max_age: z.string().superRefine(told(readAge)),
+  /** How long the master must be unreachable before the slave takes over. */
+  after: z.string().superRefine(told(parseDelay)),
+  max_age: z.string().superRefine(told(parseMaxAge)),
 });
 
 export type Takeover = z.output<typeof takeoverSchema>;
 
-/** When a slave takes over, in milliseconds; undefined where it never does by itself. */
+/**
+ * Returns the delay and the maximum replica age for automatic failover, in milliseconds. Returns
+ * undefined if the app has no automatic failover.
+ */
 export function takeoverBounds(record: {
   takeover?: Takeover | null | undefined;
 }): { after: number; maxAge: number } | undefined {
   const { takeover } = record;
-  return takeover ? { after: readAfter(takeover.after), maxAge: readAge(takeover.max_age) } : undefined;
+  return takeover ? { after: parseDelay(takeover.after), maxAge: parseMaxAge(takeover.max_age) } : undefined;
 }
 
 const extension = z.strictObject({
   takeover: z
     .strictObject({
-      after: z.string().default(DEFAULT_AFTER).superRefine(told(readAfter)),
+      after: z.string().default(DEFAULT_AFTER).superRefine(told(parseDelay)),
       'max-age': z
         .string({ error: 'must be the maximum age of the replicas, such as "1h"' })
-        .superRefine(told(readAge)),
+        .superRefine(told(parseMaxAge)),
     })
     .nullish(),
   shared: z.array(z.string()).nullish(),
-  /** What runs by the clock: see `cronOf`. */
+  /** The cron jobs. See `parseCronJobs`. */
   cron: cronExtension.nullish(),
-  /** When newer images are taken. */
+  /** The schedule for image updates. */
   update: updateExtension.nullish(),
-  /** Whether what is pushed is deployed: see `followingOf`. */
+  /** Whether new commits are deployed automatically. See `parseFollowOptions`. */
   follow: followExtension.optional(),
-  /** How the app is backed up: see `backupOf`. */
+  /** The backup settings. See `parseBackupSettings`. */
   backup: backupExtension.nullish(),
-  /** The service in whose container the scripts of a tenant run: see `scriptService`. */
+  /** The service in whose container a tenant's scripts run. See `scriptService`. */
   scripts: z.string().nullish(),
 });
 
-/** Short names of the volumes that `x-covey` lets others write to; none where it is invalid. */
-export function sharedOf(given: unknown): string[] {
-  return extension.safeParse(given).data?.shared ?? [];
+/**
+ * Returns the short names of the volumes in `x-covey.shared`, which other apps may also write to.
+ * Returns an empty list if `x-covey` is invalid.
+ */
+export function sharedOf(xCovey: unknown): string[] {
+  return extension.safeParse(xCovey).data?.shared ?? [];
 }
 
-/** What is to be done by itself, by the clock or at a push; nothing where it is invalid. */
-export function declaredByItself(given: unknown) {
-  const { cron, update, follow } = extension.safeParse(given).data ?? {};
+/**
+ * Returns the cron jobs, the update schedule and the follow options. All of them are empty if
+ * `x-covey` is invalid.
+ */
+export function declaredByItself(xCovey: unknown) {
+  const { cron, update, follow } = extension.safeParse(xCovey).data ?? {};
   return { cron: cron ?? {}, update: update ?? null, follow: followingOf(follow) };
 }
 
-/** How it is to be backed up; undefined where it does not say, or is invalid. */
-export function declaredBackup(given: unknown): z.output<typeof backupExtension> | undefined {
-  return extension.safeParse(given).data?.backup ?? undefined;
+/** Returns `x-covey.backup`, or undefined if it is missing or `x-covey` is invalid. */
+export function declaredBackup(xCovey: unknown): z.output<typeof backupExtension> | undefined {
+  return extension.safeParse(xCovey).data?.backup ?? undefined;
 }
 
-/** What `x-covey` of a compose file asks for, or what is wrong with it, one line each. */
-export function takeoverOf(given: unknown): { takeover: Takeover | null; problems: string[] } {
-  if (given === undefined || given === null) return { takeover: null, problems: [] };
-  const parsed = extension.safeParse(given);
+/** Validates all of `x-covey`. Returns its failover settings, or one line for each problem. */
+export function takeoverOf(xCovey: unknown): { takeover: Takeover | null; problems: string[] } {
+  if (xCovey === undefined || xCovey === null) return { takeover: null, problems: [] };
+  const parsed = extension.safeParse(xCovey);
   if (!parsed.success) {
     const problems = parsed.error.issues.map(
       ({ path, message }) => `x-covey: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`,
@@ -83,7 +92,7 @@ export function takeoverOf(given: unknown): { takeover: Takeover | null; problem
   };
 }
 
-function readAfter(text: string): number {
+function parseDelay(text: string): number {
   const after = parseInterval(text);
   if (after >= SHORTEST_AFTER) return after;
   throw new CoveyError(
@@ -92,7 +101,7 @@ function readAfter(text: string): number {
   );
 }
 
-function readAge(text: string): number {
+function parseMaxAge(text: string): number {
   const age = parseInterval(text);
   if (age > 0) return age;
   throw new CoveyError(

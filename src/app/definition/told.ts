@@ -1,12 +1,12 @@
 import { asCoveyError } from '../../lib/errors.ts';
 
-/** Refines a text that `read` has to understand, by the error that it throws. */
-export function told(read: (text: string) => unknown) {
+/** Returns a zod refinement that runs `parse` on a string and reports its error as an issue. */
+export function told(parse: (text: string) => unknown) {
   return (text: string, issue: { addIssue(message: string): void }) => {
     try {
-      read(text);
+      parse(text);
     } catch (thrown) {
-      // Issues are joined into one sentence.
+      // Drop the final period, because issues are joined into one sentence.
       issue.addIssue(asCoveyError(thrown).message.replace(/\.$/, ''));
     }
   };

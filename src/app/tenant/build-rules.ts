@@ -2,33 +2,36 @@ import { posix } from 'node:path';
 import { alike, any, both, each, type Fault, map, never, oneOf, type Rule, shown, text } from './rule.ts';
 import { hosts, isInside, labels, ulimits } from './service-rules.ts';
 
-const PLAIN = 'Remove it. A build can use only the repository and the files that its Dockerfile downloads.';
+const BUILD_HINT =
+  'Remove it. A build can use only the repository and the files that its Dockerfile downloads.';
 
-/** A folder or file of the repository. */
+/** Requires a directory or file in the repository. */
 const inside = (instead: string): Rule =>
-  text((path, about) =>
-    isInside(path, about) ? undefined : { what: `${path} is outside the repository`, instead },
+  text((path, scope) =>
+    isInside(path, scope) ? undefined : { what: `${path} is outside the repository`, instead },
   );
 
-/** The files that a build reads on the node: compose prints some of them below the context. */
+/**
+ * Returns the paths that a build reads on the node. Compose prints some relative to the context.
+ */
 export function filesOfBuild(build: unknown): string[] {
   const { context, dockerfile, additional_contexts: more } = (build ?? {}) as Record<string, unknown>;
   if (typeof context !== 'string') return [];
   const file = posix.resolve(context, typeof dockerfile === 'string' ? dockerfile : 'Dockerfile');
-  const folders = Object.values(more ?? {}).filter((each) => typeof each === 'string');
-  return [context, file, `${file}.dockerignore`, posix.join(context, '.dockerignore'), ...folders];
+  const directories = Object.values(more ?? {}).filter((each) => typeof each === 'string');
+  return [context, file, `${file}.dockerignore`, posix.join(context, '.dockerignore'), ...directories];
 }
 
 const FRONTEND = /^(docker[.]io[/])?docker[/]dockerfile(-upstream)?(:[\w.-]+)?(@sha256:[\da-f]+)?$/;
 
 /**
- * Another program than Docker's own that would read a Dockerfile: it can ask the builder for the
- * cache mounts of all apps.
+ * Finds a Dockerfile frontend other than Docker's own. Such a frontend could request the cache
+ * mounts of all apps from the builder.
  */
-function strangeFrontend(dockerfile: string): { name: string; line: number } | undefined {
-  // BuildKit takes a whole file of JSON for the settings of such a program.
+function findCustomFrontend(dockerfile: string): { name: string; line: number } | undefined {
+  // BuildKit treats a file that is entirely JSON as the settings of a frontend.
   if (/^\ufeff?(?:#!.*)?\s*\{/.test(dockerfile)) return { name: '{', line: 1 };
-  // It counts only above the first instruction.
+  // The `syntax` directive takes effect only above the first instruction.
   const [head = ''] = dockerfile.split(/^[ \t]*(?:FROM|ARG)\s/im);
   for (const [index, text] of head.split('\n').entries()) {
     const name = /^\W*syntax["\s]*[=:]["\s]*([^\s",}]+)/i.exec(text)?.[1];
@@ -37,16 +40,16 @@ function strangeFrontend(dockerfile: string): { name: string; line: number } | u
   return undefined;
 }
 
-/** A line of a Dockerfile that a tenant's may not have. */
+/** Returns a line of the Dockerfile that is not allowed for tenants, if there is one. */
 export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: number }) | undefined {
-  const frontend = strangeFrontend(text);
+  const frontend = findCustomFrontend(text);
   if (frontend) {
     const { name: needle, line } = frontend;
     const instead = 'Remove that line, or use `docker/dockerfile:1`.';
     const source = needle === '{' ? 'a Dockerfile in JSON format' : needle;
     return { line, what: `custom frontends are not allowed for tenants (${source})`, instead, needle };
   }
-  // The builder refuses it too, wherever it stands: only that counts, and this says where.
+  // The builder enforces this rule wherever `ADD` appears. This scan only adds the line number.
   for (const [index, line] of text.split('\n').entries()) {
     const url = /^\s*(?:ONBUILD\s+)?ADD\s.*?((?:https?|git|ssh):\/\/[^\s",]+|git@\S+)/i.exec(line)?.[1];
     if (url === undefined) continue;
@@ -61,14 +64,14 @@ export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: nu
   return undefined;
 }
 
-const context = text((path, about) => {
-  if (isInside(path, about)) return undefined;
+const context = text((path, scope) => {
+  if (isInside(path, scope)) return undefined;
   const instead =
     'Use a directory in the repository, or an image with `FROM` in the Dockerfile. To share files between services, use a build stage and `target`.';
   return { what: `${path} is not a directory in the repository`, instead };
 });
 
-/** Behind a "=" buildx takes the rest of the name for the folder. */
+/** buildx would treat everything after a "=" in the name as the directory. */
 const contextNames: Rule = (value, path) =>
   Object.keys(value ?? {})
     .filter((name) => name.includes('='))
@@ -82,7 +85,7 @@ const contextNames: Rule = (value, path) =>
 const rules = map({
   ...alike('no_cache platforms pull', any),
   provenance: oneOf(['true', 'false', 'mode=min', 'mode=max']),
-  // It could name an image that looks at what is built.
+  // Any other value could name a scanner image, which can read the build.
   sbom: oneOf(['true', 'false']),
   shm_size: any,
   target: any,
@@ -100,15 +103,15 @@ const rules = map({
       })),
   dockerfile_inline: text(dockerfileFault),
   context: inside('Use a directory in the repository. Add code from other repositories as a submodule.'),
-  dockerfile: any, // by its full path: see below
+  dockerfile: any, // `buildRule` checks its full path
   additional_contexts: both(contextNames, each(context)),
   network: oneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
   secrets: each(
     map({
       ...alike('target uid gid mode', any),
-      // Of a secret without one buildx would read the file that is called as it is, of the node.
-      source: text((name, { inFiles }) =>
-        inFiles.includes(name)
+      // For a secret without a file, buildx would read the node's file with the secret's name.
+      source: text((name, { fileSecrets }) =>
+        fileSecrets.includes(name)
           ? undefined
           : {
               what: `secret ${name} is not a file in the repository`,
@@ -117,18 +120,18 @@ const rules = map({
       ),
     }),
   ),
-  ...alike('cache_from cache_to entitlements isolation privileged ssh tags', never(PLAIN)),
+  ...alike('cache_from cache_to entitlements isolation privileged ssh tags', never(BUILD_HINT)),
 });
 
-export const buildRule: Rule = (value, path, about) => {
+export const buildRule: Rule = (value, path, scope) => {
   const [context, ...files] = filesOfBuild(value).slice(0, 4);
-  const [strange] = files.filter((file) => !isInside(file, about));
-  const isOwn = context !== undefined && isInside(context, about);
-  if (!isOwn || strange === undefined) return rules(value, path, about);
+  const [outside] = files.filter((file) => !isInside(file, scope));
+  const isContextInside = context !== undefined && isInside(context, scope);
+  if (!isContextInside || outside === undefined) return rules(value, path, scope);
   const at = (value as { dockerfile?: unknown }).dockerfile === 'Dockerfile' ? 'context' : 'dockerfile';
   const instead = 'Commit the file itself to the repository.';
-  const fault = { path: [...path, at], what: `${shown(strange)} is outside the repository`, instead };
-  return [...rules(value, path, about), fault];
+  const fault = { path: [...path, at], what: `${shown(outside)} is outside the repository`, instead };
+  return [...rules(value, path, scope), fault];
 };
 
 export const insideRule = inside('Add the file to the repository, and use its relative path.');

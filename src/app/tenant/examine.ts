@@ -6,66 +6,71 @@ import { dockerfilesOf, judge, knownKeys, pathsNamed } from './judge.ts';
 import { type Checkout, readSources } from './reading.ts';
 import type { Refusal } from './refusal.ts';
 
-/** How a tenant's repository is read, on whichever machine it is checked out. */
+/** Read access to a tenant's repository, on whichever machine it is checked out. */
 export interface Reading extends Checkout {
-  /** The names of compose files that compose looks for. */
+  /** The file names that compose searches for. */
   starts: readonly string[];
-  /** What compose makes of it, with the services of all profiles. */
+  /** Returns the compose model, including the services of all profiles. */
   config(): Promise<unknown>;
-  /** Those of the paths, below the folder, from which a link leads out of it. */
+  /** Returns the given paths in the checkout that a symbolic link leads out of it. */
   leaving(paths: readonly string[]): Promise<ReadonlySet<string>>;
 }
 
 export interface Owned {
   limits: Limits;
   project: string;
-  /** The release's, as a full path. */
+  /** The absolute path of the release directory. */
   folder: string;
   driver: string;
-  /** Names of containers of apps that are not the tenant's. */
+  /** The container names of apps that do not belong to the tenant. */
   taken: readonly string[];
 }
 
 /**
- * All that a tenant's repository has and may not have. Compose reads it only where nothing would be
- * read from outside of it: until that is mended the rest is not told.
+ * Returns all violations of the tenant policy in a repository. Compose runs only if it would read
+ * nothing outside the repository. Until that is fixed, the remaining violations are not reported.
  */
 export async function examineOwned(
-  reading: Reading,
-  about: Owned,
+  checkout: Reading,
+  context: Owned,
 ): Promise<{ refusals: Refusal[]; isRead: boolean }> {
   const refusals: Refusal[] = [];
-  if ((await reading.leaves('service.json')) || (await reading.read('service.json')) !== undefined)
+  if ((await checkout.leaves('service.json')) || (await checkout.read('service.json')) !== undefined)
     refusals.push({
       file: 'service.json',
       what: 'this file is not allowed for tenants, because Consul runs its checks from the node, which has more network access than your app',
       instead: 'Remove the file, and list URLs of your sites in `CONSUL_CHECK_URLS`.',
     });
-  const read = await readSources(reading, { starts: reading.starts, known: knownKeys });
+  const read = await readSources(checkout, { starts: checkout.starts, known: knownKeys });
   refusals.push(...read.refusals);
   if (read.refusals.length > 0) return { refusals, isRead: false };
-  const config = await reading.config();
-  const leaving = await reading.leaving(pathsNamed(config));
-  const judged = judge(config, { ...about, leaving }, read.sources);
+  const config = await checkout.config();
+  const leaving = await checkout.leaving(pathsNamed(config));
+  const configViolations = judge(config, { ...context, leaving }, read.sources);
   return {
-    refusals: [...refusals, ...judged, ...(await refusedInDockerfiles(reading, config, about.folder))],
+    refusals: [
+      ...refusals,
+      ...configViolations,
+      ...(await dockerfileViolations(checkout, config, context.folder)),
+    ],
     isRead: true,
   };
 }
 
-async function refusedInDockerfiles(reading: Reading, config: unknown, folder: string): Promise<Refusal[]> {
+async function dockerfileViolations(checkout: Reading, config: unknown, folder: string): Promise<Refusal[]> {
   const refusals: Refusal[] = [];
   for (const path of dockerfilesOf(config)) {
     const file = posix.relative(folder, path);
-    if (file.startsWith('../') || (await reading.leaves(file))) continue; // told already
-    const found = dockerfileFault((await reading.read(file)) ?? '');
+    if (file.startsWith('../') || (await checkout.leaves(file))) continue; // already reported
+    const found = dockerfileFault((await checkout.read(file)) ?? '');
     if (found) refusals.push({ file, line: found.line, what: found.what, instead: found.instead });
   }
   return refusals;
 }
 
 /**
- * Submodules that a deploy would refuse to fetch. A relative URL depends on that of the repository.
+ * Returns the submodules that a deploy would not fetch. Relative URLs are skipped, because they
+ * depend on the repository's URL.
  */
 export function refusedSubmodules(gitmodules: string, { repositories }: Limits): Refusal[] {
   return gitmodules.split('\n').flatMap((text, index) => {

@@ -1,6 +1,6 @@
 /**
- * Whether a host is one of these: `*.example.com` has all below example.com, at any depth, and `*`
- * has all.
+ * Whether a host matches one of the domains. `*.example.com` matches all subdomains of example.com
+ * at any depth, and `*` matches every host.
  */
 export function isHostAllowed(host: string, domains: readonly string[]): boolean {
   const name = host.toLowerCase();
@@ -13,7 +13,7 @@ export function isHostAllowed(host: string, domains: readonly string[]): boolean
   });
 }
 
-/** What is between two numbers, in words for a person. */
+/** Returns a hint that states the tenant's port range. */
 export const portsText = (ports: readonly [number, number] | undefined): string =>
   ports === undefined
     ? 'Ask a cluster admin for a port range.'

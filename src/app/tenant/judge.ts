@@ -24,14 +24,14 @@ import {
 } from './rule.ts';
 import { labels, serviceRules } from './service-rules.ts';
 
-const OWN = 'Remove `name`, so that compose generates one.';
+const NAME_HINT = 'Remove `name`, so that compose generates one.';
 
 const service = map({ ...serviceRules, build: buildRule });
 
-const services: Rule = (value, path, about) =>
+const services: Rule = (value, path, scope) =>
   Object.entries((value ?? {}) as Record<string, Record<string, unknown>>).flatMap(([name, declared]) => {
     const at = [...path, name];
-    const fault = nameFault(name, name, about);
+    const fault = nameFault(name, name, scope);
     const isTagged = !isNothing(declared?.build) && !isNothing(declared?.image);
     const tagged: Fault = {
       path: [...at, 'image'],
@@ -41,13 +41,13 @@ const services: Rule = (value, path, about) =>
     return [
       ...(fault ? [{ ...fault, path: at }] : []),
       ...(isTagged ? [tagged] : []),
-      ...service(declared, at, about),
+      ...service(declared, at, scope),
     ];
   });
 
-const network: Rule = (value, path, about) => {
+const network: Rule = (value, path, scope) => {
   const { external, name } = (value ?? {}) as Record<string, unknown>;
-  // A tenant's release has the tenant's own network in its place.
+  // In a tenant's release, the tenant's own network replaces the cluster network.
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
   const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
   return map({
@@ -56,38 +56,38 @@ const network: Rule = (value, path, about) => {
     enable_ipv6: any,
     internal: any,
     labels,
-    name: external ? any : ownName(OWN),
+    name: external ? any : ownName(NAME_HINT),
     external: never(instead, `network ${shown(name ?? path.at(-1))} does not belong to this app`),
     driver: oneOf(['bridge', 'default']),
     driver_opts: never('Remove it.'),
     ipam: never('Remove it. Docker assigns free addresses.'),
-  })(value, path, about);
+  })(value, path, scope);
 };
 
-/** With more of them each write to the store takes longer, for all apps. */
-const MOST_SNAPSHOTS = 500;
+/** More snapshots slow down every write to the volume store, for all apps. */
+const MAX_SNAPSHOTS = 500;
 
 const schedule: Rule = (value, path) => {
   const count = ifReadable(() => [mostSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
-  if (count <= MOST_SNAPSHOTS) return [];
-  const what = `the schedule would retain more than ${MOST_SNAPSHOTS} snapshots`;
+  if (count <= MAX_SNAPSHOTS) return [];
+  const what = `the schedule would retain more than ${MAX_SNAPSHOTS} snapshots`;
   const instead =
     'Use fewer or shorter ages in `covey.retention`, such as "1h:1d:1w", or longer intervals in `covey.replicate` and `covey.snapshot`.';
   return [{ path, what, instead }];
 };
 
-const volume: Rule = (value, path, about) => {
+const volume: Rule = (value, path, scope) => {
   const { driver = 'local', external } = (value ?? {}) as Record<string, unknown>;
   return map({
     labels: both(labels, schedule),
-    name: external ? any : ownName(OWN),
+    name: external ? any : ownName(NAME_HINT),
     external: never('Remove it. An app can use only its own volumes.'),
-    driver: oneOf(['local', about.driver]),
+    driver: oneOf(['local', scope.driver]),
     driver_opts:
-      driver === about.driver
+      driver === scope.driver
         ? map({ copyonwrite: any })
         : never('Remove it. A volume must be a directory that Docker creates.'),
-  })(value, path, about);
+  })(value, path, scope);
 };
 
 const IN_REPOSITORY = never('Use `file` with a file in the repository.');
@@ -106,27 +106,27 @@ const topRules: Rules = {
   networks: each(network),
   volumes: each(volume),
   configs: each(map(file)),
-  // Those that are external are kept for each app by itself.
+  // External secrets are safe, because covey stores them separately for each app.
   secrets: each(map({ ...file, external: any })),
 };
 
-/** What a compose file may have that compose reads: of anything else nobody knows what it does. */
+/** The keys that a compose file may have before compose reads it. Others have unknown effects. */
 export const knownKeys = {
   top: new Set([...Object.keys(topRules), 'include', 'version']),
   service: new Set([...Object.keys(serviceRules), 'build']),
 };
 
-/** So many refusals are told with their lines, which are looked for one by one. */
-const MOST = 100;
+/** The limit exists because the line of each violation is searched for separately. */
+const MAX_REPORTED_VIOLATIONS = 100;
 
 /**
- * Everything that a release has and a tenant's may not have.
- * @param config what compose makes of it, with the services of all profiles
- * @param sources the compose files as they are written: they give file and line
+ * Returns all violations of the tenant policy in a compose model.
+ * @param config the compose model, including the services of all profiles
+ * @param sources the compose files as written, which provide file names and line numbers
  */
 export function judge(
   config: unknown,
-  about: Omit<About, 'services' | 'reached' | 'answering' | 'inFiles'>,
+  scope: Omit<About, 'services' | 'proxiedServices' | 'upstreamServices' | 'fileSecrets'>,
   sources: readonly Source[],
 ): Refusal[] {
   const {
@@ -138,32 +138,39 @@ export function judge(
     networks?: Record<string, { name?: string }>;
     secrets?: Record<string, { file?: string } | null>;
   };
-  const isCommon = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
-  const reached = Object.entries(declared).filter(([, each]) =>
-    Object.keys(each.networks ?? {}).some(isCommon),
+  const isClusterNetwork = (network: string) => (networks?.[network]?.name ?? network) === CLUSTER_NETWORK;
+  const proxied = Object.entries(declared).filter(([, each]) =>
+    Object.keys(each.networks ?? {}).some(isClusterNetwork),
   );
   const faults = map(topRules)(config, [], {
-    ...about,
+    ...scope,
     services: Object.keys(declared),
-    inFiles: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
-    reached: reached.map(([name]) => name.toLowerCase()),
-    answering: reached.flatMap(([name, each]) =>
+    fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
+    proxiedServices: proxied.map(([name]) => name.toLowerCase()),
+    upstreamServices: proxied.flatMap(([name, each]) =>
       replicas(each) > 0 && !each.profiles?.length ? [name] : [],
     ),
   });
-  // By these covey itself would take the release for one that it has sealed.
-  const sealed = Object.keys(config ?? {}).filter((key) => /^x-covey-/.test(key));
+  // These keys would make covey treat the release as one that it has already pinned.
+  const reserved = Object.keys(config ?? {}).filter((key) => /^x-covey-/.test(key));
   faults.push(
-    ...sealed.map((key) => ({ path: [key], what: 'this key is reserved for covey', instead: 'Remove it.' })),
+    ...reserved.map((key) => ({
+      path: [key],
+      what: 'this key is reserved for covey',
+      instead: 'Remove it.',
+    })),
   );
-  const told = faults.slice(0, MOST).map((fault) => toRefusal(fault, sources));
-  const [last] = told.slice(-1);
-  if (last === undefined || faults.length <= MOST) return told;
-  const what = `${faults.length - MOST} more settings are not allowed for tenants`;
-  return [...told, { file: last.file, what, instead: 'Correct the settings above first.' }];
+  const reported = faults.slice(0, MAX_REPORTED_VIOLATIONS).map((fault) => toViolation(fault, sources));
+  const [last] = reported.slice(-1);
+  if (last === undefined || faults.length <= MAX_REPORTED_VIOLATIONS) return reported;
+  const what = `${faults.length - MAX_REPORTED_VIOLATIONS} more settings are not allowed for tenants`;
+  return [...reported, { file: last.file, what, instead: 'Correct the settings above first.' }];
 }
 
-/** The host's paths that a release names: a link on the way may lead out of its folder. */
+/**
+ * Returns the host paths that a release refers to. A symbolic link in any of them could lead out of
+ * the release directory.
+ */
 export function pathsNamed(config: unknown): string[] {
   const { services = {}, configs, secrets } = (config ?? {}) as Record<string, Record<string, unknown>>;
   const files = [configs, secrets].flatMap((all) => Object.values(all ?? {}) as { file?: unknown }[]);
@@ -176,35 +183,35 @@ export function pathsNamed(config: unknown): string[] {
   return [...all, ...files.map((each) => each?.file)].filter((path) => typeof path === 'string');
 }
 
-/** Full paths of the Dockerfiles. */
+/** Returns the absolute paths of the Dockerfiles. */
 export function dockerfilesOf(config: unknown): string[] {
   const { services = {} } = (config ?? {}) as { services?: Record<string, { build?: unknown }> };
   return [...new Set(Object.values(services).flatMap(({ build }) => filesOfBuild(build)[1] ?? []))];
 }
 
-function toRefusal({ path, what, instead, needle }: Fault, sources: readonly Source[]): Refusal {
+function toViolation({ path, what, instead, needle }: Fault, sources: readonly Source[]): Refusal {
   const [top = '', name, ...rest] = path;
   const kind = top.replace(/s$/, '');
-  const whose = name === undefined ? top : `${kind} ${name}`;
+  const owner = name === undefined ? top : `${kind} ${name}`;
   return {
-    ...placeOf(path, needle, sources),
-    what: `${whose}: ${rest.join('.')}${rest.length > 0 ? ': ' : ''}${what}`,
+    ...locate(path, needle, sources),
+    what: `${owner}: ${rest.join('.')}${rest.length > 0 ? ': ' : ''}${what}`,
     instead,
   };
 }
 
-/** Where that stands, as near as somebody wrote it. */
-function placeOf(
+/** Returns the file and line that best match a path in the compose model. */
+function locate(
   path: readonly string[],
   needle: string | undefined,
   sources: readonly Source[],
 ): Pick<Refusal, 'file' | 'line'> {
   let best = { depth: 0, file: sources[0]?.file ?? 'compose.yaml', line: undefined as number | undefined };
-  for (const each of [path, ...extended(path, sources)]) {
+  for (const each of [path, ...extendedPaths(path, sources)]) {
     for (const { file, documents } of sources) {
       for (const document of documents) {
-        const found = follow(document, each, needle);
-        // Of two files the later one counts, as for compose.
+        const found = descend(document, each, needle);
+        // As in compose, the later of two files takes precedence.
         if (found.depth > best.depth || (found.depth === best.depth && each === path && found.depth > 0))
           best = { file, ...found };
       }
@@ -213,29 +220,29 @@ function placeOf(
   return { file: best.file, line: best.line };
 }
 
-function follow(document: Place, path: readonly string[], needle = '') {
-  let [place, depth, line]: [Place, number, number | undefined] = [document, 0, undefined];
-  /** Of a list the item that is meant. */
-  const choose = () => {
-    const items = place.kind === 'list' && needle !== '' ? place.items : [];
+function descend(document: Place, path: readonly string[], needle = '') {
+  let [node, depth, line]: [Place, number, number | undefined] = [document, 0, undefined];
+  /** If the current node is a list, moves to the item that contains the needle. */
+  const selectItem = () => {
+    const items = node.kind === 'list' && needle !== '' ? node.items : [];
     const item = items.find((each) => holds(each, needle));
-    if (item) [place, line] = [item, item.line];
+    if (item) [node, line] = [item, item.line];
   };
   for (const key of path) {
-    choose();
-    const [pair] = pairsOf(place, key);
+    selectItem();
+    const [pair] = pairsOf(node, key);
     if (pair === undefined) break;
-    [place, depth, line] = [pair.value, depth + 1, pair.line];
+    [node, depth, line] = [pair.value, depth + 1, pair.line];
   }
-  choose();
-  // In a text of several lines, such as a CADDYFILE.
-  const [above = '', ...more] = place.kind === 'text' && needle !== '' ? place.text.split(needle) : [];
-  if (more.length > 0 && place.line !== line) line = place.line + above.split('\n').length - 1;
+  selectItem();
+  // Find the line within a multi-line string, such as a CADDYFILE.
+  const [above = '', ...more] = node.kind === 'text' && needle !== '' ? node.text.split(needle) : [];
+  if (more.length > 0 && node.line !== line) line = node.line + above.split('\n').length - 1;
   return { depth, line };
 }
 
-/** The same path in the services that a service extends. */
-function extended(path: readonly string[], sources: readonly Source[]): string[][] {
+/** Returns the same path in each service that the service extends. */
+function extendedPaths(path: readonly string[], sources: readonly Source[]): string[][] {
   const [top, name, ...rest] = path;
   if (top !== 'services' || name === undefined) return [];
   const names = [name];

@@ -1,70 +1,77 @@
 import { isOwnHost, plainHost } from '../../render/hosts.ts';
 import { type About, type Fault, type Rule, shown, text } from './rule.ts';
 
-/** Of a host, and of an image: beyond that the patterns below would take their time. */
-const LONGEST = 253;
+/** The limit for host and image names. The patterns below would be slow on longer input. */
+const MAX_NAME_CHARS = 253;
 
-type Found = Omit<Fault, 'path'> | undefined;
+type NameFault = Omit<Fault, 'path'> | undefined;
 
-/** Those by which programs of the cluster are known, and hosts that Docker means the node by. */
-const OF_THE_NODE =
+/** The names of the cluster's own programs, and the hosts that Docker resolves to the node. */
+const RESERVED_NAME =
   /^(covey|caddy|haproxy|consul|localhost|buttervolume|docker)$|^covey[-_.]|[.](docker|consul)[.]internal$|[.](consul|localhost|internal)$/;
 
-/** `PROJECT-web-1`: a project ends in the five digits of its app's name. */
-const OF_AN_APP = /^[a-z0-9]*[0-9a-f]{5}[-_].+[-_]\d+$/;
+/** A name such as `PROJECT-web-1`. A project ends with the five hex digits of its app's name. */
+const APP_CONTAINER_NAME = /^[a-z0-9]*[0-9a-f]{5}[-_].+[-_]\d+$/;
 
-/** An id of a container, by which Caddy may ask for it too. */
-const AN_ID = /^[0-9a-f]{12}$|^[0-9a-f]{64}$/;
+/** A container ID, which Caddy may also use as an upstream. */
+const CONTAINER_ID = /^[0-9a-f]{12}$|^[0-9a-f]{64}$/;
 
-const isOwn = (name: string, project: string) =>
+const hasProjectPrefix = (name: string, project: string) =>
   name.startsWith(`${project}-`) || name.startsWith(`${project}_`);
 
 /**
- * A name by which other containers reach one of this service, on whichever network they both are.
- * Caddy is on the networks of all apps, and would bring it what is another one's.
+ * Checks a name under which other containers can reach the service, on any network. Caddy is on the
+ * networks of all apps, so it could send the service requests that are meant for another app.
  */
-export function nameFault(written: string, service: string, { project, taken, reached }: About): Found {
+export function nameFault(
+  written: string,
+  service: string,
+  { project, taken, proxiedServices }: About,
+): NameFault {
   const name = written.toLowerCase();
   const instead = 'Choose another name.';
-  if (name.length > LONGEST) return { what: `${shown(written)} is too long`, instead };
-  if (isOwn(name, project)) return undefined;
-  if (OF_THE_NODE.test(name)) return { what: `${written} is reserved for the cluster`, instead };
-  if (OF_AN_APP.test(name) || AN_ID.test(name) || taken.some((other) => other.toLowerCase() === name))
+  if (name.length > MAX_NAME_CHARS) return { what: `${shown(written)} is too long`, instead };
+  if (hasProjectPrefix(name, project)) return undefined;
+  if (RESERVED_NAME.test(name)) return { what: `${written} is reserved for the cluster`, instead };
+  if (
+    APP_CONTAINER_NAME.test(name) ||
+    CONTAINER_ID.test(name) ||
+    taken.some((other) => other.toLowerCase() === name)
+  )
     return { what: `${written} could be the name of another app's container`, instead };
   if (!/^[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?$/.test(name))
     return { what: `${written} is not a valid host name`, instead };
-  // Caddy would reach it in the place of the host that is called so in all the world.
-  if (name.includes('.') && reached.includes(service.toLowerCase()))
+  // Caddy would reach this container instead of the public host with the same name.
+  if (name.includes('.') && proxiedServices.includes(service.toLowerCase()))
     return { what: `${written} could shadow an external host`, instead: 'Choose a name without a dot.' };
   return undefined;
 }
 
-export const aliasRule: Rule = (value, path, about) =>
-  text((name) => nameFault(name, path[1] ?? '', about))(value, path, about);
+export const aliasRule: Rule = (value, path, scope) =>
+  text((name) => nameFault(name, path[1] ?? '', scope))(value, path, scope);
 
-/** A name that counts for all apps of a node: only what begins with the project is the app's. */
+/** Requires a node-wide name to start with the project. Only those names belong to the app. */
 export const ownName = (instead: string): Rule =>
   text((name, { project }) =>
-    isOwn(name, project)
+    hasProjectPrefix(name, project)
       ? undefined
       : { what: `the name ${name} could collide with other apps on the node`, instead },
   );
 
 /**
- * An image that is pulled. Docker takes what it has by that name or id before it asks anybody: so
- * names that only covey and compose give, and ids, would be other apps' images.
+ * Checks the name of a pulled image. Docker prefers a local image with that name or ID, so an ID,
+ * or a name that only covey and compose assign, could refer to another app's image.
  */
-function imageFault(written: string, { project }: Pick<About, 'project'>): Found {
+function imageFault(written: string, { project }: Pick<About, 'project'>): NameFault {
   const instead = 'Use the name and tag of an image in a registry, such as "postgres:17".';
-  if (written.length > LONGEST) return { what: `${shown(written)} is too long`, instead };
-  // Docker leaves these out: by them a pull would put another image in the place of one that is
-  // here.
+  if (written.length > MAX_NAME_CHARS) return { what: `${shown(written)} is too long`, instead };
+  // Docker strips these prefixes, so a pull with them could replace a local image.
   const image = written.replace(/^((index[.])?docker[.]io[/])?(library[/])?/, '');
   const [first = ''] = image.split('/');
   const isLocal = !image.includes('/') || !(/[.:A-Z]/.test(first) || first === 'localhost');
   const registry = isLocal ? 'docker.io' : plainHost(first.replace(/:\d*$/, ''));
   if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} could be an image ID`, instead };
-  if (isOwn(image, project)) return undefined; // what compose calls what it builds
+  if (hasProjectPrefix(image, project)) return undefined; // compose's name for a built image
   if (registry === undefined || isOwnHost(registry))
     return { what: `${image} refers to a registry on the node itself`, instead };
   if (isLocal && /^covey([-_/]|$)/.test(image))

@@ -1,7 +1,7 @@
 import { EVENT_ID, type Event, getScalarValue, parseEvents } from 'js-yaml';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** A value as somebody wrote it in a YAML file, and the line where it begins. */
+/** A value as written in a YAML file, with the line on which it starts. */
 export type Place =
   | { readonly kind: 'text'; readonly line: number; readonly text: string }
   | { readonly kind: 'list'; readonly line: number; readonly items: readonly Place[] }
@@ -13,12 +13,15 @@ export interface Pair {
   readonly value: Place;
 }
 
-/** Tags that change no text. `!!binary` would: compose reads `!!binary ZW52X2ZpbGU=` as a key. */
+/**
+ * Tags that do not change the text. `!!binary` does: compose reads `!!binary ZW52X2ZpbGU=` as a
+ * key.
+ */
 const TAGS = /^(!reset|!override|!!(str|int|float|bool|null|map|seq|merge))$/;
 
 /**
- * All documents of a compose file. What compose could read in another way than this is an error.
- * @throws CoveyError `invalid` with the line, and what to write in its place
+ * Parses all documents of a compose file. Anything that compose could read differently is an error.
+ * @throws CoveyError `invalid`, with the line number and a hint
  */
 export function readPlaces(source: string): Place[] {
   const lines = [0, ...[...source.matchAll(/\n/g)].map(({ index }) => index + 1)];
@@ -33,11 +36,11 @@ export function readPlaces(source: string): Place[] {
   };
   const fail = (offset: number, what: string, hint: string) =>
     new CoveyError('invalid', `${lineOf(offset)}: ${what}`, { hint });
-  // To compose these end a line, and with it a comment; to YAML 1.2 they do not.
-  const strange = /\r(?!\n)|[\u0085\u2028\u2029]|(?!^)\ufeff/.exec(source);
-  if (strange)
+  // Compose treats these characters as line breaks, which end a comment. YAML 1.2 does not.
+  const unsupported = /\r(?!\n)|[\u0085\u2028\u2029]|(?!^)\ufeff/.exec(source);
+  if (unsupported)
     throw fail(
-      strange.index,
+      unsupported.index,
       'the line contains an unsupported line break or byte order mark',
       'Remove that character, and end lines with "\\n".',
     );
@@ -54,9 +57,9 @@ export function readPlaces(source: string): Place[] {
   }
   const anchors = new Map<string, Place>();
   const documents: Place[] = [];
-  /** What has begun and not ended, the innermost last. */
+  /** The stack of open documents and collections, innermost last. */
   const open: { event: Event; items: Place[] }[] = [];
-  const add = (event: Extract<Event, { tagStart: number }>, place: Place) => {
+  const add = (event: Extract<Event, { tagStart: number }>, node: Place) => {
     const tag = event.tagStart < 0 ? '' : source.slice(event.tagStart, event.tagEnd);
     if (tag !== '' && !TAGS.test(tag))
       throw fail(
@@ -64,9 +67,9 @@ export function readPlaces(source: string): Place[] {
         `the tag ${tag} is not allowed for tenants`,
         'Write the value without the tag.',
       );
-    // Only when it has ended: so nothing contains itself.
-    if (event.anchorStart >= 0) anchors.set(source.slice(event.anchorStart, event.anchorEnd), place);
-    open.at(-1)?.items.push(place);
+    // An anchor is registered only once its node is complete, so no node can contain itself.
+    if (event.anchorStart >= 0) anchors.set(source.slice(event.anchorStart, event.anchorEnd), node);
+    open.at(-1)?.items.push(node);
   };
   for (const [index, event] of events.entries()) {
     if (event.type === EVENT_ID.DOCUMENT) {
@@ -85,14 +88,15 @@ export function readPlaces(source: string): Place[] {
         );
       open.at(-1)?.items.push(found);
     } else if (event.type === EVENT_ID.SCALAR) {
-      // Where nothing is written it is on the line of its key.
+      // An empty value is on the line of its key.
       const start = event.valueStart < 0 ? (events[index - 1] ?? event) : event;
       add(event, { kind: 'text', line: lineOf(startOf(start)), text: getScalarValue(source, event) });
     } else if (event.type === EVENT_ID.POP) {
-      const { event: begun, items = [] } = open.pop() ?? {};
-      if (begun?.type === EVENT_ID.SEQUENCE) add(begun, { kind: 'list', line: lineOf(begun.start), items });
-      if (begun?.type === EVENT_ID.MAPPING)
-        add(begun, { kind: 'map', line: lineOf(begun.start), pairs: paired(items) });
+      const { event: opening, items = [] } = open.pop() ?? {};
+      if (opening?.type === EVENT_ID.SEQUENCE)
+        add(opening, { kind: 'list', line: lineOf(opening.start), items });
+      if (opening?.type === EVENT_ID.MAPPING)
+        add(opening, { kind: 'map', line: lineOf(opening.start), pairs: toPairs(items) });
     } else {
       open.push({ event, items: [] });
     }
@@ -100,8 +104,8 @@ export function readPlaces(source: string): Place[] {
   return documents;
 }
 
-/** Keys and values take turns. */
-function paired(items: readonly Place[]): Pair[] {
+/** Groups alternating keys and values into pairs. */
+function toPairs(items: readonly Place[]): Pair[] {
   return items.flatMap((key, index) => {
     const value = items[index + 1];
     if (index % 2 === 1 || value === undefined) return [];
@@ -116,23 +120,23 @@ function startOf(event: Event): number {
 }
 
 /**
- * All pairs of that key, the one that counts first: its own, then those that are merged by `<<`.
- * Each map is looked at once, however often aliases bring it in.
+ * Returns a map's pairs with the given key, in order of precedence: its own, then those merged with
+ * `<<`. Each map is visited once, however many aliases refer to it.
  */
-export function pairsOf(place: Place | undefined, key?: string, seen = new Set<Place>()): Pair[] {
-  if (place?.kind !== 'map' || seen.has(place)) return [];
-  seen.add(place);
-  const own = place.pairs.filter((pair) => pair.key !== '<<' && (key === undefined || pair.key === key));
-  const merged = place.pairs.filter((pair) => pair.key === '<<').map(({ value }) => value);
+export function pairsOf(node: Place | undefined, key?: string, seen = new Set<Place>()): Pair[] {
+  if (node?.kind !== 'map' || seen.has(node)) return [];
+  seen.add(node);
+  const own = node.pairs.filter((pair) => pair.key !== '<<' && (key === undefined || pair.key === key));
+  const merged = node.pairs.filter((pair) => pair.key === '<<').map(({ value }) => value);
   const maps = merged.flatMap((value) => (value.kind === 'list' ? value.items : [value]));
   return [...own, ...maps.flatMap((map) => pairsOf(map, key, seen))];
 }
 
-/** Whether a text stands anywhere in a value. */
-export function holds(place: Place, text: string, seen = new Set<Place>()): boolean {
-  if (seen.has(place)) return false;
-  seen.add(place);
-  if (place.kind === 'text') return place.text.includes(text);
-  if (place.kind === 'list') return place.items.some((item) => holds(item, text, seen));
-  return place.pairs.some(({ key, value }) => key === text || holds(value, text, seen));
+/** Whether the text appears anywhere in a node. */
+export function holds(node: Place, text: string, seen = new Set<Place>()): boolean {
+  if (seen.has(node)) return false;
+  seen.add(node);
+  if (node.kind === 'text') return node.text.includes(text);
+  if (node.kind === 'list') return node.items.some((item) => holds(item, text, seen));
+  return node.pairs.some(({ key, value }) => key === text || holds(value, text, seen));
 }

@@ -3,63 +3,63 @@ import { asCoveyError } from '../../lib/errors.ts';
 import { type Pair, type Place, pairsOf, readPlaces } from './places.ts';
 import type { Refusal } from './refusal.ts';
 
-/** A checked-out repository, by paths below its top. Nobody but covey writes there. */
+/** A checked-out repository, accessed by paths relative to its root. Only covey writes to it. */
 export interface Checkout {
-  /** Undefined: there is no such file. */
+  /** Returns undefined if the file does not exist. */
   read(path: string): Promise<string | undefined>;
-  /** Whether a link on the way leads out of the repository. */
+  /** Whether a symbolic link in the path leads out of the repository. */
   leaves(path: string): Promise<boolean>;
 }
 
-/** A compose file of the repository, as it is written. */
+/** A compose file in the repository, as written. */
 export interface Source {
   readonly file: string;
   readonly documents: readonly Place[];
 }
 
-interface Known {
-  /** The keys of compose files that are known: any other one may make compose read a file. */
+interface SupportedKeys {
+  /** The supported keys of a compose file. Any other key might make compose read a file. */
   readonly top: ReadonlySet<string>;
   readonly service: ReadonlySet<string>;
 }
 
-/** A file that is still to be looked at: paths in it are relative to `base`. */
-interface Next {
+/** A file that has not been scanned yet. Paths in it are relative to `base`. */
+interface QueuedFile {
   file: string;
   base: string;
   from?: Refusal;
 }
 
-/** With these a repository is more than anybody wrote by hand: files may include each other. */
-const MOST_FILES = 200;
-const MOST_NAMED = 2000;
+/** Files can include each other. No handwritten repository reaches these limits. */
+const MAX_COMPOSE_FILES = 200;
+const MAX_FILE_REFERENCES = 2000;
 
-/** So many refusals are enough to begin with. */
-const MOST_TOLD = 100;
+/** The scan stops after this many violations. */
+const MAX_VIOLATIONS = 100;
 
-const ITSELF = 'Add the file to the repository, and use its relative path.';
+const ADD_FILE_HINT = 'Add the file to the repository, and use its relative path.';
 
 /**
- * The compose files that compose would read, and what of them, or of `.env`, would show or take
- * what is outside of the repository. Compose must not read it while there is any of that.
- * @param starts the names that compose looks for
+ * Returns the compose files that compose would read, and the settings in them or in `.env` that
+ * would expose or use anything outside the repository. Compose must not run if there are any.
+ * @param starts the file names that compose searches for
  */
 export async function readSources(
   checkout: Checkout,
-  { starts, known }: { starts: readonly string[]; known: Known },
+  { starts, known: supported }: { starts: readonly string[]; known: SupportedKeys },
 ): Promise<{ sources: Source[]; refusals: Refusal[] }> {
   const sources: Source[] = [];
   const refusals: Refusal[] = [];
   const seen = new Set<string>();
-  let looked = 0;
-  const queue: Next[] = starts.map((file) => ({ file, base: '.' }));
-  refusals.push(...(await refusedVariables(checkout)));
+  let referenceCount = 0;
+  const queue: QueuedFile[] = starts.map((file) => ({ file, base: '.' }));
+  refusals.push(...(await dotEnvViolations(checkout)));
   for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
     const { file, base, from } = next;
     if (seen.has(`${base}\0${file}`)) continue;
     seen.add(`${base}\0${file}`);
-    if (seen.size > MOST_FILES) {
-      const what = `the app has more than ${MOST_FILES} compose files, or a file includes itself`;
+    if (seen.size > MAX_COMPOSE_FILES) {
+      const what = `the app has more than ${MAX_COMPOSE_FILES} compose files, or a file includes itself`;
       refusals.push({ file, what, instead: 'Merge the files, or remove the circular include.' });
       break;
     }
@@ -67,14 +67,14 @@ export async function readSources(
       refusals.push({
         ...(from ?? { file }),
         what: `${file} links to a path outside the repository`,
-        instead: ITSELF,
+        instead: ADD_FILE_HINT,
       });
       continue;
     }
     const text = await checkout.read(file);
     if (text === undefined) {
-      // Compose may take such a name for an address.
-      if (from) refusals.push({ ...from, what: `${file} is not in the repository`, instead: ITSELF });
+      // Compose might treat the name of a missing file as a URL.
+      if (from) refusals.push({ ...from, what: `${file} is not in the repository`, instead: ADD_FILE_HINT });
       continue;
     }
     let documents: Place[];
@@ -89,30 +89,30 @@ export async function readSources(
     }
     if (!sources.some((source) => source.file === file)) sources.push({ file, documents });
     for (const document of documents) {
-      for (const refusal of unknownKeys(file, document, known)) {
+      for (const refusal of unknownKeys(file, document, supported)) {
         refusals.push(refusal);
-        if (refusals.length > MOST_TOLD) return { sources, refusals };
+        if (refusals.length > MAX_VIOLATIONS) return { sources, refusals };
       }
-      for (const named of filesNamed(document)) {
-        looked += 1;
-        if (looked > MOST_NAMED || refusals.length > MOST_TOLD) {
-          const what = `the compose files refer to more than ${MOST_NAMED} files, or too many references are not allowed`;
+      for (const reference of referencedFiles(document)) {
+        referenceCount += 1;
+        if (referenceCount > MAX_FILE_REFERENCES || refusals.length > MAX_VIOLATIONS) {
+          const what = `the compose files refer to more than ${MAX_FILE_REFERENCES} files, or too many references are not allowed`;
           return { sources, refusals: [...refusals, { file, what, instead: 'Refer to fewer files.' }] };
         }
-        const at = { file, line: named.line, what: '', instead: ITSELF };
-        const path = posix.join(base, named.path);
-        const what = whyOutside(named.path, path);
-        if (what !== undefined) refusals.push({ ...at, what: `${named.key}: ${what}` });
-        else if (named.kind === 'compose')
+        const at = { file, line: reference.line, what: '', instead: ADD_FILE_HINT };
+        const path = posix.join(base, reference.path);
+        const what = whyOutside(reference.path, path);
+        if (what !== undefined) refusals.push({ ...at, what: `${reference.key}: ${what}` });
+        else if (reference.kind === 'compose')
           queue.push({
             file: path,
-            base: posix.join(base, named.base ?? posix.dirname(named.path)),
+            base: posix.join(base, reference.base ?? posix.dirname(reference.path)),
             from: at,
           });
         else if (await checkout.leaves(path))
           refusals.push({
             ...at,
-            what: `${named.key}: ${named.path} links to a path outside the repository`,
+            what: `${reference.key}: ${reference.path} links to a path outside the repository`,
           });
       }
     }
@@ -120,100 +120,103 @@ export async function readSources(
   return { sources, refusals };
 }
 
-/** Why a path, as written, is none of the repository. `joined`: from its top. */
+/**
+ * Returns why a path is not in the repository, or undefined if it is.
+ * @param joined the path relative to the repository's root
+ */
 function whyOutside(written: string, joined: string): string | undefined {
   if (written.includes('$')) return `${written} contains a variable, but the path must be literal`;
-  // What compose takes for a repository of git or a registry.
+  // Compose treats these as a git repository or a registry.
   if (/[:\\]|^~|^github\.com\//.test(written)) return `${written} is not a local path`;
   if (posix.isAbsolute(written) || joined === '..' || joined.startsWith('../'))
     return `${written} is outside the repository`;
   return undefined;
 }
 
-interface Named {
+interface FileReference {
   key: string;
   line: number;
   path: string;
-  /** `compose`: read as a compose file, whose paths begin at `base`; `text`: for containers. */
+  /** `compose` is a compose file with paths relative to `base`. `text` is data for containers. */
   kind: 'compose' | 'text';
   base?: string | undefined;
 }
 
 /**
- * The files that compose reads because a compose file names them, one by one: aliases can bring in
- * a long list any number of times.
+ * Yields the files that a compose file makes compose read. This is a generator because aliases can
+ * repeat a long list any number of times.
  */
-function* filesNamed(document: Place): Iterable<Named> {
+function* referencedFiles(document: Place): Iterable<FileReference> {
   for (const { value } of pairsOf(document, 'include'))
     for (const item of itemsOf(value)) yield* filesIncluded(item);
   for (const { value } of pairsOf(document, 'services'))
     for (const service of pairsOf(value)) yield* filesOfService(service);
 }
 
-function filesIncluded(item: Place): Named[] {
+function filesIncluded(item: Place): FileReference[] {
   const text = (key: string) => pairsOf(item, key).flatMap((pair) => textsOf(pair.value));
-  const [folder] = text('project_directory');
+  const [directory] = text('project_directory');
   const paths = item.kind === 'text' ? [item] : text('path');
-  // Beside the first of them, where nothing else is said, compose reads a file .env.
-  const home = folder?.text ?? posix.dirname(paths[0]?.text ?? '.');
-  const own = { line: item.line, text: posix.join(home, '.env') };
+  // Without `project_directory`, compose reads the `.env` next to the first included file.
+  const home = directory?.text ?? posix.dirname(paths[0]?.text ?? '.');
+  const dotEnv = { line: item.line, text: posix.join(home, '.env') };
   return [
-    ...paths.map((path) => ({ ...named('include', path), kind: 'compose' as const, base: home })),
-    ...(folder ? [named('project_directory', folder)] : []),
-    ...[...text('env_file'), own].map((path) => named('include', path)),
+    ...paths.map((path) => ({ ...fileReference('include', path), kind: 'compose' as const, base: home })),
+    ...(directory ? [fileReference('project_directory', directory)] : []),
+    ...[...text('env_file'), dotEnv].map((path) => fileReference('include', path)),
   ];
 }
 
-function filesOfService({ value: service }: Pair): Named[] {
+function filesOfService({ value: service }: Pair): FileReference[] {
   const extended = pairsOf(service, 'extends').flatMap(({ value }) => pairsOf(value, 'file'));
   const texts = (['env_file', 'label_file'] as const).flatMap((key) =>
     pairsOf(service, key).flatMap(({ value }) =>
       itemsOf(value).flatMap((item) => {
         const paths = item.kind === 'map' ? pairsOf(item, 'path').map((pair) => pair.value) : [item];
-        return paths.flatMap(textsOf).map((path) => named(key, path));
+        return paths.flatMap(textsOf).map((path) => fileReference(key, path));
       }),
     ),
   );
   return [
     ...extended.flatMap(({ value }) =>
-      textsOf(value).map((path) => ({ ...named('extends', path), kind: 'compose' as const })),
+      textsOf(value).map((path) => ({ ...fileReference('extends', path), kind: 'compose' as const })),
     ),
     ...texts,
   ];
 }
 
-const named = (key: string, { line, text }: { line: number; text: string }): Named => ({
+const fileReference = (key: string, { line, text }: { line: number; text: string }): FileReference => ({
   key,
   line,
   path: text,
   kind: 'text',
 });
 
-const itemsOf = (place: Place): readonly Place[] => (place.kind === 'list' ? place.items : [place]);
+const itemsOf = (node: Place): readonly Place[] => (node.kind === 'list' ? node.items : [node]);
 
-const textsOf = (place: Place) => itemsOf(place).flatMap((item) => (item.kind === 'text' ? [item] : []));
+const textsOf = (node: Place) => itemsOf(node).flatMap((item) => (item.kind === 'text' ? [item] : []));
 
-function* unknownKeys(file: string, document: Place, known: Known): Iterable<Refusal> {
-  const unknown = (pairs: readonly Pair[], keys: ReadonlySet<string>, whose: string) =>
+function* unknownKeys(file: string, document: Place, supported: SupportedKeys): Iterable<Refusal> {
+  const unknown = (pairs: readonly Pair[], keys: ReadonlySet<string>, prefix: string) =>
     pairs
       .filter(({ key }) => !keys.has(key) && !key.startsWith('x-'))
       .map(({ key, line }) => ({
         file,
         line,
-        what: `${whose}${key}: this setting is unknown to covey`,
+        what: `${prefix}${key}: this setting is unknown to covey`,
         instead: 'Remove it, or contact a cluster admin if your app needs it.',
       }));
-  yield* unknown(pairsOf(document), known.top, '');
+  yield* unknown(pairsOf(document), supported.top, '');
   for (const { value: services } of pairsOf(document, 'services'))
     for (const { key, value } of pairsOf(services))
-      yield* unknown(pairsOf(value), known.service, `service ${key}: `);
+      yield* unknown(pairsOf(value), supported.service, `service ${key}: `);
 }
 
 /**
- * Compose takes all of `.env` into its own environment, and that of what it starts. These names
- * mean something there: which files it reads, where Docker is, which library is loaded.
+ * Compose loads all of `.env` into its own environment and that of its child processes. These
+ * variables would change which files it reads, which Docker it uses, or which libraries are loaded.
  */
-const TAKEN = new RegExp(
+const RESERVED_VARIABLE = new RegExp(
   '(?<![A-Za-z0-9_])(?:' +
     '(?:COMPOSE|DOCKER|BUILDX|BUILDKIT|GIT|LD|SSH|SSL|OTEL|XDG|GLIBC|MALLOC|GRPC)_\\w+|' +
     'GO(?:DEBUG|GC|MEMLIMIT|MAXPROCS|TRACEBACK|COVERDIR)|(?:HTTPS?|ALL|NO|FTP)_PROXY|(?:https?|all|no|ftp)_proxy|' +
@@ -221,17 +224,17 @@ const TAKEN = new RegExp(
   'gm',
 );
 
-/** They say nothing but which services run, and what is replaced by the app's own name. */
-const HARMLESS = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
+/** These only select services, or set the project name, which covey overrides. */
+const HARMLESS_VARIABLES = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
 
-async function refusedVariables(checkout: Checkout): Promise<Refusal[]> {
+async function dotEnvViolations(checkout: Checkout): Promise<Refusal[]> {
   const file = '.env';
   if (await checkout.leaves(file))
-    return [{ file, what: `${file} links to a path outside the repository`, instead: ITSELF }];
+    return [{ file, what: `${file} links to a path outside the repository`, instead: ADD_FILE_HINT }];
   const text = (await checkout.read(file)) ?? '';
-  // Anywhere: after a quoted value compose goes on in the same line.
-  return [...text.matchAll(TAKEN)]
-    .filter(([name]) => !HARMLESS.includes(name))
+  // Match anywhere in a line, because compose continues parsing after a quoted value.
+  return [...text.matchAll(RESERVED_VARIABLE)]
+    .filter(([name]) => !HARMLESS_VARIABLES.includes(name))
     .map(({ 0: name, index }) => ({
       file,
       line: text.slice(0, index).split('\n').length,

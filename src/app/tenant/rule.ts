@@ -1,62 +1,62 @@
 import type { Limits } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** What the rules know of the release and of whose it is. */
+/** The facts about the release and its tenant that rules can use. */
 export interface About {
   readonly limits: Limits;
   readonly project: string;
-  /** The release's folder, as a full path. */
+  /** The absolute path of the release directory. */
   readonly folder: string;
-  /** Paths in that folder from which a link leads out of it. */
+  /** The paths in that directory that a symbolic link leads out of it. */
   readonly leaving: ReadonlySet<string>;
-  /** The driver of volumes that move. */
+  /** The driver of replicated volumes. */
   readonly driver: string;
   readonly services: readonly string[];
-  /** Those on the network where Caddy is, in lower case. */
-  readonly reached: readonly string[];
-  /** Of these, as they are written, those that run without anybody's asking. */
-  readonly answering: readonly string[];
-  /** Secrets that are files of the repository. */
-  readonly inFiles: readonly string[];
-  /** Names of containers of apps that are not the tenant's. */
+  /** The services on Caddy's network, in lower case. */
+  readonly proxiedServices: readonly string[];
+  /** The services on that network that start by default, with their names as written. */
+  readonly upstreamServices: readonly string[];
+  /** The secrets that are files in the repository. */
+  readonly fileSecrets: readonly string[];
+  /** The container names of apps that do not belong to the tenant. */
   readonly taken: readonly string[];
 }
 
 export interface Fault {
-  /** From the top of what compose prints. */
+  /** The path from the root of the compose model. */
   readonly path: readonly string[];
-  /** What is wrong, as a clause that follows the path and a colon. */
+  /** The problem, as a clause that follows the path and a colon. */
   readonly what: string;
   readonly instead: string;
-  /** A text that stands in the item that is meant, where that is one of a list. */
+  /** A text that identifies the offending item, if the value is a list. */
   readonly needle?: string;
 }
 
-/** What is wrong with a value that compose printed; nothing: it is allowed. */
-export type Rule = (value: unknown, path: readonly string[], about: About) => Fault[];
+/** Checks a value of the compose model. Returns an empty list if the value is allowed. */
+export type Rule = (value: unknown, path: readonly string[], scope: About) => Fault[];
 
 export type Rules = Readonly<Record<string, Rule>>;
 
-/** Harmless, whatever it says. */
+/** Allows any value. */
 export const any: Rule = () => [];
 
-/** One rule for several keys. */
+/** Applies one rule to several space-separated keys. */
 export const alike = (keys: string, rule: Rule): Rules =>
   Object.fromEntries(keys.split(' ').map((key) => [key, rule]));
 
-/** What compose prints where nothing was said, or where something was switched off. */
+/** Whether compose printed the value for a setting that is missing or turned off. */
 export function isNothing(value: unknown): boolean {
   if (value === null || value === undefined || value === '' || value === false) return true;
   return typeof value === 'object' && Object.keys(value).length === 0;
 }
 
-/** Not for tenants, whatever it says, but for nothing at all. */
+/** Forbids a setting, unless it is unset. */
 export const never =
   (instead: string, why = 'this setting is not allowed for tenants'): Rule =>
   (value, path) =>
     isNothing(value) ? [] : [{ path, what: why, instead }];
 
-/** One of these values, as texts. */
+/** Allows only the given values, which are compared as strings. */
 export const oneOf =
   (values: readonly string[], instead = `Use ${values.join(' or ')}.`): Rule =>
   (value, path) =>
@@ -64,45 +64,45 @@ export const oneOf =
       ? []
       : [{ path, what: `${shown(value)} is not allowed for tenants`, instead, needle: String(value) }];
 
-/** A text of which `fault` knows what is wrong. */
+/** Checks a value as a string with the function `fault`. */
 export const text =
-  (fault: (value: string, about: About) => Omit<Fault, 'path'> | undefined): Rule =>
-  (value, path, about) => {
+  (fault: (value: string, scope: About) => Omit<Fault, 'path'> | undefined): Rule =>
+  (value, path, scope) => {
     if (value === null || value === undefined) return [];
-    const found = fault(typeof value === 'object' ? JSON.stringify(value) : String(value), about);
+    const found = fault(typeof value === 'object' ? JSON.stringify(value) : String(value), scope);
     return found ? [{ needle: String(value), ...found, path }] : [];
   };
 
-/** Each item of a list, or each value of a map. */
+/** Applies a rule to each item of a list, or to each value of a map. */
 export const each =
   (rule: Rule): Rule =>
-  (value, path, about) =>
+  (value, path, scope) =>
     Array.isArray(value)
-      ? value.flatMap((item) => rule(item, path, about).map((fault) => ({ ...itself(item), ...fault })))
-      : Object.entries(value ?? {}).flatMap(([key, item]) => rule(item, [...path, key], about));
+      ? value.flatMap((item) => rule(item, path, scope).map((fault) => ({ ...needleOf(item), ...fault })))
+      : Object.entries(value ?? {}).flatMap(([key, item]) => rule(item, [...path, key], scope));
 
-/** By what an item of a list is known, in whichever form somebody wrote it. */
-function itself(item: unknown): Pick<Fault, 'needle'> {
+/** Returns a text that identifies a list item in both its short and its long syntax. */
+function needleOf(item: unknown): Pick<Fault, 'needle'> {
   const { target, source } = (item ?? {}) as Record<string, unknown>;
   const needle = typeof item === 'string' ? item : (target ?? source);
   return needle === undefined ? {} : { needle: String(needle) };
 }
 
-/** A map with these keys and no others. What is no map is what compose never prints there. */
+/** Allows a map with only the given keys. Compose never prints another type where a map belongs. */
 export const map =
   (rules: Rules): Rule =>
-  (value, path, about) => {
+  (value, path, scope) => {
     if (value === null || value === undefined) return [];
     if (typeof value !== 'object' || Array.isArray(value))
       return [{ path, what: `${shown(value)} has the wrong type`, instead: 'Write it as a mapping.' }];
     return Object.entries(value).flatMap(([key, item]) => {
-      if (key.startsWith('x-')) return []; // compose leaves these alone
+      if (key.startsWith('x-')) return []; // compose ignores extension keys
       const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
-      return (rule ?? unknown)(item, [...path, key], about);
+      return (rule ?? unknownKeyRule)(item, [...path, key], scope);
     });
   };
 
-const unknown: Rule = (value, path) =>
+const unknownKeyRule: Rule = (value, path) =>
   value === null
     ? []
     : [
@@ -113,16 +113,16 @@ const unknown: Rule = (value, path) =>
         },
       ];
 
-/** All of them. */
+/** Applies all of the rules. */
 export const both =
   (...rules: Rule[]): Rule =>
-  (value, path, about) =>
-    rules.flatMap((rule) => rule(value, path, about));
+  (value, path, scope) =>
+    rules.flatMap((rule) => rule(value, path, scope));
 
 export const shown = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, 100);
 
-/** What cannot be read is told to everybody: see `examineRelease`. */
+/** Ignores parse errors, because `tryDescribeRelease` reports those for every app. */
 export function ifReadable<T>(read: () => T[]): T[] {
   try {
     return read();

@@ -17,21 +17,21 @@ import {
 } from './rule.ts';
 import { environment } from './sites.ts';
 
-const RIGHTS =
+const PRIVILEGES_HINT =
   'Remove it. The default privileges are enough for most programs. Contact a cluster admin if your app needs more.';
-const ALONE = 'Remove it. A container can access only its own processes and files.';
-const LIMITS = 'Remove it, and set `cpus` and `mem_limit` instead.';
+const ISOLATION_HINT = 'Remove it. A container can access only its own processes and files.';
+const LIMITS_HINT = 'Remove it, and set `cpus` and `mem_limit` instead.';
 
-/** In a folder of the release, without a link that leads out of it. */
+/** Whether a path is in the release directory, without a symbolic link that leads out of it. */
 export function isInside(path: string, { folder, leaving }: Pick<About, 'folder' | 'leaving'>): boolean {
   return (path === folder || path.startsWith(`${folder}/`)) && !path.includes('/../') && !leaving.has(path);
 }
 
-/** Labels that say something to programs of the node. What others read is of no meaning here. */
+/** Forbids labels that the node's own programs interpret. All other labels are harmless. */
 export const labels: Rule = (value, path) =>
   Object.keys(Array.isArray(value) ? {} : (value ?? {})).flatMap((label) =>
     /^(com[.]docker|io[.]docker|desktop[.]docker|traefik|caddy|haproxy)([._]|$)/.test(label) ||
-    (label.startsWith('covey.') && !OWN_LABELS.includes(label))
+    (label.startsWith('covey.') && !ALLOWED_COVEY_LABELS.includes(label))
       ? [
           {
             path: [...path, label],
@@ -43,50 +43,56 @@ export const labels: Rule = (value, path) =>
       : [],
   );
 
-const OWN_LABELS = ['covey.beside', 'covey.nodes', 'covey.replicate', 'covey.snapshot', 'covey.retention'];
+const ALLOWED_COVEY_LABELS = [
+  'covey.beside',
+  'covey.nodes',
+  'covey.replicate',
+  'covey.snapshot',
+  'covey.retention',
+];
 
-/** Where else an app with `covey.nodes` would run. */
+/** Restricts the nodes in `covey.nodes` to the tenant's allowed nodes. */
 const nodes: Rule = (value, path, { limits }) => {
-  const wanted = (value as Record<string, unknown> | null)?.['covey.nodes'];
-  if (typeof wanted !== 'string' || limits.nodes.length === 0) return [];
-  const strange = wanted
+  const requested = (value as Record<string, unknown> | null)?.['covey.nodes'];
+  if (typeof requested !== 'string' || limits.nodes.length === 0) return [];
+  const forbidden = requested
     .split(',')
     .map((node) => node.trim())
     .filter((node) => !limits.nodes.includes(node));
-  if (strange.length === 0) return [];
+  if (forbidden.length === 0) return [];
   const instead = `Use only your allowed nodes: ${limits.nodes.join(', ')}.`;
   return [
     {
       path: [...path, 'covey.nodes'],
-      what: `you are not allowed to use ${strange.join(', ')}`,
+      what: `you are not allowed to use ${forbidden.join(', ')}`,
       instead,
-      needle: wanted,
+      needle: requested,
     },
   ];
 };
 
-/** Of another service of the app, `service:NAME`, or none. */
-const ofService = (...more: string[]): Rule =>
+/** Allows the namespace of another service of the app (`service:NAME`), or one of `more`. */
+const namespaceRule = (...more: string[]): Rule =>
   text((value, { services }) => {
     if (more.includes(value)) return undefined;
     const [, name] = /^service:(.+)$/.exec(value) ?? [];
     if (name !== undefined && services.includes(name)) return undefined;
-    return { what: `${value} is not allowed for tenants`, instead: ALONE };
+    return { what: `${value} is not allowed for tenants`, instead: ISOLATION_HINT };
   });
 
 export const ulimits: Rule = map(alike('as core cpu data fsize memlock nofile nproc stack', any));
 
-/** What names may stand for: no address of the node, nor of what only the node reaches. */
+/** Forbids `extra_hosts` that point to the node, or to an address that only the node can reach. */
 export const hosts: Rule = each(
   text((value) => {
     const address = value.replace(/^[^=:]*[=:]/, '').replace(/^\[|\]$/g, '');
-    const isOwn = /^(127[.]|::1$)/.test(address); // the container itself
-    const isPlain = /^[\da-f.:]+$/i.test(address);
-    const isNear =
+    const isLoopback = /^(127[.]|::1$)/.test(address); // the container itself
+    const isIpAddress = /^[\da-f.:]+$/i.test(address);
+    const isPrivate =
       /^(0|10|169[.]254|192[.]168|172[.](1[6-9]|2\d|3[01])|100[.](6[4-9]|[7-9]\d|1[01]\d|12[0-7]))[.]|^(f[cde]|::)/i.test(
         address,
       );
-    if (isOwn || (isPlain && !isNear)) return undefined;
+    if (isLoopback || (isIpAddress && !isPrivate)) return undefined;
     return {
       what: `${value} points to the node or to a private network`,
       instead: 'Address other services by their service names, and other sites by their domains.',
@@ -95,23 +101,23 @@ export const hosts: Rule = each(
   }),
 );
 
-const READ_ONLY = 'Mount a file or directory of the repository with `:ro`, and use a volume for data.';
+const READ_ONLY_HINT = 'Mount a file or directory of the repository with `:ro`, and use a volume for data.';
 
-const mount: Rule = (value, path, about) => {
+const mount: Rule = (value, path, scope) => {
   const { type, source, target, read_only: readOnly } = value as Record<string, unknown>;
-  const fault = (what: string, instead = READ_ONLY): Fault[] => [
+  const fault = (what: string, instead = READ_ONLY_HINT): Fault[] => [
     { path, what, instead, needle: `${target}` },
   ];
   if (type === 'volume')
-    return map({ ...MOUNT, volume: map({ nocopy: any, subpath: any }) })(value, path, about);
-  if (type === 'tmpfs') return map({ ...MOUNT, tmpfs: map({ size: any, mode: any }) })(value, path, about);
+    return map({ ...MOUNT, volume: map({ nocopy: any, subpath: any }) })(value, path, scope);
+  if (type === 'tmpfs') return map({ ...MOUNT, tmpfs: map({ size: any, mode: any }) })(value, path, scope);
   if (type !== 'bind') return fault(`a mount of type ${shown(type)} is not allowed for tenants`);
-  if (typeof source !== 'string' || !isInside(source, about))
+  if (typeof source !== 'string' || !isInside(source, scope))
     return fault(`the host path ${shown(source)} is not allowed for tenants`);
-  // Else a container could change how its own release is started, and covey starts that as root.
+  // Otherwise a container could change the files from which covey, as root, starts its release.
   if (readOnly !== true)
     return fault(`the mount at ${shown(target)} gives write access to the release directory`);
-  return map({ ...MOUNT, bind: map({ create_host_path: any, selinux: any }) })(value, path, about);
+  return map({ ...MOUNT, bind: map({ create_host_path: any, selinux: any }) })(value, path, scope);
 };
 
 const MOUNT = { type: any, source: any, target: any, read_only: any, consistency: any };
@@ -119,12 +125,12 @@ const MOUNT = { type: any, source: any, target: any, read_only: any, consistency
 const tmpfs: Rule = each(
   text((value) => {
     const [, options = ''] = value.split(/:(.*)/s);
-    const strange = options
+    const forbidden = options
       .split(',')
       .filter((option) => !/^((size|mode|uid|gid)=\w+%?|no\w+|r[ow]|)$/.test(option));
-    if (strange.length === 0) return undefined;
+    if (forbidden.length === 0) return undefined;
     return {
-      what: `${strange.join(',')} is not allowed for tenants`,
+      what: `${forbidden.join(',')} is not allowed for tenants`,
       instead: 'Use only the options `size`, `mode`, `uid` and `gid`.',
     };
   }),
@@ -148,10 +154,10 @@ const port: Rule = (value, path, { limits }) => {
   return [{ path, what: `you are not allowed to publish port ${published}`, instead, needle }];
 };
 
-const network: Rule = (value, path, about) => {
-  // An address of its choice is one that another container has, where others are too.
-  const own = { aliases: each(aliasRule), priority: any, gw_priority: any };
-  return map(own)(value, path, about);
+const network: Rule = (value, path, scope) => {
+  // Fixed addresses are forbidden: on a shared network, one could be another container's.
+  const allowed = { aliases: each(aliasRule), priority: any, gw_priority: any };
+  return map(allowed)(value, path, scope);
 };
 
 const logging: Rule = both(
@@ -168,27 +174,27 @@ const logging: Rule = both(
 );
 
 const hook = each(
-  map({ command: any, user: any, working_dir: any, environment: any, privileged: never(RIGHTS) }),
+  map({ command: any, user: any, working_dir: any, environment: any, privileged: never(PRIVILEGES_HINT) }),
 );
 
-/** More processes or threads than any service needs; its own limit may be below that. */
-const MOST_PIDS = 4096;
+/** More processes or threads than any service needs. A service may set a lower limit. */
+const MAX_PIDS = 4096;
 
-const bounded = (most: number): Rule =>
+const upTo = (max: number): Rule =>
   text((value) =>
-    Number(value) > 0 && Number(value) <= most
+    Number(value) > 0 && Number(value) <= max
       ? undefined
-      : { what: `${value} is out of range`, instead: `Use a number from 1 to ${most}.` },
+      : { what: `${value} is out of range`, instead: `Use a number from 1 to ${max}.` },
   );
 
-/** 0 means no limit to Docker. */
+/** Docker treats 0 as unlimited. */
 const aboveZero: Rule = text((value) =>
   Number(value) > 0
     ? undefined
     : { what: `${value} is not a valid limit`, instead: 'Use a value greater than 0.' },
 );
 
-const amounts = { cpus: aboveZero, memory: aboveZero, pids: bounded(MOST_PIDS) };
+const amounts = { cpus: aboveZero, memory: aboveZero, pids: upTo(MAX_PIDS) };
 
 const deploy = map({
   mode: oneOf(['replicated']),
@@ -200,8 +206,13 @@ const deploy = map({
   update_config: any,
   rollback_config: any,
   resources: map({
-    limits: map({ ...amounts, devices: never(RIGHTS) }),
-    reservations: map({ cpus: any, memory: any, devices: never(RIGHTS), generic_resources: never(RIGHTS) }),
+    limits: map({ ...amounts, devices: never(PRIVILEGES_HINT) }),
+    reservations: map({
+      cpus: any,
+      memory: any,
+      devices: never(PRIVILEGES_HINT),
+      generic_resources: never(PRIVILEGES_HINT),
+    }),
   }),
 });
 
@@ -212,7 +223,9 @@ const sysctls: Rule = map({
 
 const file = each(map(alike('source target uid gid mode', any)));
 
-/** What a service may say. What is not here no tenant has, whichever compose brings it. */
+/**
+ * The allowlist of service keys. Any other key is forbidden, including those of a newer compose.
+ */
 export const serviceRules = {
   ...alike('attach cap_drop command depends_on develop entrypoint', any),
   environment,
@@ -227,7 +240,7 @@ export const serviceRules = {
   mem_reservation: any,
   configs: file,
   secrets: file,
-  // Compose has read them when it prints a service: see `readSources`.
+  // Compose has already read these files when it prints a service. See `scanComposeFiles`.
   env_file: any,
   label_file: any,
   extends: any,
@@ -237,7 +250,7 @@ export const serviceRules = {
   domainname: never('Remove it.'),
   labels: both(labels, nodes),
   networks: each(network),
-  links: each(text((link, about) => aliasOf(link, about))),
+  links: each(text((link, scope) => linkFault(link, scope))),
   external_links: never('Remove it. Only services of the same app can reach each other by name.'),
   extra_hosts: hosts,
   ports: each(port),
@@ -254,17 +267,17 @@ export const serviceRules = {
   deploy,
   cpus: aboveZero,
   mem_limit: aboveZero,
-  pids_limit: bounded(MOST_PIDS),
-  shm_size: any, // counts as memory of the container
+  pids_limit: upTo(MAX_PIDS),
+  shm_size: any, // counts toward the container's memory limit
   ulimits,
   sysctls,
   post_start: hook,
   pre_stop: hook,
-  network_mode: ofService('none'),
-  ipc: ofService('none', 'private', 'shareable'),
-  pid: ofService(),
-  cgroup: oneOf(['private'], ALONE),
-  security_opt: each(oneOf(['no-new-privileges:true', 'no-new-privileges'], RIGHTS)),
+  network_mode: namespaceRule('none'),
+  ipc: namespaceRule('none', 'private', 'shareable'),
+  pid: namespaceRule(),
+  cgroup: oneOf(['private'], ISOLATION_HINT),
+  security_opt: each(oneOf(['no-new-privileges:true', 'no-new-privileges'], PRIVILEGES_HINT)),
   group_add: each(
     text((group) =>
       /^\d+$/.test(group)
@@ -275,22 +288,25 @@ export const serviceRules = {
           },
     ),
   ),
-  pull_policy: (value, path, about) =>
+  pull_policy: (value, path, scope) =>
     value === 'never' || value === 'build'
       ? [{ path, what: `${value} could use another app's image on the node`, instead: 'Remove it.' }]
-      : any(value, path, about),
-  ...alike('cap_add credential_spec device_cgroup_rules devices gpus privileged runtime', never(RIGHTS)),
-  ...alike('use_api_socket annotations provider models storage_opt isolation', never(RIGHTS)),
-  ...alike('cgroup_parent userns_mode uts', never(ALONE)),
-  ...alike('blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period', never(LIMITS)),
-  ...alike('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', never(LIMITS)),
-  ...alike('oom_kill_disable oom_score_adj', never(LIMITS)),
+      : any(value, path, scope),
+  ...alike(
+    'cap_add credential_spec device_cgroup_rules devices gpus privileged runtime',
+    never(PRIVILEGES_HINT),
+  ),
+  ...alike('use_api_socket annotations provider models storage_opt isolation', never(PRIVILEGES_HINT)),
+  ...alike('cgroup_parent userns_mode uts', never(ISOLATION_HINT)),
+  ...alike('blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period', never(LIMITS_HINT)),
+  ...alike('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', never(LIMITS_HINT)),
+  ...alike('oom_kill_disable oom_score_adj', never(LIMITS_HINT)),
   ...alike('dns dns_opt dns_search mac_address', never('Remove it.')),
 } satisfies Record<string, Rule>;
 
-function aliasOf(link: string, about: About) {
+function linkFault(link: string, scope: About) {
   const [service = '', alias = service] = link.split(':');
-  if (!about.services.includes(service))
+  if (!scope.services.includes(service))
     return { what: `${link} is not a service of this app`, instead: 'Use a service of this app.' };
-  return alias === service ? undefined : aliasRule(alias, [], about)[0];
+  return alias === service ? undefined : aliasRule(alias, [], scope)[0];
 }

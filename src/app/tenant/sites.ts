@@ -9,19 +9,19 @@ import { withOwnContainers } from '../stand-ins.ts';
 import { isHostAllowed, isPortAllowed, portsText } from './hosts.ts';
 import { type About, type Fault, ifReadable, type Rule } from './rule.ts';
 
-type Found = Omit<Fault, 'path'>;
+type SiteFault = Omit<Fault, 'path'>;
 
-function hostFaults(hosts: readonly string[], { limits }: About): Found[] {
-  const yours =
+function hostFaults(hosts: readonly string[], { limits }: About): SiteFault[] {
+  const hint =
     limits.domains.length === 0
       ? 'Ask a cluster admin for a domain.'
       : `Use one of your domains: ${limits.domains.join(', ')}.`;
   return [...new Set(hosts)]
     .filter((host) => !isHostAllowed(host, limits.domains))
-    .map((host) => ({ what: `${host} is not an allowed domain`, instead: yours, needle: host }));
+    .map((host) => ({ what: `${host} is not an allowed domain`, instead: hint, needle: host }));
 }
 
-function portFaults(source: string, { limits: { ports } }: About): Found[] {
+function portFaults(source: string, { limits: { ports } }: About): SiteFault[] {
   return Object.entries(parseHaproxy(source)).flatMap(([key, { frontend, backends }]) => {
     if (isBuiltIn(key)) {
       const what = `${key} is the frontend that all sites share`;
@@ -44,8 +44,11 @@ function portFaults(source: string, { limits: { ports } }: About): Found[] {
   });
 }
 
-/** Lines by which HAProxy, which reaches all containers, asks none but that of the service. */
-const OWN_LINES = [
+/**
+ * The allowed HAProxy lines. HAProxy can reach all containers, but none of these lines makes it
+ * contact anything except the service's own container.
+ */
+const ALLOWED_LINES = [
   /^(?:no )?option (?:tcplog|httplog|tcpka|clitcpka|srvtcpka|dontlognull|redispatch|nolinger|forwardfor|abortonclose)$/,
   /^(?:maxconn|retries|timeout [a-z-]+) \w+$/,
   /^balance (?:roundrobin|leastconn|source|first)$/,
@@ -53,19 +56,22 @@ const OWN_LINES = [
   /^tcp-request (?:connection|content) (?:accept|reject)(?: (?:if|unless) [\w.! -]+)?$/,
   /^tcp-request inspect-delay \w+$/,
 ];
-const OWN_BIND = /^[\w.:*[\]-]+(?: accept-proxy)?$/;
-const OWN_SERVER = /^(?:check|backup|send-proxy(?:-v2)?|(?:inter|rise|fall|maxconn|weight) \w+| )*$/;
+const ALLOWED_BIND = /^[\w.:*[\]-]+(?: accept-proxy)?$/;
+const ALLOWED_SERVER_OPTIONS =
+  /^(?:check|backup|send-proxy(?:-v2)?|(?:inter|rise|fall|maxconn|weight) \w+| )*$/;
 
-function lineFaults(source: string): Found[] {
+function lineFaults(source: string): SiteFault[] {
   const words = (text: string) => text.trim().replace(/\s+/g, ' ');
-  const odd = Object.values(parseHaproxy(source)).flatMap(({ frontend, backends }) => [
-    ...(frontend?.bind ?? []).filter((text) => !OWN_BIND.test(words(text))),
+  const forbidden = Object.values(parseHaproxy(source)).flatMap(({ frontend, backends }) => [
+    ...(frontend?.bind ?? []).filter((text) => !ALLOWED_BIND.test(words(text))),
     ...[...(frontend?.options ?? []), ...backends.flatMap(({ options }) => options ?? [])].filter(
-      (text) => !OWN_LINES.some((line) => line.test(words(text))),
+      (text) => !ALLOWED_LINES.some((line) => line.test(words(text))),
     ),
-    ...backends.flatMap(({ server_option: text = '' }) => (OWN_SERVER.test(words(text)) ? [] : [text])),
+    ...backends.flatMap(({ server_option: text = '' }) =>
+      ALLOWED_SERVER_OPTIONS.test(words(text)) ? [] : [text],
+    ),
   ]);
-  return odd.map((text) => ({
+  return forbidden.map((text) => ({
     what: `the line "${text}" is not allowed for tenants`,
     instead:
       'Use only timeouts, limits, `balance`, health checks and rules on the client address (`acl … src`).',
@@ -74,18 +80,18 @@ function lineFaults(source: string): Found[] {
 }
 
 /**
- * Caddy is on the networks of all apps, and in that of the node: it asks nobody for a tenant but
- * the tenant's own containers, and reads no file for him. A host elsewhere may lead back here by
- * its address, and a service's name may be that of others' too: so it is judged with the names of
- * containers in their places. What nobody may have is told to everybody.
+ * Caddy is on the networks of all apps and of the node. For a tenant, it may contact only the
+ * tenant's own containers and may read no files. An external host could resolve to this node, and
+ * other apps may use the same service names, so service names are replaced by container names
+ * before the check. Faults that apply to every app are reported elsewhere.
  */
-function reachFaults(text: string, { project, answering }: About): Found[] {
-  const containers = answering.map((name) => [name, `${project}-${name}-1`] as const);
+function reachFaults(text: string, { project, upstreamServices }: About): SiteFault[] {
+  const containers = upstreamServices.map((name) => [name, `${project}-${name}-1`] as const);
   const file = readCaddyfile(withOwnContainers(text, Object.fromEntries(containers)));
   const own = new Set(containers.map(([, container]) => container.toLowerCase()));
   const isOwn = (host: string) => host === '$container' || own.has(host.replace(/\d+$/, '1'));
-  const forAll = new Set(judge(file, []).map(({ message }) => message));
-  const faults = judge(file, [], isOwn).filter(({ message }) => !forAll.has(message));
+  const generalFaults = new Set(judge(file, []).map(({ message }) => message));
+  const faults = judge(file, [], isOwn).filter(({ message }) => !generalFaults.has(message));
   return faults.map(({ message, hint = '' }) => {
     const [, needle, why = ''] = /^CADDYFILE line \d+, column \d+: "(.*?)" (.*)$/s.exec(message) ?? [];
     return needle === undefined
@@ -94,31 +100,31 @@ function reachFaults(text: string, { project, answering }: About): Found[] {
   });
 }
 
-const VARIABLES: Readonly<Record<string, (value: string, about: About) => Found[]>> = {
-  // What can be read and not be judged is an error.
-  CADDYFILE: (value, about) =>
+const VARIABLES: Readonly<Record<string, (value: string, scope: About) => SiteFault[]>> = {
+  // A file that parses but cannot be checked is an error.
+  CADDYFILE: (value, scope) =>
     ifReadable(() => [readCaddyfile(value)]).flatMap((file) => [
       ...hostFaults(
         siteAddresses(file).map(({ host }) => host),
-        about,
+        scope,
       ),
-      ...reachFaults(value, about),
+      ...reachFaults(value, scope),
     ]),
-  HAPROXY: (value, about) => ifReadable(() => [...portFaults(value, about), ...lineFaults(value)]),
-  // Consul's agent asks them from the node, which reaches more than the app does.
-  CONSUL_CHECK_URLS: (value, about) => {
+  HAPROXY: (value, scope) => ifReadable(() => [...portFaults(value, scope), ...lineFaults(value)]),
+  // The Consul agent requests these URLs from the node, which has more network access than the app.
+  CONSUL_CHECK_URLS: (value, scope) => {
     const urls = ifReadable(() => parseCheckUrls(value, { isOld: true }));
     return hostFaults(
       urls.map((url) => new URL(url).hostname),
-      about,
+      scope,
     );
   },
 };
 
-/** Which domains and ports a service's variables ask covey for. */
-export const environment: Rule = (value, path, about) =>
+/** Checks the domains and ports that a service requests through its environment variables. */
+export const environment: Rule = (value, path, scope) =>
   Object.entries(VARIABLES).flatMap(([name, faultsOf]) => {
-    const said = (value as Record<string, unknown> | null)?.[name];
-    if (typeof said !== 'string' || said.trim() === '') return [];
-    return faultsOf(said, about).map((fault) => ({ ...fault, path: [...path, name] }));
+    const text = (value as Record<string, unknown> | null)?.[name];
+    if (typeof text !== 'string' || text.trim() === '') return [];
+    return faultsOf(text, scope).map((fault) => ({ ...fault, path: [...path, name] }));
   });

@@ -2,17 +2,14 @@ import { boundsOf } from '../../access/bounds.ts';
 import { SERVICE_DEFAULTS, type Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** What services may take at most, of processors and of memory in bytes. */
+/** The maximum CPUs and memory (in bytes) that services may use. */
 export type Takes = { cpus: number; memory: number };
 
-type Declared = Parameters<typeof boundsOf>[0] & { scale?: number; deploy?: { replicas?: number } };
+type ServiceModel = Parameters<typeof boundsOf>[0] & { scale?: number; deploy?: { replicas?: number } };
 
-/**
- * All of its services together, or those that are named, by what compose prints of them: on one
- * node.
- */
+/** Returns the total for one node of all services in a compose model, or of the named ones. */
 export function takesOf(config: unknown, names?: readonly string[]): Takes {
-  const services = (config as { services?: Record<string, Declared> } | null)?.services ?? {};
+  const services = (config as { services?: Record<string, ServiceModel> } | null)?.services ?? {};
   const sum = { cpus: 0, memory: 0 };
   for (const [name, service] of Object.entries(services)) {
     if (names && !names.includes(name)) continue;
@@ -24,7 +21,7 @@ export function takesOf(config: unknown, names?: readonly string[]): Takes {
   return { cpus: rounded(sum.cpus), memory: sum.memory };
 }
 
-/** Of several apps; of one that an older version deployed it is not known. */
+/** Returns the total of several apps. An app that an older version deployed has no value. */
 export const sumOf = (all: readonly (Takes | null | undefined)[]): Takes => ({
   cpus: rounded(all.reduce((sum, each) => sum + (each?.cpus ?? 0), 0)),
   memory: all.reduce((sum, each) => sum + (each?.memory ?? 0), 0),
@@ -32,20 +29,27 @@ export const sumOf = (all: readonly (Takes | null | undefined)[]): Takes => ({
 
 const rounded = (cpus: number): number => Math.round(cpus * 1000) / 1000;
 
-/** On all nodes of an app, of which those besides the master have only some of its services. */
-export function takesOnAll(all: Takes, beside: Takes | undefined, further: number): Takes {
-  const { cpus, memory } = beside ?? { cpus: 0, memory: 0 };
-  return { cpus: rounded(all.cpus + further * cpus), memory: all.memory + further * memory };
+/**
+ * Returns the total across all nodes of an app. The master runs all services, and each additional
+ * node runs only the multi-node ones.
+ */
+export function takesOnAll(
+  onMaster: Takes,
+  perAdditionalNode: Takes | undefined,
+  additionalNodeCount: number,
+): Takes {
+  const { cpus, memory } = perAdditionalNode ?? { cpus: 0, memory: 0 };
+  return {
+    cpus: rounded(onMaster.cpus + additionalNodeCount * cpus),
+    memory: onMaster.memory + additionalNodeCount * memory,
+  };
 }
 
 const MIB = 1024 * 1024;
 
 const formatCpus = (cpus: number): string => `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
 
-/**
- * What is too much of an app, with all other apps of its tenant; undefined: it is within the
- * limits.
- */
+/** Returns an error if the app and the tenant's other apps together exceed the tenant's limits. */
 export function excess(
   { limits }: Tenant,
   own: Takes,
@@ -61,8 +65,8 @@ export function excess(
       : []),
   ];
   if (faults.length === 0) return undefined;
-  const what = `With this release, your apps would exceed your limits: they could use ${faults.join(' and ')}.`;
-  return new CoveyError('denied', what, {
+  const message = `With this release, your apps would exceed your limits: they could use ${faults.join(' and ')}.`;
+  return new CoveyError('denied', message, {
     hint: `Set lower \`cpus\` and \`mem_limit\` values on the app's services. A service without them counts as ${formatCpus(SERVICE_DEFAULTS.cpus)} and ${SERVICE_DEFAULTS.memory / MIB} MiB. This app counts as ${formatCpus(own.cpus)} and ${Math.ceil(own.memory / MIB)} MiB.`,
   });
 }

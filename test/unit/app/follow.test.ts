@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseApi, parseFollow, passingOver } from '../../../src/app/follow.ts';
 
-it('the API of GitHub has a host of its own', () => {
+it('accepts api.github.com only for a repository on GitHub', () => {
   const api = 'https://api.github.com';
   expect(parseApi(api, 'git@github.com:house/shop.git')).toBe(api);
   expect(() => parseApi(api, 'https://git.example.com/house/shop')).toThrow(
@@ -9,7 +9,7 @@ it('the API of GitHub has a host of its own', () => {
   );
 });
 
-it('opens what a later version has added to, and refuses what is none', () => {
+it('parses a follow state with unknown fields, and rejects one without a user', () => {
   const first = parseFollow('shop', '{"by": "alice", "role": "admin", "more": 1}');
   expect(first).toMatchObject({ by: 'alice', asked: 0, passed: [], more: 1 });
   expect(() => parseFollow('shop', '{"role": "admin"}')).toThrow(
@@ -17,7 +17,7 @@ it('opens what a later version has added to, and refuses what is none', () => {
   );
 });
 
-it('remembers the last commits that it passes over, each once', () => {
+it('stores the last 20 skipped commits without duplicates', () => {
   let follow = parseFollow('shop', '{"by": "alice", "role": "admin"}');
   for (const commit of ['a', 'b', 'a']) follow = passingOver(follow, commit);
   expect(follow.passed).toEqual(['b', 'a']);

@@ -40,7 +40,7 @@ const anOperation = fc.record({
 });
 
 describe('the history of an app', () => {
-  it('stays within its bounds, ends with what ended last, and reads as it was written', () => {
+  it('stays within its limits, is ordered by end time, and survives formatting and parsing', () => {
     fc.assert(
       fc.property(fc.array(anOperation, { minLength: 1, maxLength: 60 }), (operations) => {
         let history: PastOperation[] = [];
@@ -50,8 +50,8 @@ describe('the history of an app', () => {
         }
         expect(history.length).toBeLessThanOrEqual(20);
         expect(Buffer.byteLength(formatOperations(history))).toBeLessThanOrEqual(16 * 1024);
-        const small = history.filter(({ operation }) => ['snapshot', 'clone'].includes(operation));
-        expect(small.length).toBeLessThanOrEqual(5);
+        const passive = history.filter(({ operation }) => ['snapshot', 'clone'].includes(operation));
+        expect(passive.length).toBeLessThanOrEqual(5);
         for (const { error } of history) expect(error?.message.length).toBeLessThanOrEqual(500);
         expect(history.map(({ ended }) => ended)).toEqual(
           history.map(({ ended }) => ended).toSorted((a, b) => a - b),
@@ -61,18 +61,18 @@ describe('the history of an app', () => {
     );
   });
 
-  it('has the newest twenty, and of snapshots and clones the newest five', () => {
+  it('retains the newest 20 operations, of which at most 5 are snapshots or clones', () => {
     const many = Array.from({ length: 30 }, (_, index) => done(`d${index}`));
     const history = many.reduce<PastOperation[]>(withOperation, []);
     expect(ids(history)).toEqual(ids(many.slice(10)));
-    const looking = many.map(({ id }) => done(id, { operation: 'snapshot' }));
-    expect(ids([done('x'), ...looking].reduce<PastOperation[]>(withOperation, []))).toEqual([
+    const snapshots = many.map(({ id }) => done(id, { operation: 'snapshot' }));
+    expect(ids([done('x'), ...snapshots].reduce<PastOperation[]>(withOperation, []))).toEqual([
       'x',
-      ...ids(looking.slice(-5)),
+      ...ids(snapshots.slice(-5)),
     ]);
   });
 
-  it('has once what failed and was asked for again under its id, and twice what was done twice', () => {
+  it('merges failed attempts with the same ID, but lists repeated successes separately', () => {
     const again = [failed('e', { begun: 1 }), failed('e', { begun: 5 }), done('e', { begun: 9, ended: 11 })];
     expect(again.reduce<PastOperation[]>(withOperation, [])).toEqual([done('e', { begun: 1, ended: 11 })]);
     expect(ids([done('e'), done('f'), done('e')].reduce<PastOperation[]>(withOperation, []))).toEqual([
@@ -80,7 +80,7 @@ describe('the history of an app', () => {
     ]);
   });
 
-  it('has nothing pending before what was done under the lock', () => {
+  it('clears earlier pending flags once an operation succeeds under the lock', () => {
     const left = [failed('a', { pending: true })];
     const pending = (history: PastOperation[]) => history.map((each) => each.pending);
     expect(pending(withOperation(left, done('b')))).toEqual([false, false]);
@@ -88,7 +88,7 @@ describe('the history of an app', () => {
     expect(pending(withOperation(left, done('b', { operation: 'maintenance off' })))).toEqual([true, false]);
   });
 
-  it.each(['{', '[]', '{"operations":[{}]}'])('%s is refused by its key', (value) => {
+  it.each(['{', '[]', '{"operations":[{}]}'])('rejects the value %s and names its key', (value) => {
     expect(() => parseOperations('covey/history/shop', value)).toThrow(
       expect.objectContaining({
         code: 'invalid',
@@ -98,9 +98,9 @@ describe('the history of an app', () => {
   });
 });
 
-describe('what another node undid or finished', () => {
+describe('an operation that another node recovered', () => {
   const draft = { operation: 'deploy', by: 'alice', begun: 1, to: { master: 'n2', slave: null } };
-  const settled: Settled = {
+  const recovered: Settled = {
     id: 'r',
     coordinator: 'n1',
     committed: false,
@@ -110,60 +110,75 @@ describe('what another node undid or finished', () => {
     at: 9,
   };
 
-  it('is put down with what the journal said, where the coordinator was lost', () => {
+  it('is added from the journal if the coordinator wrote no entry', () => {
     const message = 'The coordinator n1 was lost before the operation finished.';
     const common = { ...draft, id: 'r', coordinator: 'n1', ended: 9, pending: false, endedBy: 'n3' };
-    expect(withSettled([], settled)).toEqual([
+    expect(withSettled([], recovered)).toEqual([
       { ...common, outcome: 'failed', error: { code: 'unavailable', message } },
     ]);
-    expect(withSettled([], { ...settled, committed: true })).toEqual([{ ...common, outcome: 'done' }]);
-    expect(withSettled([], { ...settled, draft: null })).toMatchObject([{ by: '', begun: 9, id: 'r' }]);
+    expect(withSettled([], { ...recovered, committed: true })).toEqual([{ ...common, outcome: 'done' }]);
+    expect(withSettled([], { ...recovered, draft: null })).toMatchObject([{ by: '', begun: 9, id: 'r' }]);
   });
 
   it.each<[string, PastOperation, boolean, Partial<PastOperation>]>([
-    ['failed stays so', failed('r', { pending: true }), false, failed('r', { endedBy: 'n3' })],
     [
-      'was given up stays so',
+      'failed if it had failed and was undone',
+      failed('r', { pending: true }),
+      false,
+      failed('r', { endedBy: 'n3' }),
+    ],
+    [
+      'cancelled if it was cancelled and undone',
       failed('r', { pending: true, outcome: 'cancelled' }),
       false,
       failed('r', { outcome: 'cancelled', endedBy: 'n3' }),
     ],
-    ['was in doubt is done', failed('r', { pending: true }), true, done('r', { endedBy: 'n3' })],
-    ['was done has nothing left', done('r', { pending: true }), true, done('r', { endedBy: 'n3' })],
-  ])('what %s, in its place', (_, before, committed, after) => {
+    [
+      'done if it seemed to have failed but was committed',
+      failed('r', { pending: true }),
+      true,
+      done('r', { endedBy: 'n3' }),
+    ],
+    [
+      'done and no longer pending if it was done',
+      done('r', { pending: true }),
+      true,
+      done('r', { endedBy: 'n3' }),
+    ],
+  ])('is updated in place, and is %s', (_, before, committed, after) => {
     const history = [done('a'), before, done('z')];
-    expect(withSettled(history, { ...settled, committed })).toEqual([done('a'), after, done('z')]);
+    expect(withSettled(history, { ...recovered, committed })).toEqual([done('a'), after, done('z')]);
   });
 
-  it('takes the place of an earlier try with the same id', () => {
-    expect(withSettled([failed('r', { begun: 0 })], { ...settled, committed: true })).toMatchObject([
+  it('replaces an earlier attempt with the same ID', () => {
+    expect(withSettled([failed('r', { begun: 0 })], { ...recovered, committed: true })).toMatchObject([
       { id: 'r', outcome: 'done', begun: 0 },
     ]);
   });
 });
 
-it('of all apps the newest are told, the newest last', () => {
+it('newestOperations returns the newest operations, oldest first', () => {
   const all = [done('c', { ended: 3 }), done('a', { ended: 1 }), done('b', { ended: 2 })];
   expect(ids(newestOperations(all, 2))).toEqual(['b', 'c']);
 });
 
-it('apps without a record keep their history until fifty others have gone', () => {
+it('retains the histories of all existing apps and of the 50 newest destroyed apps', () => {
   fc.assert(
-    fc.property(fc.uniqueArray(fc.nat(), { maxLength: 120 }), fc.nat(120), (indexes, known) => {
+    fc.property(fc.uniqueArray(fc.nat(), { maxLength: 120 }), fc.nat(120), (indexes, existingCount) => {
       const all = indexes.map((index) => ({ app: `a${index}`, index }));
-      const apps = new Set(all.slice(0, known).map(({ app }) => app));
+      const apps = new Set(all.slice(0, existingCount).map(({ app }) => app));
       const outdated = outdatedHistories(all, apps);
       const left = all.filter((each) => !outdated.includes(each));
       expect(outdated.some(({ app }) => apps.has(app))).toBe(false);
       expect(left.filter(({ app }) => !apps.has(app)).length).toBe(Math.min(50, all.length - apps.size));
       for (const { index } of outdated)
-        for (const kept of left.filter(({ app }) => !apps.has(app)))
-          expect(kept.index).toBeGreaterThan(index);
+        for (const retained of left.filter(({ app }) => !apps.has(app)))
+          expect(retained.index).toBeGreaterThan(index);
     }),
   );
 });
 
-it('tells how long requests will wait by the last operation of the kind that let them', () => {
+it('estimates the hold time from the last successful operation of the same kind that held requests', () => {
   const at = (from: string, to: string) => ({
     from: { master: from, slave: null },
     to: { master: to, slave: null },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { formatHold, holdKey, parseHold } from '../../../src/app/hold.ts';
 
-it('says where requests wait, and is read again', () => {
+it('a hold survives formatting and parsing, and is stored under covey/hold/APP', () => {
   const hold = { node: 'n2', from: 'n1', operation: 'r', state: 'held' as const };
   expect(parseHold(formatHold(hold))).toEqual(hold);
   expect(holdKey('shop')).toBe('covey/hold/shop');
@@ -12,6 +12,6 @@ it.each([
   '{',
   '{"node":"n1"}',
   JSON.stringify({ node: 'n1', from: 'n1', operation: 'r', state: 'ajar' }),
-])('holds nothing where it cannot be read: %s', (text) => {
+])('parses an unreadable value as no hold: %s', (text) => {
   expect(parseHold(text)).toBeUndefined();
 });

@@ -16,7 +16,7 @@ const vectors = [
 ] as const;
 
 describe('identify', () => {
-  it.each(vectors)('%s %s', (repo, branch, name, project) => {
+  it.each(vectors)('derives the name and project of %s %s', (repo, branch, name, project) => {
     expect(identify(repo, branch)).toMatchObject({ name, project });
     expect(identify(`  ${repo} `, ` ${branch}\n`)).toMatchObject({ name, project });
   });
@@ -28,7 +28,7 @@ describe('identify', () => {
     );
   });
 
-  it('slugs a branch with other characters, and keeps such branches apart', () => {
+  it('slugifies a branch with special characters, and gives such branches distinct names', () => {
     const a = identify('https://h/x/foobar', 'feature/x');
     const b = identify('https://h/x/foobar', 'feature x');
     expect(a.name).toMatch(/^foobar_feature-x\.[0-9a-f]{5}$/);
@@ -42,18 +42,18 @@ describe('identify', () => {
     ['', 'master', /No repository URL/],
     ['https://h/x', '  ', /No branch was specified for/],
     ['https://h/', 'master', /The repository URL \S+ has no path/],
-  ])('refuses %j %j', (repo, branch, message) => {
+  ])('rejects the repository %j with the branch %j', (repo, branch, message) => {
     expect(() => identify(repo, branch)).toThrow(message);
   });
 
-  it('refuses a recorded name that has nothing for a compose project', () => {
-    const known = [{ name: '---', repoUrl: 'https://h/x', branch: 'master' }];
-    expect(() => findIdentity('https://h/x', 'master', known)).toThrow(
+  it('rejects a recorded name from which no compose project can be derived', () => {
+    const existing = [{ name: '---', repoUrl: 'https://h/x', branch: 'master' }];
+    expect(() => findIdentity('https://h/x', 'master', existing)).toThrow(
       'Cannot derive a compose project name from the app name --- of https://h/x.',
     );
   });
 
-  it('always gives a project that compose accepts', () => {
+  it('always derives a valid compose project name', () => {
     fc.assert(
       fc.property(fc.webUrl({ withQueryParameters: true }), fc.string({ minLength: 1 }), (url, branch) => {
         fc.pre(branch.trim() !== '' && new URL(url).pathname.replace(/\//g, '') !== '');
@@ -66,29 +66,29 @@ describe('identify', () => {
 });
 
 describe('findIdentity', () => {
-  const known = [
+  const existing = [
     { name: 'foobar_master.ddb14', repoUrl: 'ssh://git@gitlab.example.com/hosting/foobar', branch: 'master' },
   ];
 
-  it('takes ssh and https of one host for the same app', () => {
-    expect(findIdentity('https://gitlab.example.com/hosting/foobar.git', 'master', known).name).toBe(
+  it('treats the SSH and HTTPS URLs of one host as the same app', () => {
+    expect(findIdentity('https://gitlab.example.com/hosting/foobar.git', 'master', existing).name).toBe(
       'foobar_master.ddb14',
     );
   });
 
-  it('refuses the same path on another host, naming both', () => {
-    expect(() => findIdentity('https://other.example.com/hosting/foobar', 'master', known)).toThrow(
+  it('rejects the same path on another host, naming both repositories', () => {
+    expect(() => findIdentity('https://other.example.com/hosting/foobar', 'master', existing)).toThrow(
       /other\.example\.com\S* \(master\) would be named foobar_master\.ddb14, but that name already belongs to .*gitlab\.example\.com/,
     );
   });
 
-  it('refuses two names with one project, naming both', () => {
-    expect(() => findIdentity('https://gitlab.example.com/hosting/foobar', 'mas-ter', known)).toThrow(
+  it('rejects two apps that would share a project, naming both', () => {
+    expect(() => findIdentity('https://gitlab.example.com/hosting/foobar', 'mas-ter', existing)).toThrow(
       /foobar_mas-ter\.ddb14 and foobar_master\.ddb14/,
     );
   });
 
-  it('keeps the name of an existing record whatever the rule says now', () => {
+  it('retains the name of an existing record, even if the current rule gives another', () => {
     const old = [
       { name: 'foobar_feature/x.ddb14', repoUrl: 'https://h/hosting/foobar', branch: 'feature/x' },
     ];

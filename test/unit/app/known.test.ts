@@ -6,48 +6,48 @@ const text = (more: object) => JSON.stringify({ repo_url: 'r', branch: 'b', mast
 const record = (more: object) => parseRecord('shop', text(more));
 const day = (n: number) => `2026-03-0${n}T100000.000000`;
 
-describe('which of two records is newer', () => {
+describe('isNewerRecord', () => {
   const cases: [string, object, object, boolean][] = [
-    ['the higher revision', { revision: 9 }, { revision: 8 }, true],
+    ['is true for a higher revision', { revision: 9 }, { revision: 8 }, true],
     [
-      'the higher revision, whatever the dates say',
+      'is true for a higher revision with an earlier date',
       { revision: 9, deploy_date: day(1) },
       { revision: 8, deploy_date: day(2) },
       true,
     ],
-    ['not what somebody changed by hand', { revision: 9, slave: 'n2' }, { revision: 9 }, false],
+    ['is false for a manual edit', { revision: 9, slave: 'n2' }, { revision: 9 }, false],
     [
-      'not what somebody wrote anew by hand, without the revision',
+      'is false if the other record was rewritten manually without its revision',
       { revision: 9, deploy_id: 'a', slave: 'n2' },
       { deploy_id: 'a' },
       false,
     ],
     [
-      'not the same release of a version without revisions',
+      'is false for the same release without revisions',
       { deploy_id: 'a', slave: 'n2' },
       { deploy_id: 'a' },
       false,
     ],
     [
-      'one with a revision, after one without',
+      'is true for a revision later than the date of a record without one',
       { revision: Date.UTC(2026, 3) },
       { deploy_date: day(1) },
       true,
     ],
     [
-      'without revisions, the later date',
+      'is true for the later date if neither has a revision',
       { deploy_id: 'c', deploy_date: day(3) },
       { deploy_id: 'a', deploy_date: day(1) },
       true,
     ],
     [
-      'without revisions, what followed the other, though a clock was behind',
+      'is true for the successor without revisions, even if a clock was behind',
       { deploy_id: 'b', previous_deploy_id: 'a', deploy_date: day(1) },
       { deploy_id: 'a', deploy_date: day(3) },
       true,
     ],
     [
-      'what a version without revisions wrote after one that has them',
+      'is true for a successor into which an older version copied the revision',
       { revision: 9, deploy_id: 'b', previous_deploy_id: 'a' },
       { revision: 9, deploy_id: 'a' },
       true,
@@ -55,67 +55,111 @@ describe('which of two records is newer', () => {
   ];
   it.each(cases)('%s', (_, one, other, isFirst) => {
     expect(isNewer(record(one), record(other))).toBe(isFirst);
-    // never both
+    // Two records are never each newer than the other.
     expect(isNewer(record(other), record(one))).toBe(false);
   });
 });
 
-it('a new revision is higher than all that is known, whatever the clock says', () => {
+it('a new revision exceeds all known revisions, even if the clock is behind', () => {
   expect(nextRevision(100, undefined)).toBe(100);
   expect(nextRevision(100, record({ revision: 500 }))).toBe(501);
   expect(nextRevision(100, record({ revision: 50 }), 700)).toBe(701);
   expect(nextRevision(100, record({ deploy_date: day(1) }))).toBe(Date.UTC(2026, 2, 1, 10) + 1);
 });
 
-describe('which record counts', () => {
+describe('the authoritative record', () => {
   const [old, now, next] = [3, 5, 7].map((revision) => text({ revision })) as [string, string, string];
-  const kept = (value: string): Known => ({ record: value, instead: 0 });
+  const lastKnown = (value: string): Known => ({ record: value, instead: 0 });
   const cases: [string, Parameters<typeof judge>[1], ReturnType<typeof judge>][] = [
-    ['a new app', { said: now, known: undefined, remembered: undefined }, 'said'],
-    ['a deploy', { said: next, known: undefined, remembered: now }, 'said'],
-    ['a deploy after what was disputed', { said: next, known: kept(now), remembered: now }, 'said'],
-    ['an older backup', { said: old, known: undefined, remembered: now }, 'remembered'],
-    ['an older backup, for a node that was away', { said: old, known: kept(now), remembered: old }, 'known'],
-    ['an older backup, for a new node', { said: old, known: kept(now), remembered: undefined }, 'known'],
+    ["is Consul's for a new app", { said: now, known: undefined, remembered: undefined }, 'said'],
+    ["is Consul's after a deploy", { said: next, known: undefined, remembered: now }, 'said'],
     [
-      'an older backup, for the one that knows most',
-      { said: old, known: kept(now), remembered: next },
+      "is Consul's after a deploy that follows a conflict",
+      { said: next, known: lastKnown(now), remembered: now },
+      'said',
+    ],
+    [
+      'is the cached one after Consul is restored from an older backup',
+      { said: old, known: undefined, remembered: now },
       'remembered',
     ],
     [
-      'no record, and no operation removed it',
+      'is the last known one after a restore, on a node that was offline',
+      { said: old, known: lastKnown(now), remembered: old },
+      'known',
+    ],
+    [
+      'is the last known one after a restore, on a new node',
+      { said: old, known: lastKnown(now), remembered: undefined },
+      'known',
+    ],
+    [
+      'is the cached one after a restore, if that is the newest',
+      { said: old, known: lastKnown(now), remembered: next },
+      'remembered',
+    ],
+    [
+      'is the cached one if the record disappears without a destroy',
       { said: undefined, known: undefined, remembered: now },
       'remembered',
     ],
-    ['no record, for a new node', { said: undefined, known: kept(now), remembered: undefined }, 'known'],
-    ['a destroy', { said: undefined, known: { destroyed: 5 }, remembered: now }, undefined],
     [
-      'a destroy of an app of that name, before this one',
+      'is the last known one on a new node if the record has disappeared',
+      { said: undefined, known: lastKnown(now), remembered: undefined },
+      'known',
+    ],
+    [
+      'does not exist after a destroy',
+      { said: undefined, known: { destroyed: 5 }, remembered: now },
+      undefined,
+    ],
+    [
+      'is the cached one if only an earlier app of that name was destroyed',
       { said: undefined, known: { destroyed: 3 }, remembered: now },
       'remembered',
     ],
-    ['a deploy after a destroy', { said: next, known: { destroyed: 5 }, remembered: undefined }, 'said'],
     [
-      'a deploy after a destroy by a version without revisions, whose clock was behind',
+      "is Consul's after a deploy that follows a destroy",
+      { said: next, known: { destroyed: 5 }, remembered: undefined },
+      'said',
+    ],
+    [
+      "is Consul's if a version without revisions deploys after a destroy with its clock behind",
       { said: text({ deploy_id: 'a' }), known: { destroyed: 5 }, remembered: now },
       'said',
     ],
-    ['a hand edit', { said: text({ revision: 5, slave: 'n2' }), known: undefined, remembered: now }, 'said'],
-    ['a hand edit that nobody can read', { said: '{', known: undefined, remembered: now }, 'said'],
-    ['its end', { said: now, known: undefined, remembered: '{' }, 'said'],
     [
-      'no record, and the last one could not be read',
+      "is Consul's after a manual edit",
+      { said: text({ revision: 5, slave: 'n2' }), known: undefined, remembered: now },
+      'said',
+    ],
+    [
+      "is Consul's after an edit that makes it unreadable",
+      { said: '{', known: undefined, remembered: now },
+      'said',
+    ],
+    [
+      "is Consul's once an unreadable record is corrected",
+      { said: now, known: undefined, remembered: '{' },
+      'said',
+    ],
+    [
+      'is the cached one if the record disappears, even if it was unreadable',
       { said: undefined, known: undefined, remembered: '{' },
       'remembered',
     ],
-    ['nothing', { said: undefined, known: undefined, remembered: undefined }, undefined],
+    [
+      'does not exist if no source has one',
+      { said: undefined, known: undefined, remembered: undefined },
+      undefined,
+    ],
   ];
-  it.each(cases)('%s', (_, sayings, expected) => {
-    expect(judge('shop', sayings)).toBe(expected);
+  it.each(cases)('%s', (_, sources, expected) => {
+    expect(judge('shop', sources)).toBe(expected);
   });
 });
 
-it('what nobody can read is not known', () => {
+it('parseLastKnown returns valid values, and undefined for unreadable ones', () => {
   expect(parseKnown('{')).toBeUndefined();
   expect(parseKnown('{"later": 1}')).toBeUndefined();
   for (const known of [{ destroyed: 5 }, { record: 'x', instead: 7 }])

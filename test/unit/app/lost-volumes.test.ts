@@ -5,10 +5,10 @@ const record = { master: 'n1', slave: 'n2', volumes: ['db', 'files'] };
 
 describe('assertNoVolumeLost', () => {
   it.each([
-    ['nothing is lost', ['db', 'files'], ['db', 'files', 'another']],
-    ['what is gone is not used any more', ['db'], ['db']],
-    ['what is not there is new', ['db', 'files', 'new'], ['db', 'files']],
-  ])('takes it that %s', (_, used, present) => {
+    ['all volumes exist', ['db', 'files'], ['db', 'files', 'another']],
+    ['a missing volume is no longer used', ['db'], ['db']],
+    ['a missing volume is new', ['db', 'files', 'new'], ['db', 'files']],
+  ])('passes if %s', (_, used, present) => {
     expect(() => assertNoVolumeLost(record, used, present)).not.toThrow();
   });
 
@@ -21,7 +21,7 @@ describe('assertNoVolumeLost', () => {
       null,
       /^Restore a snapshot on n1 with `covey restore`\. .* `docker volume create .* --opt empty=true VOLUME` on n1\.$/,
     ],
-  ])('names what is lost, and the way out: slave %s', (slave, hint) => {
+  ])('names the lost volume and how to recover it, with slave %s', (slave, hint) => {
     expect(() => assertNoVolumeLost({ ...record, slave }, ['db', 'files'], ['files'])).toThrow(
       expect.objectContaining({
         code: 'refused',

@@ -19,7 +19,7 @@ it.each([
   ['10m', micro(11, 50, 0)],
   ['2h', micro(10, 0, 0)],
   ['1d', micro(12, 0, 0) - 86_400_000_000],
-])('%s', (text, at) => {
+])('parses %s as its last microsecond', (text, at) => {
   expect(parseMoment(text, NOW)).toBe(at);
 });
 
@@ -29,7 +29,7 @@ it.each([
   ['2026-03-01T10:00:07', micro(10, 0, 7)],
   ['2026-03-01T10:00:00.2', micro(10, 0, 0, 200)],
   ['2h', micro(10, 0, 0)],
-])('%s begins', (text, at) => {
+])('parses %s as its first microsecond with `first`', (text, at) => {
   expect(parseMoment(text, NOW, 'first')).toBe(at);
 });
 
@@ -45,7 +45,7 @@ it.each([
   '2026-03-01T10Z',
   '10:00',
   '99999999s',
-])('refuses "%s"', (text) => {
+])('rejects "%s"', (text) => {
   expect(() => parseMoment(text, NOW)).toThrow(
     expect.objectContaining({
       message: `${JSON.stringify(text)} is not a valid time.`,
@@ -54,7 +54,7 @@ it.each([
   );
 });
 
-it('reads any time that is written out', () => {
+it('parses any ISO 8601 time', () => {
   fc.assert(
     fc.property(fc.date({ min: new Date(0), max: new Date('2200-01-01'), noInvalidDate: true }), (date) => {
       expect(Math.floor(parseMoment(date.toISOString(), NOW) / 1000)).toBe(date.getTime());

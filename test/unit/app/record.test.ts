@@ -12,7 +12,7 @@ import {
 const minimal = { repo_url: 'https://h/x/foobar', branch: 'master', master: 'node1', slave: null };
 
 describe('parseRecord', () => {
-  it('reads raw control characters inside strings', () => {
+  it('accepts raw control characters inside strings', () => {
     const written = `{"repo_url": "https://h/x/foobar", "branch": "master", "master": "node1", "slave": "",
       "caddyfile": "http://a.example.com {\n\tproxy / http://c:80\n\tlog / stdout \\"{host} {remote}\\"\n}"}`;
     const record = parseRecord('foobar_master.ddb14', written);
@@ -22,7 +22,7 @@ describe('parseRecord', () => {
     expect(record.slave).toBeNull();
   });
 
-  it('fills in what old records lack, and keeps what it does not know', () => {
+  it('fills in the fields that old records lack, and preserves unknown fields', () => {
     const record = parseRecord('x', JSON.stringify({ ...minimal, future: { a: 1 } }));
     expect(record).toMatchObject({
       domains: [],
@@ -36,15 +36,15 @@ describe('parseRecord', () => {
   });
 
   it.each([
-    ['not json', '{', /app\/x is not valid JSON/],
+    ['invalid JSON', '{', /app\/x is not valid JSON/],
     ['a list', '[]', /app\/x is invalid/],
-    ['no master', JSON.stringify({ ...minimal, master: undefined }), /master: /],
-    ['bad domains', JSON.stringify({ ...minimal, domains: 'a' }), /domains: /],
-  ])('refuses %s, naming the record', (_, value, message) => {
+    ['a record without a master', JSON.stringify({ ...minimal, master: undefined }), /master: /],
+    ['`domains` that is not a list', JSON.stringify({ ...minimal, domains: 'a' }), /domains: /],
+  ])('rejects %s, naming the record', (_, value, message) => {
     expect(() => parseRecord('x', value)).toThrow(message);
   });
 
-  it('reads what it writes, whatever the strings hold', () => {
+  it('parses any record that formatRecord writes, regardless of its strings', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.array(fc.string()), (caddyfile, domains) => {
         const record = parseRecord('x', JSON.stringify({ ...minimal, caddyfile, domains }));
@@ -56,7 +56,7 @@ describe('parseRecord', () => {
 });
 
 describe('formatRecord', () => {
-  it('has keys that older readers can walk, at every depth, but for what an app brings in HAPROXY and service names', () => {
+  it("writes only plain identifiers as keys, apart from the app's HAPROXY and service names", () => {
     const record = parseRecord(
       'x',
       JSON.stringify({
@@ -91,8 +91,8 @@ describe('formatRecord', () => {
   });
 });
 
-describe('deployFolder', () => {
-  it('goes by deploy_id, or by date in old records', () => {
+describe('deployDirectory', () => {
+  it('uses deploy_id, or the date in old records', () => {
     expect(deployFolder('/deploy', 'a_b.12345', { deploy_id: 'id', deploy_date: 'd' })).toBe(
       '/deploy/a_b.12345-id',
     );
@@ -109,7 +109,7 @@ describe('deploymentOf', () => {
     [{ web: 'shop-web-1' }, undefined],
     [{ web: 'own_web_1' }, undefined],
     [{}, undefined],
-  ])('of the containers %j asks for names with underscores: %s', (ct, underscores) => {
+  ])('sets `underscores` for the containers %j to %s', (ct, underscores) => {
     const record = parseRecord('x', JSON.stringify({ ...minimal, deploy_id: 'id', ct }));
     const deployment = deploymentOf('/deploy', 'shop_master.ddb14', 'shop', record);
     expect(deployment).toEqual({
@@ -120,6 +120,6 @@ describe('deploymentOf', () => {
   });
 });
 
-it('formatDeployDate is UTC with six digits', () => {
+it('formatDeployDate uses UTC and six fractional digits', () => {
   expect(formatDeployDate(new Date('2026-11-22T18:49:00.123Z'))).toBe('2026-11-22T184900.123000');
 });

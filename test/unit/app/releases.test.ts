@@ -20,7 +20,7 @@ const record = (id: string, more: Partial<AppRecord> = {}): AppRecord => ({
 });
 const imagesOf = (id: string) => ({ node: 'n1', ids: { web: `sha256:${id}` } });
 const endedOf = (id: string) => ({ at: 1, snapshots: { db: `db@${id}` } });
-/** The releases after a deploy of `id`, of an app whose newest one is the last in `releases`. */
+/** Returns the releases after a deploy of `id`. The last entry of `releases` is the current one. */
 const deployed = (releases: readonly PastRelease[], id: string, more: Partial<AppRecord> = {}) => {
   const last = releases.at(-1)?.record;
   return withRelease(releases, {
@@ -30,8 +30,8 @@ const deployed = (releases: readonly PastRelease[], id: string, more: Partial<Ap
 };
 const ids = (releases: readonly PastRelease[]) => releases.map(({ record: { deploy_id: id } }) => id);
 
-describe('what is kept of releases', () => {
-  it('has what ran with what its volumes held when it ended, and what runs now', () => {
+describe('the list of releases', () => {
+  it('contains the current release, and past releases with their final snapshots', () => {
     const releases = deployed(deployed([], 'a'), 'b');
     expect(releases).toEqual([
       { record: record('a'), images: imagesOf('a'), ended: endedOf('a') },
@@ -41,17 +41,17 @@ describe('what is kept of releases', () => {
     expect(snapshotsOfReleases(releases)).toEqual(['db@a']);
   });
 
-  it('begins with the release that ran before releases were kept, unless that has no commit', () => {
-    const begun = (more: Partial<AppRecord>) =>
+  it('starts with the release that ran before the list existed, unless that has no commit', () => {
+    const firstList = (more: Partial<AppRecord>) =>
       withRelease([], {
         leaving: { record: record('old', more), images: imagesOf('survey'), ended: endedOf('old') },
         arriving: { record: record('new'), images: imagesOf('new') },
       });
-    expect(begun({})[0]).toMatchObject({ images: imagesOf('survey'), ended: endedOf('old') });
-    expect(ids(begun({ commit: undefined }))).toEqual(['new']);
+    expect(firstList({})[0]).toMatchObject({ images: imagesOf('survey'), ended: endedOf('old') });
+    expect(ids(firstList({ commit: undefined }))).toEqual(['new']);
   });
 
-  it('names each release once, the one that runs last, and no more than ten', () => {
+  it('has each release once, the current one last, and at most ten', () => {
     const order = fc.array(fc.constantFrom(...'abcdefghijklmno'), { minLength: 1, maxLength: 40 });
     fc.assert(
       fc.property(order, (names) => {
@@ -65,28 +65,28 @@ describe('what is kept of releases', () => {
     );
   });
 
-  it('keeps of the old ones what it says beforehand, whatever comes', () => {
+  it('retains exactly the past releases that retainedReleases predicts', () => {
     const some = fc.tuple(fc.constantFrom('v1', 'v2'), fc.constantFrom('n1', 'n2'));
     fc.assert(
       fc.property(fc.array(some, { minLength: 1, maxLength: 30 }), (all) => {
         let releases: PastRelease[] = [];
         for (const [at, [commit, master]] of all.entries()) {
-          const kept = ids(keptAfter(releases));
+          const retained = ids(keptAfter(releases));
           releases = deployed(releases, String(at), { commit, master });
-          expect(ids(releases)).toEqual([...kept, String(at)]);
+          expect(ids(releases)).toEqual([...retained, String(at)]);
         }
       }),
     );
   });
 
-  it('drops its oldest until it fits into Consul, and itself where one alone does not', () => {
+  it('drops the oldest releases until it fits into Consul, and is empty if the current one does not fit', () => {
     const big = (bytes: number) => ({ caddyfile: 'x'.repeat(bytes) });
     const two = deployed(deployed(deployed([], 'a', big(60_000)), 'b', big(60_000)), 'c', big(60_000));
     expect(ids(two)).toEqual(['b', 'c']);
     expect(deployed(two, 'd', big(200_000))).toEqual([]);
   });
 
-  it.each(['{', '[]', '{"releases":[{}]}'])('%s is refused by its key', (value) => {
+  it.each(['{', '[]', '{"releases":[{}]}'])('rejects the value %s and names its key', (value) => {
     expect(() => parseReleases('covey/releases/shop', value)).toThrow(
       expect.objectContaining({
         code: 'invalid',
@@ -96,12 +96,12 @@ describe('what is kept of releases', () => {
   });
 });
 
-describe('the release to go back to', () => {
+describe('the rollback target', () => {
   const releases = deployed(deployed(deployed([], 'aa1'), 'aa2'), 'bb1');
   const find = (to: string, current = 'bb1') =>
     findRelease('shop', releases, { current, to }).record.deploy_id;
 
-  it('is the one before the present one, or the one that is named', () => {
+  it('is the previous release, or the one whose ID is given', () => {
     expect([find(''), find('aa1'), find('bb', 'aa2')]).toEqual(['aa2', 'aa1', 'bb1']);
     const exact = deployed(deployed([], 'a'), 'ab');
     expect(findRelease('shop', exact, { current: 'ab', to: 'a' }).record.deploy_id).toBe('a');
@@ -111,12 +111,12 @@ describe('the release to go back to', () => {
     ['x', 'not-found', 'No release of shop has a deploy ID that starts with "x".'],
     ['aa', 'invalid', 'Several releases of shop have a deploy ID that starts with "aa".'],
     ['bb1', 'refused', 'Release bb1 is already the current release of shop.'],
-  ])('%s: %s', (to, code, message) => {
+  ])('"%s" is rejected as %s', (to, code, message) => {
     expect(() => find(to)).toThrow(expect.objectContaining({ code, message }));
   });
 
   describe('after a move', () => {
-    /** Each release as `commit@node`; its id is its place. */
+    /** Builds a list from releases written as `commit@node`. Each release's ID is its index. */
     const history = (...all: string[]) =>
       all.reduce<PastRelease[]>((releases, each, at) => {
         const [commit = '', master = ''] = each.split('@');
@@ -130,18 +130,18 @@ describe('the release to go back to', () => {
     it.each([
       ['a move', ['v1@n1', 'v2@n1', 'v2@n2'], 0],
       ['several moves', ['v1@n1', 'v2@n1', 'v2@n2', 'v2@n3', 'v2@n1'], 0],
-      ['a move of the release before', ['v1@n1', 'v1@n2', 'v2@n2'], 1],
+      ['a move of the previous release', ['v1@n1', 'v1@n2', 'v2@n2'], 1],
       ['a move with another commit', ['v1@n1', 'v2@n2'], 0],
-      ['a move and the same commit once more', ['v1@n1', 'v1@n2', 'v1@n2'], 1],
-      ['the same commit once more and a move', ['v0@n1', 'v1@n1', 'v1@n1', 'v1@n2'], 1],
+      ['a move and a redeploy of the same commit', ['v1@n1', 'v1@n2', 'v1@n2'], 1],
+      ['a redeploy of the same commit and a move', ['v0@n1', 'v1@n1', 'v1@n1', 'v1@n2'], 1],
       ['a move and a rollback', ['v1@n1', 'v2@n1', 'v2@n2', 'v1@n2'], 2],
       ['a move, a rollback and a move', ['v1@n1', 'v2@n1', 'v1@n1', 'v1@n2'], 1],
       ['the same commit on the same node', ['v1@n1', 'v1@n1'], 0],
-    ])('is that before what moved: %s', (_, all, expected) => {
+    ])('skips releases that only moved, given %s', (_, all, expected) => {
       expect(before(...all)).toBe(expected);
     });
 
-    it('is none where there was but a move, which can still be named', () => {
+    it('does not exist if the app has only moved, but an earlier release can be chosen by ID', () => {
       const moved = history('v1@n1', 'v1@n2', 'v1@n1');
       expect(() => findRelease('shop', moved, { current: '2', to: '' })).toThrow(
         'shop has no previous release.',
@@ -149,7 +149,7 @@ describe('the release to go back to', () => {
       expect(findRelease('shop', moved, { current: '2', to: '0' }).record.deploy_id).toBe('0');
     });
 
-    it('is there after any number of moves, which take no release its place', () => {
+    it('still exists after many moves, which displace no other release', () => {
       const moves = Array.from({ length: 40 }, (_, at) => `v9@n${at % 3}`);
       const all = history(...Array.from({ length: 8 }, (_, at) => `v${at}@n0`), ...moves);
       expect(all).toHaveLength(10);
@@ -160,11 +160,11 @@ describe('the release to go back to', () => {
     });
 
     it.each([[['n2', 'n1']], [['n2', 'n3']], [['n2', 'n3', 'n1']]])(
-      'is there though moves by %j have gone from the list',
+      'is still correct after moves across %j have been dropped from the list',
       (nodes) => {
         const moves = Array.from({ length: 25 }, (_, at) => `v2@${nodes[at % nodes.length]}`);
         for (let length = 1; length <= moves.length; length++) {
-          // The same commit twice on one node: two releases, of which the second one moved.
+          // The same commit is deployed twice on one node, and only the second release moves.
           const all = parseReleases(
             '',
             formatReleases(history('v1@n1', 'v2@n1', 'v2@n1', ...moves.slice(0, length))),
@@ -175,7 +175,7 @@ describe('the release to go back to', () => {
       },
     );
 
-    it('makes room of moves first where there is none in Consul', () => {
+    it('survives if the list is too large for Consul, because moves are dropped first', () => {
       const big = { caddyfile: 'x'.repeat(40_000) };
       const nodes = ['n1', 'n1', 'n2', 'n1'];
       const all = nodes.reduce<PastRelease[]>(
@@ -186,7 +186,7 @@ describe('the release to go back to', () => {
       expect(ids(all)).toEqual(['0', '2', '3']);
     });
 
-    it('is told of each that went on elsewhere', () => {
+    it('releaseMovedTo returns the new master of each release that moved', () => {
       const all = history('v1@n1', 'v2@n1', 'v2@n2', 'v2@n2', 'v3@n1');
       expect(all.map((_, at) => movedTo(all, at))).toEqual([
         undefined,
@@ -198,7 +198,7 @@ describe('the release to go back to', () => {
     });
   });
 
-  it('is none where only the present one is known', () => {
+  it('does not exist if only the current release is listed', () => {
     expect(() => findRelease('shop', releases.slice(-1), { current: 'bb1', to: '' })).toThrow(
       'shop has no previous release.',
     );

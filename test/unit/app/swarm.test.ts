@@ -18,38 +18,38 @@ describe('a swarm key', () => {
       { domains: [], haproxy: tcp({ port: 22, ct: 'test' }) },
     ],
     [
-      'a service at an address',
+      'an IP address as a backend',
       { haproxy: tcp({ port: 22, ct: '127.0.0.1' }) },
       { haproxy: tcp({ port: 22, ct: '127.0.0.1' }) },
     ],
-    ['both as null', { domains: null, haproxy: null }, { domains: [], haproxy: {} }],
-    ['fields of its own', { team: 'x' }, { domains: [], haproxy: {} }],
-  ])('may have %s', (_, value, read) => {
-    expect(parseSwarm('k', JSON.stringify(value))).toEqual({ key: 'k', domains: [], ...read });
+    ['null for both fields', { domains: null, haproxy: null }, { domains: [], haproxy: {} }],
+    ['unknown fields', { team: 'x' }, { domains: [], haproxy: {} }],
+  ])('may have %s', (_, value, expected) => {
+    expect(parseSwarm('k', JSON.stringify(value))).toEqual({ key: 'k', domains: [], ...expected });
   });
 
   it.each<[string, string, string]>([
-    ['no JSON', '{', 'swarm/k is not valid JSON'],
-    ['empty', '', 'swarm/k is not valid JSON'],
-    ['a list', '[]', 'swarm/k is invalid: value'],
-    ['of domains that are a string', '{"domains": "a.example.com"}', 'swarm/k is invalid: domains'],
+    ['invalid JSON', '{', 'swarm/k is not valid JSON'],
+    ['an empty value', '', 'swarm/k is not valid JSON'],
+    ['a list as its value', '[]', 'swarm/k is invalid: value'],
+    ['`domains` as a string', '{"domains": "a.example.com"}', 'swarm/k is invalid: domains'],
     [
-      'of a domain that is none',
+      'an invalid domain',
       '{"domains": ["http://a.example.com"]}',
       'The domain "http://a.example.com" of swarm/k is not a valid hostname.',
     ],
     [
-      'without ct',
+      'a backend without `ct`',
       JSON.stringify({ haproxy: tcp({ port: 22 }) }),
       'swarm/k: HAPROXY ssh.backends.0.ct: is required',
     ],
     [
-      'of a rule that always holds',
+      'an http-in backend without a condition',
       JSON.stringify({ haproxy: { 'http-in': { backends: [{ port: 80, ct: 'x' }] } } }),
       'swarm/k: HAPROXY http-in.backends.0.use_backend_option',
     ],
-  ])('that is %s is refused with its name', (_, value, why) => {
-    expect(() => parseSwarm('k', value)).toThrow(why);
+  ])('with %s is rejected, naming the key', (_, value, message) => {
+    expect(() => parseSwarm('k', value)).toThrow(message);
   });
 
   it.each([

@@ -3,17 +3,17 @@ import { recordSchema } from '../../../src/app/record.ts';
 import { trialOf } from '../../../src/app/trial.ts';
 
 const repo = 'https://git.example.com/shop';
-const recorded = (more: object = {}) =>
+const recordWith = (more: object = {}) =>
   recordSchema.parse({ repo_url: `${repo}.git`, branch: 'master', master: 'n1', ...more });
 const shop = {
   name: 'shop_master',
-  record: recorded({ domains: ['shop.example.com', 'shop.example.com:8443'] }),
+  record: recordWith({ domains: ['shop.example.com', 'shop.example.com:8443'] }),
 };
 const target = { name: 'shop_cart', repoUrl: repo, branch: 'feature/New_Cart', record: undefined };
 const now = 1_000;
 
-describe('a try-out', () => {
-  it('has the hosts of the app behind the name of its branch, or another one', () => {
+describe('a preview', () => {
+  it("prefixes the app's hosts with its branch name or with the given label", () => {
     expect(trialOf(shop, target, { label: '', until: 2_000 }, now)).toEqual({
       of: 'shop_master',
       label: 'feature-new-cart',
@@ -29,12 +29,12 @@ describe('a try-out', () => {
   const balanced = { nodes: [], services: ['db'], hosts: [], quorum: ['db'] };
   it.each<[string, Parameters<typeof trialOf>, string]>([
     [
-      'a try-out',
-      [{ ...shop, record: recorded({ trial }) }, target, { label: '', until: 0 }, now],
+      'another preview',
+      [{ ...shop, record: recordWith({ trial }) }, target, { label: '', until: 0 }, now],
       'is itself a preview',
     ],
     [
-      'its own branch',
+      "the app's own branch",
       [shop, { ...target, branch: 'master' }, { label: '', until: 0 }, now],
       'shop_cart is not another branch of the repository of shop_master.',
     ],
@@ -44,32 +44,28 @@ describe('a try-out', () => {
       'shop_cart is not another branch of the repository of shop_master.',
     ],
     [
-      'a branch with an app',
-      [shop, { ...target, record: recorded() }, { label: '', until: 0 }, now],
+      'a branch that already has an app',
+      [shop, { ...target, record: recordWith() }, { label: '', until: 0 }, now],
       'already exists and is not a preview',
     ],
     [
-      'members that decide by majority',
-      [{ ...shop, record: recorded({ balanced }) }, target, { label: '', until: 0 }, now],
+      'an app with a quorum service',
+      [{ ...shop, record: recordWith({ balanced }) }, target, { label: '', until: 0 }, now],
       'the quorum members of',
     ],
+    ['an invalid label', [shop, target, { label: 'a.b', until: 0 }, now], 'is not a valid host name prefix'],
     [
-      'a name that is none',
-      [shop, target, { label: 'a.b', until: 0 }, now],
-      'is not a valid host name prefix',
-    ],
-    [
-      'a branch without letters',
+      'a branch without letters or digits',
       [shop, { ...target, branch: '_' }, { label: '', until: 0 }, now],
       'is not a valid host name prefix',
     ],
     [
-      'a time that has passed',
+      'an expiry time in the past',
       [shop, target, { label: '', until: 999 }, now],
       'The expiry time of the preview is in the past.',
     ],
-  ])('is none of %s', (_, about, message) => {
-    expect(() => trialOf(...about)).toThrow(message);
+  ])('is rejected for %s', (_, args, message) => {
+    expect(() => trialOf(...args)).toThrow(message);
   });
 
   it('gives different labels to long branches with the same beginning', () => {
@@ -88,8 +84,8 @@ describe('a try-out', () => {
     );
   });
 
-  it('of a branch that has one stays at its address', () => {
-    const again = { ...target, record: recorded({ trial }) };
+  it('retains its hosts when it is deployed again', () => {
+    const again = { ...target, record: recordWith({ trial }) };
     expect(trialOf(shop, again, { label: '', until: 5_000 }, now)).toMatchObject({
       until: 5_000,
       hosts: { 'shop.example.com': 'cart.shop.example.com' },

@@ -46,16 +46,16 @@ describe('covey.nodes', () => {
     [' all ', 'all'],
     ['node1', ['node1']],
     ['node1, node3,node1', ['node1', 'node3']],
-  ])('%s', (label, nodes) => {
+  ])('parses the value "%s"', (label, nodes) => {
     const { balanced } = describeRelease(source({ web: web(label), db: {} }));
     expect(balanced).toEqual({ nodes, services: ['web'], hosts: ['shop.example.com'] });
   });
 
-  it('of none is not in the release', () => {
+  it('leaves `balanced` out of the release if no service has the label', () => {
     expect(describeRelease(source({ web: web('all', { labels: {} }) }))).not.toHaveProperty('balanced');
   });
 
-  it('may stand at a service with volumes of the node, and at those that need each other', () => {
+  it('accepts services with local volumes, and services that depend on each other', () => {
     const api = web('all', {
       environment: { CADDYFILE: site('api.example.com') },
       depends_on: { web: {} },
@@ -69,33 +69,33 @@ describe('covey.nodes', () => {
     });
   });
 
-  it('knows services that go on as long as most of their members do', () => {
+  it('records quorum services, and rejects an invalid `covey.quorum` label', () => {
     const labels = { 'covey.nodes': 'all', 'covey.quorum': 'on' };
-    const given = source({ db: member({ labels, volumes: [] }) });
-    expect(describeRelease(given).balanced).toMatchObject({ services: ['db'], quorum: ['db'] });
-    const wrong = source({
+    const input = source({ db: member({ labels, volumes: [] }) });
+    expect(describeRelease(input).balanced).toMatchObject({ services: ['db'], quorum: ['db'] });
+    const invalid = source({
       db: member({ labels: { ...labels, 'covey.quorum': 'three' }, volumes: [] }),
       web: { labels: { 'covey.quorum': 'on' } },
     });
-    expect(examineRelease(wrong).problems).toEqual([
+    expect(examineRelease(invalid).problems).toEqual([
       'service db: `covey.quorum` must be "on" or "off", not "three"',
       'service web: `covey.quorum` requires `covey.nodes`, which lists the nodes of the members',
     ]);
   });
 
-  it('has three nodes at least for these', () => {
+  it('requires at least three nodes for a quorum service', () => {
     const members = ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' }));
-    const asked = { services: ['db'], hosts: [], quorum: ['db'] };
-    expect(placeBalanced({ ...asked, nodes: 'all' }, 'n2', members)?.nodes).toEqual(['n2', 'n1', 'n3']);
-    expect(() => placeBalanced({ ...asked, nodes: ['n1', 'n2'] }, 'n1', members)).toThrow(
+    const spec = { services: ['db'], hosts: [], quorum: ['db'] };
+    expect(placeBalanced({ ...spec, nodes: 'all' }, 'n2', members)?.nodes).toEqual(['n2', 'n1', 'n3']);
+    expect(() => placeBalanced({ ...spec, nodes: ['n1', 'n2'] }, 'n1', members)).toThrow(
       /`covey.quorum` of db requires at least 3 nodes, but the app would run only on n1 and n2/,
     );
   });
 
-  it('may stand at a service that has a port in place of a site, and a volume of its own on each node', () => {
-    const given = source({ db: member() });
-    Object.assign(given.config.volumes.data, { labels: { 'covey.replicate': 'off' } });
-    const { balanced, volumes, warnings } = describeRelease(given);
+  it('accepts a service with a port instead of a site, and with a per-node volume', () => {
+    const input = source({ db: member() });
+    Object.assign(input.config.volumes.data, { labels: { 'covey.replicate': 'off' } });
+    const { balanced, volumes, warnings } = describeRelease(input);
     expect(balanced).toEqual({
       nodes: 'all',
       services: ['db'],
@@ -108,7 +108,7 @@ describe('covey.nodes', () => {
     expect(warnings).toEqual([expect.stringContaining('shop_cache is not replicated')]);
   });
 
-  it('needs no port where nobody asks the service', () => {
+  it('accepts a service that has neither a site nor a port', () => {
     const { balanced } = describeRelease(source({ agent: web('all', { environment: {} }) }));
     expect(balanced).toEqual({ nodes: 'all', services: ['agent'], hosts: [] });
   });
@@ -119,34 +119,38 @@ describe('covey.nodes', () => {
       { web: web('') },
       '`covey.nodes` must be "all" or a comma-separated list of nodes, not ""',
     ],
-    ['words', { web: web('all nodes') }, 'must be "all" or a comma-separated list of nodes, not "all nodes"'],
+    [
+      'words without commas',
+      { web: web('all nodes') },
+      'must be "all" or a comma-separated list of nodes, not "all nodes"',
+    ],
     [
       'a replicated volume',
       { web: web('all', { volumes: [{ source: 'data' }] }) },
       'service web: `covey.nodes` cannot be used with the replicated volume data, because only one node can write to it',
     ],
     [
-      'a port that no other node reaches',
+      'a `peer_port` that is not published',
       { db: member({ network_mode: undefined, ports: [{ published: '5432' }], volumes: [] }) },
       '`covey.nodes` without a site requires `peer_port` 5433 from HAPROXY to be open on each node: publish it under `ports`, or set `network_mode: host`',
     ],
     [
-      'a site of something else',
+      'a site that does not proxy to the service',
       { web: web('all', { environment: { CADDYFILE: 'http://a.example.com {\n\trespond hi\n}' } }) },
       'requires a site that sends requests to the container of this service over plain HTTP',
     ],
     [
-      'a site that speaks TLS to its container',
+      'a site that connects to the container over TLS',
       { web: web('all', { environment: { CADDYFILE: site('a.example.com').replace('$', 'https://$') } }) },
       'requires a site that sends requests to the container of this service over plain HTTP',
     ],
     [
-      'a service that it depends on',
+      'a dependency that runs only on the master',
       { web: web('all', { depends_on: { db: {} } }), db: {} },
       '`covey.nodes` cannot be used with `depends_on` db, because db runs only on the master',
     ],
     [
-      'a host that it shares',
+      'a host that a master-only service also serves',
       {
         web: web('all'),
         old: web('', {
@@ -157,45 +161,45 @@ describe('covey.nodes', () => {
       '`covey.nodes` cannot be used with the site shop.example.com, because a service that runs only on the master also serves it',
     ],
     [
-      'another label',
+      'different values in two services',
       { web: web('all'), api: web('node1', { environment: { CADDYFILE: site('api.example.com') } }) },
       '`covey.nodes` of api differs from that of web: use the same value in all services that have the label',
     ],
-  ])('is refused with %s', (_what, services, problem) => {
+  ])('is rejected with %s', (_what, services, problem) => {
     const { release, problems } = examineRelease(source(services));
     expect(release).toBeUndefined();
     expect(problems).toEqual([expect.stringContaining(problem)]);
   });
 });
 
-describe('the nodes of a record', () => {
+describe('the nodes of a multi-node app', () => {
   const members = [
     { name: 'node2', state: 'alive' },
     { name: 'node1', state: 'failed' },
     { name: 'node3', state: 'alive' },
     { name: 'node4', state: 'left' },
   ];
-  const asked = (nodes: 'all' | string[]) => ({ nodes, services: ['web'], hosts: ['a.example.com'] });
+  const spec = (nodes: 'all' | string[]) => ({ nodes, services: ['web'], hosts: ['a.example.com'] });
 
   it.each<['all' | string[], string[]]>([
     ['all', ['node3', 'node1', 'node2']],
     [['node1'], ['node3', 'node1']],
     [['node3'], ['node3']],
-  ])('that asks for %s', (nodes, placed) => {
-    expect(placeBalanced(asked(nodes), 'node3', members)?.nodes).toEqual(placed);
+  ])('resolve from %s to a list that starts with the master', (nodes, expected) => {
+    expect(placeBalanced(spec(nodes), 'node3', members)?.nodes).toEqual(expected);
   });
 
-  it('are none where none are asked for', () => {
+  it('are null if the release requests none', () => {
     expect(placeBalanced(undefined, 'node3', members)).toBeNull();
   });
 
-  it('have to be there', () => {
-    expect(() => placeBalanced(asked(['node1', 'node4', 'x']), 'node3', members)).toThrow(
+  it('must be members of the cluster', () => {
+    expect(() => placeBalanced(spec(['node1', 'node4', 'x']), 'node3', members)).toThrow(
       'The label `covey.nodes` lists nodes that are not in the cluster: node4, x.',
     );
   });
 
-  it('have what the record says', () => {
+  it('and their services are read from the record', () => {
     const record = parseRecord(
       'shop',
       JSON.stringify({
@@ -221,15 +225,20 @@ const record = { master: 'n1', slave: 'n2', commit: 'c', balanced: null };
 const balanced = { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [] };
 
 it.each<[string, string, object, ReturnType<typeof needsOf>]>([
-  ['of its slave all images', 'n2', {}, { images: 'all', runs: [] }],
-  ['of a further node its services', 'n3', { balanced }, { images: ['web'], runs: ['web'] }],
-  ['of a slave that is one of several nodes both', 'n2', { balanced }, { images: 'all', runs: ['web'] }],
-  ['nothing of its master', 'n1', { balanced }, undefined],
-  ['nothing of its master, though that is called its slave too', 'n1', { slave: 'n1' }, undefined],
-  ['nothing of any other node', 'n3', {}, undefined],
-  ['nothing of other nodes where it has no slave', 'n2', { slave: null }, undefined],
-  ['nothing where the original deployed it', 'n2', { commit: undefined }, undefined],
-  ['nothing where its commit is empty', 'n2', { commit: '', balanced }, undefined],
-])('a record wants %s', (_what, node, more, expected) => {
+  ['all images on the slave', 'n2', {}, { images: 'all', runs: [] }],
+  ['the multi-node services on an additional node', 'n3', { balanced }, { images: ['web'], runs: ['web'] }],
+  [
+    'all images and the multi-node services on a slave that is also an additional node',
+    'n2',
+    { balanced },
+    { images: 'all', runs: ['web'] },
+  ],
+  ['nothing on the master', 'n1', { balanced }, undefined],
+  ['nothing on the master, even if it is also named as the slave', 'n1', { slave: 'n1' }, undefined],
+  ['nothing on an unrelated node', 'n3', {}, undefined],
+  ['nothing on other nodes if there is no slave', 'n2', { slave: null }, undefined],
+  ['nothing if the original handler deployed the app', 'n2', { commit: undefined }, undefined],
+  ['nothing if the commit is empty', 'n2', { commit: '', balanced }, undefined],
+])('a record requires %s', (_what, node, more, expected) => {
   expect(needsOf(node, { ...record, ...more })).toEqual(expected);
 });

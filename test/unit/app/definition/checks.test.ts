@@ -14,11 +14,11 @@ describe('CONSUL_CHECK_URLS', () => {
       '- http://a.example.com/ping\n- https://b.example.com:8443/x?y=1\n',
       ['http://a.example.com/ping', 'https://b.example.com:8443/x?y=1'],
     ],
-    ['one URL alone', 'http://a.example.com', ['http://a.example.com']],
+    ['a single URL', 'http://a.example.com', ['http://a.example.com']],
     ['an empty list', '[]', []],
-    ['nothing', ' \n', []],
-    ['a comment alone', '# none yet', []],
-  ])('may be %s', (_, text, urls) => {
+    ['only whitespace', ' \n', []],
+    ['only a comment', '# none yet', []],
+  ])('accepts %s', (_, text, urls) => {
     expect(parseCheckUrls(text)).toEqual(urls);
   });
 
@@ -34,11 +34,11 @@ describe('CONSUL_CHECK_URLS', () => {
     ['["http://127.0.0.1:8500/v1/agent/self"]', 'port 8500 is reserved on the node for Consul'],
     ['["http://a.example.com:7702/metrics"]', 'port 7702 is reserved on the node'],
     ['["http://a.example.com\\\\@127.0.0.1:8500/"]', 'the address must be http'],
-  ])('that is %s is refused: %s', (text, why) => {
-    expect(() => parseCheckUrls(text)).toThrow(why);
+  ])('rejects %s with "%s"', (text, message) => {
+    expect(() => parseCheckUrls(text)).toThrow(message);
   });
 
-  it('names all that is wrong at once', () => {
+  it('reports all invalid URLs at once', () => {
     expect(() => parseCheckUrls('[a, "ftp://b", "http://good"]')).toThrow(/"a": .*; .*"ftp:\/\/b": /);
   });
 });
@@ -51,18 +51,28 @@ describe('the checks of a record', () => {
     );
 
   it.each<[string, object, string[], string]>([
-    ['nothing', {}, [], ''],
-    ['addresses as the original wrote them', { urls: 'http://a, https://a' }, ['http://a', 'https://a'], ''],
+    ['are empty if it has no URLs', {}, [], ''],
     [
-      'others besides, each once',
+      "include site addresses in the original handler's format",
+      { urls: 'http://a, https://a' },
+      ['http://a', 'https://a'],
+      '',
+    ],
+    [
+      'include additional URLs without duplicates',
       { urls: 'http://a', check_urls: ['http://b/', 'http://a'] },
       ['http://a', 'http://b/'],
       '',
     ],
-    ['a definition', { urls: 'http://a', service_json: '{}' }, ['http://a'], '{}'],
-    ['not those of the node', { urls: 'http://a:8500, https://a:8443' }, ['https://a:8443'], ''],
-    ['null where there is none', { check_urls: null, service_json: null }, [], ''],
-  ])('are %s', (_, more, urls, definition) => {
+    ['include the service definition', { urls: 'http://a', service_json: '{}' }, ['http://a'], '{}'],
+    [
+      'omit site addresses with a port that the node reserves',
+      { urls: 'http://a:8500, https://a:8443' },
+      ['https://a:8443'],
+      '',
+    ],
+    ['are empty if the fields are null', { check_urls: null, service_json: null }, [], ''],
+  ])('%s', (_, more, urls, definition) => {
     expect(checksOf(record(more))).toEqual({ urls, definition });
   });
 });

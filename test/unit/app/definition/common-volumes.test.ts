@@ -14,7 +14,7 @@ const app = (project: string, volumes: Record<string, Partial<Volume>>) => ({
   })),
 });
 
-it('volumes go over by their names in the compose files, whatever they are called on the nodes', () => {
+it('pairs volumes by their compose names, regardless of their Docker names', () => {
   const source = app('prod', {
     db: {},
     files: { full: 'shared-files' },
@@ -42,10 +42,11 @@ it.each([
   ['0', false],
   ['', false],
   ['yes', false],
-])('the label "%s" of the target keeps a volume to itself: %s', (value, keeps) => {
+])('the nonmigrable label "%s" on the target protects the volume: %s', (value, isProtected) => {
   const labels = { [NONMIGRABLE]: value };
   const { pairs, nonmigrable } = commonVolumes(app('s', { db: {} }), app('t', { db: { labels } }));
-  expect([pairs.length, nonmigrable]).toEqual(keeps ? [0, ['t_db']] : [1, []]);
-  // That of the source says what may be done to the source.
+  expect([pairs.length, nonmigrable]).toEqual(isProtected ? [0, ['t_db']] : [1, []]);
+  // The label on the source has no effect, because it only protects the source from being
+  // overwritten.
   expect(commonVolumes(app('s', { db: { labels } }), app('t', { db: {} })).pairs).toHaveLength(1);
 });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { engineRequirements } from '../../../../src/app/definition/compose-keys.ts';
 import { examineRelease } from '../../../../src/app/definition/describe.ts';
 
-const examined = (web: object, rest: object = {}, isOld = false) =>
+const validate = (web: object, rest: object = {}, isOld = false) =>
   examineRelease({
     config: { name: 'foo', services: { web, vpn: {} }, ...rest },
     project: 'foo',
@@ -25,28 +25,28 @@ it.each<[string, object, object?]>([
   ['service web: `build.no_cache_filter` is unknown', { build: { no_cache_filter: ['a'] } }],
   ['service web: `post_start.image` is unknown', { post_start: [{ command: ['a'], image: 'b' }] }],
   ['`jobs` is unknown', {}, { jobs: { a: {} } }],
-])('refuses: %s', (problem, web, rest) => {
-  expect(examined(web, rest).problems).toEqual([expect.stringContaining(problem)]);
+])('rejects a key with "%s"', (problem, web, rest) => {
+  expect(validate(web, rest).problems).toEqual([expect.stringContaining(problem)]);
 });
 
 it('only warns about a refused key in a commit that has already run, so that it can fail over', () => {
   // Compose rejects an external config only when it creates a container that uses it.
   const idle = { scale: 0, configs: [{ source: 'a' }] };
-  const { release, problems } = examined(idle, { configs: { a: { external: true } } }, true);
+  const { release, problems } = validate(idle, { configs: { a: { external: true } } }, true);
   expect(problems).toEqual([]);
   expect(release?.warnings).toContainEqual(expect.stringContaining('config a: `external` is not supported'));
 });
 
 it('accepts extensions, and refused keys that are switched off', () => {
-  expect(examined({ 'x-a': 1, use_api_socket: false, models: {} }, { 'x-b': { c: 1 } }).problems).toEqual([]);
+  expect(validate({ 'x-a': 1, use_api_socket: false, models: {} }, { 'x-b': { c: 1 } }).problems).toEqual([]);
 });
 
 it('warns about keys that only Docker Swarm implements', () => {
   const deploy = { mode: 'global', replicas: 1, placement: { constraints: ['a==b'] }, update_config: {} };
-  expect(examined({ deploy }).release?.warnings).toContain(
+  expect(validate({ deploy }).release?.warnings).toContain(
     'In service web, `deploy.mode`, `deploy.placement` only take effect in Docker Swarm. Use the labels `covey.nodes` and `covey.beside` instead.',
   );
-  expect(examined({ deploy: { mode: 'replicated', placement: {} } }).release?.warnings.join()).not.toContain(
+  expect(validate({ deploy: { mode: 'replicated', placement: {} } }).release?.warnings.join()).not.toContain(
     'Swarm',
   );
 });
@@ -71,5 +71,5 @@ it.each([
   ['host', 'remove `network_mode`, and connect the service to cluster_default'],
 ])('with network_mode %s, the CADDYFILE error advises what compose allows', (mode, advice) => {
   const environment = { CADDYFILE: 'http://a.example {\n\treverse_proxy $CONTAINER:80\n}' };
-  expect(examined({ network_mode: mode, environment }).problems).toEqual([expect.stringContaining(advice)]);
+  expect(validate({ network_mode: mode, environment }).problems).toEqual([expect.stringContaining(advice)]);
 });

@@ -2,49 +2,49 @@ import { describe, expect, it } from 'vitest';
 import { cronOf, nextRun } from '../../../../src/app/definition/cron.ts';
 import { declaredByItself, takeoverOf } from '../../../../src/app/definition/takeover.ts';
 
-const about = { schedule: '*/15 * * * *', command: 'php cron.php' };
+const job = { schedule: '*/15 * * * *', command: 'php cron.php' };
 
-it('takes a line for the shell, or words, and the only service', () => {
+it('accepts a shell line or an argument list, and defaults to the only service', () => {
   const declared = declaredByItself({
-    cron: { mail: about, index: { ...about, command: ['./index', '--all'], timezone: 'Europe/Paris' } },
+    cron: { mail: job, index: { ...job, command: ['./index', '--all'], timezone: 'Europe/Paris' } },
   }).cron;
   expect(cronOf(declared, ['web'])).toEqual({
     cron: [
-      { ...about, name: 'mail', timezone: 'UTC', service: 'web', command: ['sh', '-c', 'php cron.php'] },
-      { ...about, name: 'index', timezone: 'Europe/Paris', service: 'web', command: ['./index', '--all'] },
+      { ...job, name: 'mail', timezone: 'UTC', service: 'web', command: ['sh', '-c', 'php cron.php'] },
+      { ...job, name: 'index', timezone: 'Europe/Paris', service: 'web', command: ['./index', '--all'] },
     ],
     problems: [],
   });
 });
 
-it('needs to know which of several services', () => {
+it('requires an existing `service` if the app has several', () => {
   const services = ['web', 'db'];
-  expect(cronOf(declaredByItself({ cron: { mail: about } }).cron, services).problems).toEqual([
+  expect(cronOf(declaredByItself({ cron: { mail: job } }).cron, services).problems).toEqual([
     'x-covey: cron.mail: `service` is required and must be one of web, db',
   ]);
   expect(
-    cronOf(declaredByItself({ cron: { mail: { ...about, service: 'wb' } } }).cron, services).problems,
+    cronOf(declaredByItself({ cron: { mail: { ...job, service: 'wb' } } }).cron, services).problems,
   ).toEqual(['x-covey: cron.mail: the compose file has no service wb']);
 });
 
 it.each<[string, object, string]>([
   [
-    'no schedule',
+    'a job without a schedule',
     { schedule: undefined },
     'cron.mail.schedule: must be a cron expression, such as "*/15 * * * *"',
   ],
   [
-    'words',
+    'a word as the schedule',
     { schedule: 'often' },
     'cron.mail.schedule: "often" is not a valid cron expression: use five fields',
   ],
   [
-    'seconds',
+    'a schedule with seconds',
     { schedule: '* * * * * *' },
     'cron.mail.schedule: "* * * * * *" is not a valid cron expression',
   ],
   [
-    'a minute beyond the hour',
+    'a minute above 59',
     { schedule: '61 * * * *' },
     'cron.mail.schedule: "61 * * * *" is not a valid cron expression',
   ],
@@ -54,32 +54,36 @@ it.each<[string, object, string]>([
     'cron.mail.schedule: The schedule "0 0 30 2 *" never matches a date',
   ],
   [
-    'a strange time zone',
+    'an unknown time zone',
     { timezone: 'Mars/Base' },
     'cron.mail.timezone: "Mars/Base" is not a valid time zone',
   ],
-  ['no command', { command: undefined }, 'cron.mail.command: must be a shell command or a list of arguments'],
+  [
+    'a job without a command',
+    { command: undefined },
+    'cron.mail.command: must be a shell command or a list of arguments',
+  ],
   ['an empty command', { command: [] }, 'cron.mail.command: must be a shell command'],
-])('refuses %s', (_, more, problem) => {
-  const { problems } = takeoverOf({ cron: { mail: { ...about, ...more } } });
+])('rejects %s', (_, more, problem) => {
+  const { problems } = takeoverOf({ cron: { mail: { ...job, ...more } } });
   expect(problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 
-it('refuses a name that no command line takes', () => {
-  const { problems } = cronOf(declaredByItself({ cron: { 'a mail': about } }).cron, ['web']);
+it('rejects a job name with a space', () => {
+  const { problems } = cronOf(declaredByItself({ cron: { 'a mail': job } }).cron, ['web']);
   expect(problems).toEqual([
     'x-covey: cron.a mail: the name must consist of at most 40 letters, digits, ".", "_" and "-"',
   ]);
 });
 
-it('has a bound, since all that are due begin at once', () => {
-  const many = Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`c${at}`, about]));
+it('rejects more than 20 jobs', () => {
+  const many = Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`c${at}`, job]));
   expect(cronOf(declaredByItself({ cron: many }).cron, ['web']).problems).toEqual([
     'x-covey: cron: an app can have at most 20 cron jobs',
   ]);
 });
 
-describe('the next run', () => {
+describe('nextRun', () => {
   const next = (schedule: string, timezone: string, from: string) => {
     const at = nextRun({ name: 'x', service: 'web', command: [], schedule, timezone }, Date.parse(from));
     return new Date(at).toISOString();
@@ -89,7 +93,7 @@ describe('the next run', () => {
     ['0 3 * * 1-5', 'Europe/Paris', '2026-03-06T12:00:00Z', '2026-03-09T02:00:00.000Z'],
     ['0 3 * * 1-5', 'Europe/Paris', '2026-03-29T12:00:00Z', '2026-03-30T01:00:00.000Z'],
     ['@daily', 'UTC', '2026-03-01T10:07:00Z', '2026-03-02T00:00:00.000Z'],
-  ])('%s in %s', (schedule, timezone, from, expected) => {
+  ])('returns the next time of %s in %s', (schedule, timezone, from, expected) => {
     expect(next(schedule, timezone, from)).toBe(expected);
   });
 });

@@ -9,7 +9,7 @@ const site = (host: string) => `http://${host} {\n\treverse_proxy $CONTAINER:80\
 type Service = Record<string, unknown>;
 const web = (more: Service = {}): Service => ({ networks: { cluster_default: null }, ...more });
 
-/** A compose file as `docker compose config --format json` prints it. */
+/** Describes a release from a model in the format of `docker compose config --format json`. */
 const read = (services: Record<string, Service>, rest: object = {}, source: Partial<Source> = {}) =>
   describeRelease({
     config: { name: 'foo', services, networks, ...rest },
@@ -20,7 +20,7 @@ const read = (services: Record<string, Service>, rest: object = {}, source: Part
     ...source,
   });
 
-function refusal(work: () => unknown): CoveyError {
+function errorOf(work: () => unknown): CoveyError {
   try {
     work();
   } catch (thrown) {
@@ -29,16 +29,16 @@ function refusal(work: () => unknown): CoveyError {
   throw new Error('It was not refused.');
 }
 
-describe('containers', () => {
+describe('the containers of a release', () => {
   it.each<[string, Service, Record<string, string>]>([
-    ['the name that compose gives', {}, { web: 'foo-web-1' }],
-    ['container_name', { container_name: 'my-web' }, { web: 'my-web' }],
-    ['the first of several', { deploy: { replicas: 3 } }, { web: 'foo-web-1' }],
-    ['none of 0 replicas', { deploy: { replicas: 0 } }, {}],
-    ['none of scale 0', { scale: 0 }, {}],
-    ['one where deploy says nothing of replicas', { deploy: {} }, { web: 'foo-web-1' }],
+    ['use the name that compose generates by default', {}, { web: 'foo-web-1' }],
+    ['use `container_name` if it is set', { container_name: 'my-web' }, { web: 'my-web' }],
+    ['list only the first of several replicas', { deploy: { replicas: 3 } }, { web: 'foo-web-1' }],
+    ['omit a service with 0 replicas', { deploy: { replicas: 0 } }, {}],
+    ['omit a service with scale 0', { scale: 0 }, {}],
+    ['list one container if `deploy` has no `replicas`', { deploy: {} }, { web: 'foo-web-1' }],
     [
-      'one where environment and networks are null',
+      'list one container if `environment` and `networks` are null',
       { environment: null, networks: null },
       { web: 'foo-web-1' },
     ],
@@ -46,13 +46,13 @@ describe('containers', () => {
     expect(read({ web: web(service) }).containers).toEqual(containers);
   });
 
-  it('are those of all services, also of those without a site', () => {
+  it('include services without a site', () => {
     expect(read({ web: web(), db: {} }).containers).toEqual({ web: 'foo-web-1', db: 'foo-db-1' });
   });
 });
 
 describe('CADDYFILE', () => {
-  it('gets the name of the container, in all places', () => {
+  it("has every $CONTAINER replaced by the container's name", () => {
     const caddyfile = 'http://a.example.com {\n\treverse_proxy $CONTAINER:80 $CONTAINER:81\n}';
     const release = read({ web: web({ container_name: 'w', environment: { CADDYFILE: caddyfile } }) });
     expect(release.caddyfile).toBe('http://a.example.com {\n\treverse_proxy w:80 w:81\n}');
@@ -67,21 +67,21 @@ describe('CADDYFILE', () => {
     ['php_fastcgi api:9000', 'php_fastcgi foo-api-1:9000'],
     ['proxy / api:81', 'reverse_proxy foo-api-1:81'],
     ['forward_auth api:81 {\n\t\turi /may\n\t}', 'forward_auth foo-api-1:81 {'],
-  ])('asks services of the app, and not those that others call so: %s', (line, own) => {
+  ])("has the app's service names replaced by container names in: %s", (line, own) => {
     const environment = { CADDYFILE: `http://a.example.com {\n\t${line}\n}` };
     expect(read({ web: web({ environment }), api: web() }).caddyfile).toContain(own);
   });
 
   it.each([
-    ['is no service of the app', { web: web() }],
-    ['is not where Caddy is', { web: web(), api: {} }],
-  ])('leaves a name as it is that %s', (_, services) => {
+    ['is not a service of the app', { web: web() }],
+    ["is not on Caddy's network", { web: web(), api: {} }],
+  ])('retains an upstream name that %s', (_, services) => {
     const caddyfile = 'http://a.example.com {\n\treverse_proxy api:81\n\trespond /api api\n}';
     const environment = { CADDYFILE: caddyfile };
     expect(read({ ...services, web: web({ environment }) }).caddyfile).toBe(caddyfile);
   });
 
-  it('gives urls and domains, each once', () => {
+  it('yields URLs and domains without duplicates', () => {
     const caddyfile =
       'http://a.example.com, https://a.example.com, https://b.example.com:8443 {\n\trespond ok\n}';
     expect(read({ web: web({ environment: { CADDYFILE: caddyfile } }) })).toMatchObject({
@@ -103,17 +103,17 @@ describe('CADDYFILE', () => {
   it.each<[string, Service]>([
     ['is empty', { CADDYFILE: ' \n' }],
     ['has no value', { CADDYFILE: null }],
-    ['is not there', {}],
-  ])('that %s means no site', (_, environment) => {
+    ['is missing', {}],
+  ])('yields no site if it %s', (_, environment) => {
     expect(read({ web: web({ environment }) })).toMatchObject({ caddyfile: '', urls: [], domains: [] });
   });
 
-  it('without $CONTAINER needs neither container nor network', () => {
+  it('needs neither a container nor a network without $CONTAINER', () => {
     const environment = { CADDYFILE: 'http://a.example.com {\n\tredir https://b.example.com\n}' };
     expect(read({ web: { scale: 0, environment } }).urls).toEqual(['http://a.example.com']);
   });
 
-  it('takes the network by its name, whatever the compose file calls it', () => {
+  it('recognizes the cluster network by its Docker name, not by its key in the compose file', () => {
     const environment = { CADDYFILE: site('a.example.com') };
     const release = read(
       { web: { networks: { front: null }, environment } },
@@ -125,13 +125,13 @@ describe('CADDYFILE', () => {
   it.each<[string, Service, object, RegExp]>([
     ['is on no network', {}, { networks }, /web: CADDYFILE requires .* cluster_default/],
     [
-      'is on another',
+      'is on another network',
       { networks: { other: null } },
       { networks },
       /web: CADDYFILE requires .* cluster_default/,
     ],
     [
-      'is on one that only looks like it',
+      'is on a project network with the key cluster_default',
       { networks: { cluster_default: null } },
       { networks: { cluster_default: { name: 'foo_cluster_default' } } },
       /web: CADDYFILE requires .* cluster_default/,
@@ -142,15 +142,15 @@ describe('CADDYFILE', () => {
       { networks },
       /web: CADDYFILE requires a container/,
     ],
-  ])('with $CONTAINER is refused where the service %s', (_, service, rest, message) => {
+  ])('is rejected if it uses $CONTAINER and the service %s', (_, service, rest, message) => {
     const environment = { CADDYFILE: site('a.example.com') };
-    const error = refusal(() => read({ web: { ...service, environment } }, rest));
+    const error = errorOf(() => read({ web: { ...service, environment } }, rest));
     expect(error).toMatchObject({ code: 'invalid', message: expect.stringMatching(message) });
     expect(error.hint).toMatch(/deploy again/);
   });
 });
 
-describe('a container that no proxy finds by its name', () => {
+describe('a container name that a proxy cannot resolve', () => {
   const long = 'w'.repeat(64);
   const named = (container_name: string, environment: object) => () =>
     read({ web: web({ container_name, environment }) });
@@ -162,26 +162,28 @@ describe('a container that no proxy finds by its name', () => {
     ['a..b', 'ends with a dot or has two dots in a row'],
     ['web-', 'has a part that starts or ends with a hyphen'],
     ['1234', 'consists only of digits'],
-  ])('is refused: %s', (name, fault) => {
+  ])('is rejected in a CADDYFILE: %s', (name, fault) => {
     const own = { CADDYFILE: `http://a.example.com {\n\treverse_proxy ${name}:80\n}` };
     const message = `CADDYFILE cannot reach container ${name}, because its name ${fault}: give the service a shorter or simpler \`container_name\``;
-    expect(refusal(named(name, { CADDYFILE: site('a.example.com') })).message).toContain(
+    expect(errorOf(named(name, { CADDYFILE: site('a.example.com') })).message).toContain(
       `service web: ${message}`,
     );
-    expect(refusal(named(name, own)).message).toContain(message);
+    expect(errorOf(named(name, own)).message).toContain(message);
   });
 
-  it('is one with HAPROXY too, which asks for more names', () => {
+  it('is rejected with HAPROXY if it is too long, but may consist of digits', () => {
     const environment = { HAPROXY: port(2222) };
-    expect(refusal(named(long, environment)).message).toContain('HAPROXY cannot reach');
+    expect(errorOf(named(long, environment)).message).toContain('HAPROXY cannot reach');
     expect(named('1234', environment)().containers).toEqual({ web: '1234' });
   });
 
-  it('may be there where nobody asks for it', () => {
+  it('is allowed if no site refers to it, and so is a name at the length limit', () => {
     const environment = { CADDYFILE: 'http://a.example.com {\n\trespond ok\n}' };
     expect(named(long, environment)().containers).toEqual({ web: long });
-    const most = `${'w'.repeat(63)}.a_b`;
-    expect(named(most, { CADDYFILE: site('a.example.com') })().containers).toEqual({ web: most });
+    const longestValid = `${'w'.repeat(63)}.a_b`;
+    expect(named(longestValid, { CADDYFILE: site('a.example.com') })().containers).toEqual({
+      web: longestValid,
+    });
   });
 });
 
@@ -191,7 +193,7 @@ const port = (peer: number, more: object = {}) =>
   });
 
 describe('HAPROXY', () => {
-  it('is merged over the services, each with its own container', () => {
+  it('is merged across services, each with its own container', () => {
     const { haproxy } = read({
       one: web({ environment: { HAPROXY: port(2223) } }),
       two: web({ container_name: 'second', environment: { HAPROXY: port(2224) } }),
@@ -207,24 +209,28 @@ describe('HAPROXY', () => {
     });
   });
 
-  it('is empty where there is none', () => {
+  it('is empty if no service defines it', () => {
     expect(read({ web: web() }).haproxy).toEqual({});
   });
 
   it.each<[string, Service, RegExp]>([
-    ['off the network', { environment: { HAPROXY: port(2223) } }, /HAPROXY requires .* cluster_default/],
     [
-      'without a container',
+      'if the service is not on the cluster network',
+      { environment: { HAPROXY: port(2223) } },
+      /HAPROXY requires .* cluster_default/,
+    ],
+    [
+      'if the service has no container',
       web({ scale: 0, environment: { HAPROXY: port(2223) } }),
       /HAPROXY requires a container/,
     ],
-    ['that is no YAML', web({ environment: { HAPROXY: '{' } }), /not valid YAML or JSON/],
-  ])('is refused %s', (_, service, message) => {
-    expect(refusal(() => read({ web: service })).message).toMatch(message);
+    ['if it is not valid YAML', web({ environment: { HAPROXY: '{' } }), /not valid YAML or JSON/],
+  ])('is rejected %s', (_, service, message) => {
+    expect(errorOf(() => read({ web: service })).message).toMatch(message);
   });
 });
 
-it('of a release that ran already goes on, and says what a new commit could not have', () => {
+it('accepts a release that has already run, and warns about settings that a new commit may not have', () => {
   const HAPROXY = JSON.stringify({
     ssh: {
       frontend: { mode: 'tcp', bind: ['*:2222'] },
@@ -235,7 +241,7 @@ it('of a release that ran already goes on, and says what a new commit could not 
   const CADDYFILE = 'a.example.com {\n\troot * {query.dir}\n\treverse_proxy 192.0.2.7:8500\n}';
   const services = { web: web({ environment: { CADDYFILE, HAPROXY, CONSUL_CHECK_URLS } }) };
   const nodes = ['192.0.2.7'];
-  expect(refusal(() => read(services, {}, { nodes })).message).toMatch(
+  expect(errorOf(() => read(services, {}, { nodes })).message).toMatch(
     /"\{query\.dir\}".*"192\.0\.2\.7:8500".*the node itself.*port 8500 is reserved on the node/,
   );
   const old = read(services, {}, { isOld: true, nodes });
@@ -251,8 +257,8 @@ it('of a release that ran already goes on, and says what a new commit could not 
   ]);
 });
 
-it('tells every problem at once, service by service', () => {
-  const { message } = refusal(() =>
+it('reports all problems at once, each with its service', () => {
+  const { message } = errorOf(() =>
     read(
       {
         one: { environment: { CADDYFILE: site('a.example.com'), HAPROXY: '{' } },
@@ -269,52 +275,56 @@ it('tells every problem at once, service by service', () => {
   expect(message).not.toMatch(/service good/);
 });
 
-it('refuses two services with the same address', () => {
+it('rejects two services with the same site address', () => {
   const environment = { CADDYFILE: site('a.example.com') };
-  const { message } = refusal(() => read({ one: web({ environment }), two: web({ environment }) }));
+  const { message } = errorOf(() => read({ one: web({ environment }), two: web({ environment }) }));
   expect(message).toMatch(/service one, two: .*a\.example\.com/);
 });
 
 describe('volumes', () => {
   it.each<[string, unknown, object]>([
     [
-      'of our driver are replicated',
+      "with covey's driver are replicated",
       { driver: DRIVER },
       { full: 'foo_data', driver: DRIVER, replicated: true },
     ],
-    ['of another stay', { driver: 'local' }, { full: 'foo_data', driver: 'local', replicated: false }],
+    [
+      'with another driver are not replicated',
+      { driver: 'local' },
+      { full: 'foo_data', driver: 'local', replicated: false },
+    ],
     ['without a driver are local', null, { full: 'foo_data', driver: 'local', replicated: false }],
-    ['may have a name of their own', { name: 'mine', driver: DRIVER }, { full: 'mine', replicated: true }],
-    ['keep their labels', { labels: { 'covey.snapshot': '5m' } }, { labels: { 'covey.snapshot': '5m' } }],
+    ['may have a custom name', { name: 'mine', driver: DRIVER }, { full: 'mine', replicated: true }],
+    ['retain their labels', { labels: { 'covey.snapshot': '5m' } }, { labels: { 'covey.snapshot': '5m' } }],
   ])('%s', (_, volume, expected) => {
     expect(read({ web: web() }, { volumes: { data: volume } }).volumes).toMatchObject([
       { short: 'data', ...expected },
     ]);
   });
 
-  it('that are external are somebody else’s', () => {
+  it('that are external are not part of the release', () => {
     expect(read({ web: web() }, { volumes: { data: { external: true, driver: DRIVER } } }).volumes).toEqual(
       [],
     );
   });
 });
 
-it('carries over commit and update.sh', () => {
+it('copies the commit and the update.sh flag into the release', () => {
   expect(read({ web: web() }, {}, { hasUpdateScript: true })).toMatchObject({
     commit: '0123abc',
     hasUpdateScript: true,
   });
 });
 
-it('says where a compose file is not what compose prints', () => {
-  expect(refusal(() => read({ web: { environment: ['A=b'] } }))).toMatchObject({
+it('reports the path of a value that does not match the compose model', () => {
+  expect(errorOf(() => read({ web: { environment: ['A=b'] } }))).toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('services.web.environment'),
   });
 });
 
 describe('CONSUL_CHECK_URLS', () => {
-  it('of all services are joined, each once, whether they have a site or not', () => {
+  it('of all services are joined without duplicates, including services without a site', () => {
     const release = read({
       web: { environment: { CONSUL_CHECK_URLS: '["http://a.example.com/", "http://b.example.com/"]' } },
       db: { environment: { CONSUL_CHECK_URLS: '- http://b.example.com/\n- http://c.example.com/' } },
@@ -327,14 +337,14 @@ describe('CONSUL_CHECK_URLS', () => {
     expect(read({ web: web() }).checkUrls).toEqual([]);
   });
 
-  it('that cannot be read are told with their service', () => {
-    const error = refusal(() => read({ web: { environment: { CONSUL_CHECK_URLS: 'foo' } } }));
+  it('that are invalid are reported with their service', () => {
+    const error = errorOf(() => read({ web: { environment: { CONSUL_CHECK_URLS: 'foo' } } }));
     expect(error).toMatchObject({ code: 'invalid' });
     expect(error.message).toContain('service web: CONSUL_CHECK_URLS "foo": it is not a valid URL');
   });
 });
 
-it('carries service.json as it is written', () => {
+it('copies service.json into the release unchanged', () => {
   expect(read({ web: web() }, {}, { serviceJson: '{"name": "foo"}' }).serviceJson).toBe('{"name": "foo"}');
   expect(read({ web: web() }).serviceJson).toBe('');
 });

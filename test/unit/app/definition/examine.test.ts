@@ -21,28 +21,28 @@ const read = (services: Record<string, object>, more: object = {}) =>
 const git = (backends: object[]) =>
   JSON.stringify({ git: { frontend: { mode: 'tcp', bind: ['*:2222', '*:2223'] }, backends } });
 
-it('gives the release where nothing is wrong', () => {
-  const examined = read({
+it('returns the release and its ports if the compose file is valid', () => {
+  const result = read({
     web: service({
       CADDYFILE: 'http://a.example.com {\n\tproxy / $CONTAINER:80\n}',
       HAPROXY: git([{ port: 22, peer_port: 22 }]),
     }),
   });
-  expect(examined).toMatchObject({ problems: [], warnings: [], release: { domains: ['a.example.com'] } });
-  expect(appPorts(examined.release ?? { haproxy: {} })).toEqual([
+  expect(result).toMatchObject({ problems: [], warnings: [], release: { domains: ['a.example.com'] } });
+  expect(appPorts(result.release ?? { haproxy: {} })).toEqual([
     { frontend: 'git', bind: '*:2222' },
     { frontend: 'git', bind: '*:2223' },
   ]);
 });
 
-it('warns of what serves nothing', () => {
+it('warns about an app without routes', () => {
   expect(read({ db: {} })).toMatchObject({
     problems: [],
     warnings: [aWarning('no-routes')],
   });
 });
 
-it('names service and place of everything that is wrong, also where several things are in one text', () => {
+it('reports the service and location of every problem, including several in one variable', () => {
   const { problems, release } = read(
     {
       web: {
@@ -58,7 +58,7 @@ it('names service and place of everything that is wrong, also where several thin
     },
   );
   expect(release).toBeUndefined();
-  const wanted = [
+  const expected = [
     /^service web: CADDYFILE requires .*cluster_default/,
     /^service web: CADDYFILE line 1, column 1: /,
     /^service web: CADDYFILE line 2, column 2: "bind"/,
@@ -69,11 +69,11 @@ it('names service and place of everything that is wrong, also where several thin
     /^service other: HAPROXY is not valid YAML or JSON: .*\(\d+:\d+\)\.$/,
     /^volume data: label `covey\.replicate`: /,
   ];
-  for (const pattern of wanted) expect(problems).toContainEqual(expect.stringMatching(pattern));
-  expect(problems).toHaveLength(wanted.length);
+  for (const pattern of expected) expect(problems).toContainEqual(expect.stringMatching(pattern));
+  expect(problems).toHaveLength(expected.length);
 });
 
-it('finds what only the rendered parts show', () => {
+it('reports a problem that appears only when the proxy configuration is rendered', () => {
   const backends = [
     { name: 'x', port: 22, peer_port: 22 },
     { name: 'x', port: 23, peer_port: 23 },
@@ -83,14 +83,14 @@ it('finds what only the rendered parts show', () => {
   ]);
 });
 
-it('tells each place where a compose file is not what compose prints', () => {
+it('reports every value that does not match the compose model', () => {
   expect(read({ web: { environment: ['A=b'] }, db: { scale: 'x' } }).problems).toEqual([
     expect.stringMatching(/invalid value at services\.web\.environment: /),
     expect.stringMatching(/invalid value at services\.db\.scale: /),
   ]);
 });
 
-it('converts what it can read, and keeps $CONTAINER', () => {
+it('converts each valid CADDYFILE to Caddy 2 syntax, and leaves $CONTAINER unchanged', () => {
   const services = {
     web: service({ CADDYFILE: 'http://a {\n\tproxy / $CONTAINER:80\n}' }),
     bad: service({ CADDYFILE: 'http://b {' }),
@@ -101,7 +101,7 @@ it('converts what it can read, and keeps $CONTAINER', () => {
   ]);
 });
 
-it('names what stays behind when the app moves, to who checks it and to who deploys it', () => {
+it('warns about unreplicated data both in the validation result and in the release', () => {
   const { warnings, release } = read(
     { db: { volumes: [{ type: 'bind', source: '/srv/inbox', target: '/inbox' }] } },
     { volumes: { data: {}, files: { driver: 'anybox/buttervolume:latest' } } },

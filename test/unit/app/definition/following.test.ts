@@ -14,7 +14,7 @@ it.each([
   ],
   [false, null],
   [undefined, null],
-])('reads %j', (follow, expected) => {
+])('parses x-covey.follow: %j', (follow, expected) => {
   expect(takeoverOf({ follow }).problems).toEqual([]);
   expect(declaredByItself({ follow }).follow).toEqual(expected);
 });
@@ -28,16 +28,16 @@ it.each<[object, string]>([
   [{ update: 'daily' }, 'update: Invalid input'],
   [{ update: {} }, 'update.schedule: must be a cron expression, such as "*/15 * * * *"'],
   [{ update: { schedule: 'daily' } }, 'update.schedule: "daily" is not a valid cron expression'],
-])('refuses %j', (given, problem) => {
-  expect(takeoverOf(given).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
+])('rejects %j', (xCovey, problem) => {
+  expect(takeoverOf(xCovey).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 
-it('tells when newer images are taken', () => {
+it('parses the update schedule, with UTC as the default time zone', () => {
   const schedule = '30 3 * * 1';
   expect(declaredByItself({ update: { schedule } }).update).toEqual({ schedule, timezone: 'UTC' });
 });
 
-it('has an app follow for who has deployed it last, unless the command has said otherwise', () => {
+it('follows as the user who deployed last, unless `covey follow` has overridden the compose file', () => {
   const record = { follow: hours, deployed_by: { name: 'alice', role: 'operator' } };
   const first = declaredFollow(undefined, record);
   expect(first).toMatchObject({ by: 'alice', role: 'operator', declared: true, hours: { from: '08:00' } });
@@ -45,12 +45,12 @@ it('has an app follow for who has deployed it last, unless the command has said 
   const next = declaredFollow(passed, { ...record, deployed_by: { name: 'bob', role: 'tenant' } });
   expect(next).toMatchObject({ by: 'bob', role: 'tenant', passed: ['c1'] });
   expect(declaredFollow(next, { follow: null })).toBeUndefined();
-  const said = first && { ...first, declared: undefined };
-  expect(declaredFollow(said, { follow: null })).toBe(said);
+  const overridden = first && { ...first, declared: undefined };
+  expect(declaredFollow(overridden, { follow: null })).toBe(overridden);
   expect(declaredFollow(undefined, { follow: hours })).toBeUndefined();
 });
 
-it('a try-out has none of its own, though it has the compose file of the app', () => {
+it('gives a preview no previews of its own, even if its compose file enables them', () => {
   const record = { follow: { ...hours, trials: '7d' }, deployed_by: { name: 'alice', role: 'operator' } };
   expect(declaredFollow(undefined, record)?.trials).toBe('7d');
   expect(declaredFollow(undefined, { ...record, trial: { of: 'shop' } })).toMatchObject({

@@ -2,14 +2,14 @@ import { expect, it } from 'vitest';
 import { composeSchema } from '../../../../src/app/definition/compose.ts';
 import { hostNeedsOf, needsFor, portProblems } from '../../../../src/app/definition/host-needs.ts';
 
-/** What services need that publish these ports, as compose prints them. */
+/** Returns the host needs of services in the format of the compose model. */
 const needs = (services: object, more: object = {}) =>
   hostNeedsOf(composeSchema.parse({ services, ...more }), 'shop', 'cluster_default');
 const published = (port: unknown, more: object = {}) => ({
   ports: [{ mode: 'ingress', target: 80, published: port, protocol: 'tcp', ...more }],
 });
 
-it('knows the ports that the node has to have free', () => {
+it('lists the published ports that must be free on the node', () => {
   const { ports } = needs({
     web: published('8081'),
     local: published('8082', { host_ip: '127.0.0.1' }),
@@ -21,51 +21,59 @@ it('knows the ports that the node has to have free', () => {
     host: { ...published('8084'), network_mode: 'host' },
     v6: published('8085', { host_ip: '[::1]' }),
   });
-  const all = { protocol: 'tcp', address: '' };
+  const defaults = { protocol: 'tcp', address: '' };
   expect(ports).toEqual([
-    { ...all, service: 'web', from: 8081, to: 8081 },
-    { ...all, service: 'local', from: 8082, to: 8082, address: '127.0.0.1' },
-    { ...all, service: 'dns', from: 53, to: 53, protocol: 'udp' },
-    { ...all, service: 'one', from: 9000, to: 9005 },
-    { ...all, service: 'v6', from: 8085, to: 8085, address: '::1' },
+    { ...defaults, service: 'web', from: 8081, to: 8081 },
+    { ...defaults, service: 'local', from: 8082, to: 8082, address: '127.0.0.1' },
+    { ...defaults, service: 'dns', from: 53, to: 53, protocol: 'udp' },
+    { ...defaults, service: 'one', from: 9000, to: 9005 },
+    { ...defaults, service: 'v6', from: 8085, to: 8085, address: '::1' },
   ]);
 });
 
 it.each<[string, object, RegExp | undefined]>([
-  ['80 is that of HAProxy', { web: published('80') }, /^service web: port 80 .* HAProxy.* CADDYFILE/],
-  ['also at one address', { web: published('1443', { host_ip: '127.0.0.1' }) }, /port 1443 .* HAProxy/],
-  ["443 by UDP is nobody else's", { web: published('443', { protocol: 'udp' }) }, undefined],
   [
-    'two services',
+    'rejects port 80, which HAProxy uses',
+    { web: published('80') },
+    /^service web: port 80 .* HAProxy.* CADDYFILE/,
+  ],
+  [
+    'rejects an HAProxy port even on a single address',
+    { web: published('1443', { host_ip: '127.0.0.1' }) },
+    /port 1443 .* HAProxy/,
+  ],
+  ['allows UDP port 443', { web: published('443', { protocol: 'udp' }) }, undefined],
+  [
+    'rejects the same port in two services',
     { a: published('81'), b: published('81') },
     /^service b: port 81 is also published by service a/,
   ],
   [
-    'two addresses',
+    'allows the same port on two addresses',
     { a: published('81', { host_ip: '127.0.0.1' }), b: published('81', { host_ip: '127.0.0.2' }) },
     undefined,
   ],
   [
-    'all of IPv4 and all of IPv6',
+    'allows the same port on the IPv4 and IPv6 wildcard addresses',
     { a: { ports: ['0.0.0.0', '::'].flatMap((address) => published('81', { host_ip: address }).ports) } },
     undefined,
   ],
   [
-    'all of IPv6, and one address of it',
+    'rejects the same port on the IPv6 wildcard and on an IPv6 address',
     { a: published('81', { host_ip: '::' }), b: published('81', { host_ip: '::1' }) },
     /also published by service a/,
   ],
   [
-    'two containers of one service',
+    'rejects one port for two containers of a service',
     { a: { ...published('81'), scale: 2 } },
     /only one container of the service/,
   ],
-  ['two containers with two ports', { a: { ...published('81-82'), scale: 2 } }, undefined],
-])('says of ports that nobody can have: %s', (_, services, problem) => {
+  ['allows a range of two ports for two containers', { a: { ...published('81-82'), scale: 2 } }, undefined],
+])('portProblems %s', (_, services, problem) => {
   expect(portProblems(needs(services).ports)).toEqual(problem ? [expect.stringMatching(problem)] : []);
 });
 
-it('knows the networks that Docker has to make, and what is said to be there', () => {
+it('lists the networks that Docker must create, and the external resources that must exist', () => {
   const networks = {
     cluster_default: { name: 'cluster_default', external: true },
     default: { name: 'shop_default', ipam: {} },
@@ -77,11 +85,11 @@ it('knows the networks that Docker has to make, and what is said to be there', (
   const { unused: _, ...used } = networks;
   const volumes = { photos: { name: 'photos', external: true }, data: { name: 'shop_data' } };
   const secrets = { db: { name: 'db-password', external: true }, own: { name: 'shop_own' } };
-  const asked = [{ source: 'db' }, { source: 'own' }];
+  const usedSecrets = [{ source: 'db' }, { source: 'own' }];
   const mounted = [{ type: 'volume', source: 'photos', target: '/photos' }];
   const services = ['web'];
   const found = needs(
-    { web: { networks: used, volumes: mounted, secrets: asked }, cron: {} },
+    { web: { networks: used, volumes: mounted, secrets: usedSecrets }, cron: {} },
     { networks, volumes, secrets },
   );
   expect(found).toEqual({
@@ -96,7 +104,7 @@ it('knows the networks that Docker has to make, and what is said to be there', (
       { kind: 'secret', name: 'db-password', services },
     ],
   });
-  // A node that runs only others of its services needs none of that.
+  // A node that runs only the other services needs none of these resources.
   expect(needsFor(['web'], found)).toEqual(found);
   expect(needsFor(['cron'], found)).toEqual({ ports: [], networks: [], external: [] });
 });

@@ -9,8 +9,8 @@ import {
 import { formatDeployDate, parseDeployDate, parseRecord } from '../../../../src/app/record.ts';
 import type { Volume } from '../../../../src/app/release.ts';
 
-const SECOND = 1_000;
-const HOUR = 3_600 * SECOND;
+const SECOND_MS = 1_000;
+const HOUR_MS = 3_600 * SECOND_MS;
 
 const volume = (labels: Record<string, string>, more: Partial<Volume> = {}): Volume => ({
   short: 'data',
@@ -21,8 +21,8 @@ const volume = (labels: Record<string, string>, more: Partial<Volume> = {}): Vol
   ...more,
 });
 
-describe('schedules', () => {
-  it('name the replicated volumes with a label, and no others', () => {
+describe('volume schedules', () => {
+  it('list only the replicated volumes that have a schedule label', () => {
     const volumes = [
       volume({ 'covey.replicate': '30s' }),
       volume({ other: 'x' }, { full: 'shop_plain' }),
@@ -38,67 +38,71 @@ describe('schedules', () => {
   });
 
   it.each<[string, Volume, RegExp | null]>([
-    ['without a label', volume({}), null],
-    ['that can be read', volume({ 'covey.replicate': '30s' }), null],
-    ['of a volume that is not replicated', volume({ 'covey.replicate': 'x' }, { replicated: false }), null],
+    ['no problem without a label', volume({}), null],
+    ['no problem for a valid label', volume({ 'covey.replicate': '30s' }), null],
     [
-      'that cannot be read',
+      'no problem for a volume that is not replicated',
+      volume({ 'covey.replicate': 'x' }, { replicated: false }),
+      null,
+    ],
+    [
+      'an invalid replication interval',
       volume({ 'covey.replicate': 'hourly' }),
       /^volume data: label `covey\.replicate`: "hourly" is not a valid interval\. .*"off"/,
     ],
     [
-      'of snapshots that cannot be read',
+      'an invalid snapshot interval',
       volume({ 'covey.snapshot': '5x' }),
       /^volume data: label `covey\.snapshot`: "5x" is not a valid interval/,
     ],
     [
-      'of retention that cannot be read',
+      'an invalid retention pattern',
       volume({ 'covey.replicate': '5m', 'covey.retention': '1h' }),
       /^volume data: label `covey\.retention`: "1h" is not a valid retention pattern\. Use at least two ages/,
     ],
-  ])('have a problem with a label %s', (_, given, problem) => {
-    expect(scheduleProblems(given)).toEqual(problem === null ? [] : [expect.stringMatching(problem)]);
+  ])('report %s', (_, input, problem) => {
+    expect(scheduleProblems(input)).toEqual(problem === null ? [] : [expect.stringMatching(problem)]);
   });
 });
 
-describe('replicateEvery', () => {
+describe('replicationIntervalMs', () => {
   const schedules = [
     { volume: 'fast', replicate: '30s' },
     { volume: 'never', replicate: 'off' },
     { volume: 'plain' },
   ];
   it.each([
-    ['the default, of a record without schedules', { slave: 'b' }, 'data', HOUR],
-    ['the default, of a volume without a label', { slave: 'b', schedules }, 'data', HOUR],
-    ['the default, where another label is set', { slave: 'b', schedules }, 'plain', HOUR],
-    ["a label's", { slave: 'b', schedules }, 'fast', 30 * SECOND],
-    ['never by label', { slave: 'b', schedules }, 'never', 0],
-    ['never without a slave', { slave: null, schedules }, 'fast', 0],
-  ])('is %s', (_, record, name, interval) => {
+    ['the default for a record without schedules', { slave: 'b' }, 'data', HOUR_MS],
+    ['the default for a volume without a label', { slave: 'b', schedules }, 'data', HOUR_MS],
+    ['the default if the schedule has no replication interval', { slave: 'b', schedules }, 'plain', HOUR_MS],
+    ["the label's interval", { slave: 'b', schedules }, 'fast', 30 * SECOND_MS],
+    ['0 if the label is "off"', { slave: 'b', schedules }, 'never', 0],
+    ['0 without a slave', { slave: null, schedules }, 'fast', 0],
+  ])('returns %s', (_, record, name, interval) => {
     expect(replicateEvery(record, name)).toBe(interval);
   });
 });
 
-describe('snapshotEvery', () => {
+describe('snapshotIntervalMs', () => {
   const schedules = [
     { volume: 'fast', snapshot: '30s' },
     { volume: 'never', snapshot: 'off' },
     { volume: 'plain', replicate: '5m' },
   ];
   it.each([
-    ['the default, without a slave', { slave: null }, 'data', HOUR],
-    ['the default, where another label is set', { slave: null, schedules }, 'plain', HOUR],
-    ['never with a slave, as replications make them', { slave: 'b', schedules }, 'plain', 0],
-    ["a label's, without a slave", { slave: null, schedules }, 'fast', 30 * SECOND],
-    ["a label's, with a slave", { slave: 'b', schedules }, 'fast', 30 * SECOND],
+    ['the default without a slave', { slave: null }, 'data', HOUR_MS],
+    ['the default if only another label is set', { slave: null, schedules }, 'plain', HOUR_MS],
+    ['0 with a slave, because replication takes snapshots', { slave: 'b', schedules }, 'plain', 0],
+    ["the label's interval without a slave", { slave: null, schedules }, 'fast', 30 * SECOND_MS],
+    ["the label's interval with a slave", { slave: 'b', schedules }, 'fast', 30 * SECOND_MS],
     [
-      'never with a slave, even if replication is off',
+      '0 with a slave, even if replication is off',
       { slave: 'b', schedules: [{ volume: 'data', replicate: 'off' }] },
       'data',
       0,
     ],
-    ['never by label', { slave: null, schedules }, 'never', 0],
-  ])('is %s', (_, record, name, interval) => {
+    ['0 if the label is "off"', { slave: null, schedules }, 'never', 0],
+  ])('returns %s', (_, record, name, interval) => {
     expect(snapshotEvery(record, name)).toBe(interval);
   });
 });
@@ -111,32 +115,40 @@ describe('retentionOn', () => {
   ];
   const record = { master: 'a', slave: 'b', volumes: ['db', 'data', 'alone'], schedules };
   it.each<[string, Parameters<typeof retentionOn>, object | null]>([
-    ['the default, with the slave', ['a', record, 'data'], { pattern, partner: 'b' }],
-    ['the default, with the master', ['b', record, 'data'], { pattern, partner: 'a' }],
-    ["a label's", ['a', record, 'db'], { pattern: '5m:1h', partner: 'b' }],
     [
-      'without a partner where there is no slave',
+      'the default pattern on the master, with the slave as partner',
+      ['a', record, 'data'],
+      { pattern, partner: 'b' },
+    ],
+    [
+      'the default pattern on the slave, with the master as partner',
+      ['b', record, 'data'],
+      { pattern, partner: 'a' },
+    ],
+    ["the label's pattern", ['a', record, 'db'], { pattern: '5m:1h', partner: 'b' }],
+    [
+      'no partner if the app has no slave',
       ['a', { ...record, slave: null }, 'data'],
       { pattern, partner: null },
     ],
-    ['without a partner where nothing is replicated', ['b', record, 'alone'], { pattern, partner: null }],
-    ['none on another node', ['c', record, 'data'], null],
-    ['none of a volume that the record does not name', ['a', record, 'gone'], null],
-  ])('is %s', (_, given, expected) => {
-    expect(retentionOn(...given)).toEqual(expected);
+    ['no partner if replication is off', ['b', record, 'alone'], { pattern, partner: null }],
+    ['null on an unrelated node', ['c', record, 'data'], null],
+    ['null for a volume that is not in the record', ['a', record, 'gone'], null],
+  ])('returns %s', (_, input, expected) => {
+    expect(retentionOn(...input)).toEqual(expected);
   });
 });
 
-describe('a record', () => {
+describe('schedules in a record', () => {
   const record = (schedules: unknown) =>
     parseRecord('x', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'm', slave: 's', schedules }));
 
-  it('keeps its schedules, and what a later version adds to them', () => {
+  it('are preserved, including fields from a later version', () => {
     const schedules = [{ volume: 'v', replicate: '5m', retention: '1h:1d', more: 'x' }];
     expect(record(schedules).schedules).toEqual(schedules);
   });
 
-  it('says which schedule cannot be read', () => {
+  it('are rejected with the path of the invalid value', () => {
     expect(() => record([{ volume: 'v' }, { volume: 'w', replicate: 'x' }])).toThrow(
       /schedules\.1\.replicate: "x" is not a valid interval/,
     );
@@ -152,7 +164,7 @@ describe('parseDeployDate', () => {
     ['2018-01-02T030405.000006', Date.UTC(2018, 0, 2, 3, 4, 5)],
     ['', null],
     ['2018-13-02T030405.000006', null],
-  ])('%j', (text, at) => {
+  ])('converts %j to unix milliseconds, or to null if it is invalid', (text, at) => {
     expect(parseDeployDate(text)).toBe(at);
   });
 });

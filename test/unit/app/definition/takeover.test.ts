@@ -7,51 +7,55 @@ import { aWarning } from '../../../support/warnings.ts';
 
 describe('x-covey', () => {
   it.each<[string, unknown, object | null]>([
-    ['that is not there', undefined, null],
-    ['that is empty', null, null],
-    ['without a takeover', { takeover: null }, null],
-    ['with the service for scripts of a tenant', { scripts: 'web' }, null],
-    ['with both bounds', { takeover: { after: '30s', 'max-age': '1h' } }, { after: '30s', max_age: '1h' }],
-    ['with the age alone', { takeover: { 'max-age': '15m' } }, { after: '10s', max_age: '15m' }],
-  ])('%s', (_what, given, takeover) => {
-    expect(takeoverOf(given)).toEqual({ takeover, problems: [] });
+    ['has no failover if it is missing', undefined, null],
+    ['has no failover if it is empty', null, null],
+    ['has no failover if `takeover` is null', { takeover: null }, null],
+    ['accepts `scripts` without enabling failover', { scripts: 'web' }, null],
+    [
+      'parses `after` and `max-age`',
+      { takeover: { after: '30s', 'max-age': '1h' } },
+      { after: '30s', max_age: '1h' },
+    ],
+    ['defaults `after` to 10s', { takeover: { 'max-age': '15m' } }, { after: '10s', max_age: '15m' }],
+  ])('%s', (_what, xCovey, takeover) => {
+    expect(takeoverOf(xCovey)).toEqual({ takeover, problems: [] });
   });
 
   it.each<[string, unknown, string]>([
     [
-      'a bound that the lease does not allow',
+      'a delay shorter than the lease allows',
       { takeover: { after: '9s', 'max-age': '1h' } },
       'x-covey: takeover.after: The delay 9s is too short: use at least 10 s',
     ],
     [
-      'no age',
+      'a missing `max-age`',
       { takeover: {} },
       'x-covey: takeover.max-age: must be the maximum age of the replicas, such as "1h"',
     ],
     [
-      'an age of never',
+      '`max-age: off`',
       { takeover: { 'max-age': 'off' } },
       'x-covey: takeover.max-age: "off" is not a valid age: to disable automatic failover, remove `takeover`',
     ],
     [
-      'an age in words',
+      'a `max-age` that is not an interval',
       { takeover: { 'max-age': 'new' } },
       'x-covey: takeover.max-age: "new" is not a valid interval',
     ],
     [
-      'what covey does not know',
+      'an unknown key in `takeover`',
       { takeover: { 'max-age': '1h', before: '1s' } },
       'x-covey: takeover: Unrecognized key: "before"',
     ],
-    ['another word', { take: {} }, 'x-covey: Unrecognized key: "take"'],
-    ['a text', 'on', 'x-covey: Invalid input: expected object, received string'],
-  ])('%s is refused', (_what, given, problem) => {
-    const { takeover, problems } = takeoverOf(given);
+    ['an unknown top-level key', { take: {} }, 'x-covey: Unrecognized key: "take"'],
+    ['a string instead of a mapping', 'on', 'x-covey: Invalid input: expected object, received string'],
+  ])('rejects %s', (_what, xCovey, problem) => {
+    const { takeover, problems } = takeoverOf(xCovey);
     expect(takeover).toBeNull();
     expect(problems).toEqual([expect.stringContaining(problem)]);
   });
 
-  it('of a compose file comes into the release, and what is wrong refuses it', () => {
+  it('is copied into the release if it is valid, and rejects the release otherwise', () => {
     const source = { project: 'foo', commit: 'c', driver: 'd', hasUpdateScript: false };
     const config = (takeover: object) => ({ name: 'foo', services: {}, 'x-covey': { takeover } });
     const read = (takeover: object) => describeRelease({ ...source, config: config(takeover) });
@@ -60,23 +64,23 @@ describe('x-covey', () => {
   });
 });
 
-describe('a record', () => {
+describe('the failover settings of a record', () => {
   const record = (takeover: unknown) =>
     JSON.stringify({ repo_url: 'https://h/a', branch: 'm', master: 'n1', takeover });
 
-  it('tells the bounds in milliseconds, or that nobody takes over', () => {
+  it('are returned in milliseconds, or as undefined without automatic failover', () => {
     const read = (takeover: unknown) => takeoverBounds(parseRecord('a', record(takeover)));
     expect(read({ after: '10s', max_age: '1h' })).toEqual({ after: SHORTEST_AFTER, maxAge: 3_600_000 });
     expect(read(null)).toBeUndefined();
     expect(read(undefined)).toBeUndefined();
   });
 
-  it('with a bound that the lease does not allow is not read', () => {
+  it('are rejected if the delay is shorter than the lease allows', () => {
     expect(() => parseRecord('a', record({ after: '1s', max_age: '1h' }))).toThrow();
   });
 });
 
-describe('what is said before', () => {
+describe('failover warnings', () => {
   const volume = (full: string, more: { replicated?: boolean; labels?: Record<string, string> } = {}) => ({
     short: full,
     full,
@@ -88,22 +92,27 @@ describe('what is said before', () => {
   const takeover = { after: '10s', max_age: '1h' };
 
   it.each<[string, ReturnType<typeof volume>[], string | null, unknown[]]>([
-    ['nothing is wrong', [volume('db', { labels: { 'covey.replicate': '5m' } })], 'node2', []],
-    ['there is no slave', [], null, [aWarning('failover-no-slave')]],
     [
-      'a volume is the node’s own',
+      'are empty if the app has a slave and frequent replication',
+      [volume('db', { labels: { 'covey.replicate': '5m' } })],
+      'node2',
+      [],
+    ],
+    ['report a missing slave', [], null, [aWarning('failover-no-slave')]],
+    [
+      'report a volume that is not replicated',
       [volume('db', { replicated: false })],
       'node2',
       [aWarning('failover-volume-empty', { volume: 'db' })],
     ],
     [
-      'a volume is never sent',
+      'report a volume whose replication is off',
       [volume('db', { labels: { 'covey.replicate': 'off' } })],
       'node2',
       [aWarning('failover-no-replica', { volume: 'db' })],
     ],
     [
-      'a volume is sent too seldom',
+      'report a volume that is replicated too rarely',
       [volume('db')],
       'node2',
       [

@@ -4,7 +4,7 @@ import { dockerfileFault } from '../../../../src/app/tenant/build-rules.ts';
 import { judge } from '../../../../src/app/tenant/judge.ts';
 import { readPlaces } from '../../../../src/app/tenant/places.ts';
 
-const about = {
+const scope = {
   limits: limitsSchema.parse({}),
   project: 'own',
   folder: '/deploy/own',
@@ -12,30 +12,35 @@ const about = {
   leaving: new Set<string>(),
   taken: [],
 };
-const judged = (config: object, source = '') =>
-  judge(config, about, source === '' ? [] : [{ file: 'compose.yaml', documents: readPlaces(source) }]);
+const check = (config: object, source = '') =>
+  judge(config, scope, source === '' ? [] : [{ file: 'compose.yaml', documents: readPlaces(source) }]);
 
-it('refuses by name what a later compose brings, wherever that stands', () => {
-  const later = { beams: { up: 1 } };
+it('rejects an unknown compose key by name at every level', () => {
+  const unknownKey = { beams: { up: 1 } };
   const config = {
-    ...later,
+    ...unknownKey,
     services: {
-      web: { image: 'web:1', ...later, build: { context: '/deploy/own', ...later }, deploy: later },
+      web: {
+        image: 'web:1',
+        ...unknownKey,
+        build: { context: '/deploy/own', ...unknownKey },
+        deploy: unknownKey,
+      },
     },
-    networks: { default: { name: 'own_default', ...later } },
-    volumes: { data: later },
-    secrets: { key: later },
+    networks: { default: { name: 'own_default', ...unknownKey } },
+    volumes: { data: unknownKey },
+    secrets: { key: unknownKey },
   };
-  const told = judged(config).map(({ what }) => what);
+  const messages = check(config).map(({ what }) => what);
   expect(
-    told.filter((what) => /beams: this setting is not on the allowlist for tenants$/.test(what)),
+    messages.filter((what) => /beams: this setting is not on the allowlist for tenants$/.test(what)),
   ).toHaveLength(7);
 });
 
-it('lets an app have secrets that are kept for it, and no config of others', () => {
+it('allows external secrets, but not external configs', () => {
   const external = { key: { name: 'key', external: true } };
-  expect(judged({ secrets: external })).toEqual([]);
-  expect(judged({ configs: external })).toMatchObject([
+  expect(check({ secrets: external })).toEqual([]);
+  expect(check({ configs: external })).toMatchObject([
     { what: 'config key: external: this setting is not allowed for tenants' },
   ]);
 });
@@ -47,14 +52,14 @@ it.each([
   ['0x7f.1:5000/shop', 'a registry on the node itself'],
   ['[::ffff:127.0.0.1]:5000/shop', 'a registry on the node itself'],
   ['library/bankmaster22222-web', 'another app has built'],
-])('lets no image be taken from the node, however it is written: %s', (image, why) => {
-  expect(judged({ services: { web: { image } } })).toMatchObject([{ what: expect.stringContaining(why) }]);
+])('rejects an image that could come from the node: %s', (image, reason) => {
+  expect(check({ services: { web: { image } } })).toMatchObject([{ what: expect.stringContaining(reason) }]);
 });
 
 it.each(['registry.example.com:5000/shop:1', 'library/postgres:17', 'localhosts/shop', '10.0.0.9:5000/shop'])(
-  'lets all others be: %s',
+  'allows the registry image %s',
   (image) => {
-    expect(judged({ services: { web: { image } } })).toEqual([]);
+    expect(check({ services: { web: { image } } })).toEqual([]);
   },
 );
 
@@ -62,7 +67,7 @@ it.each([
   '{"a": "b", "syntax": "example.com/own"}',
   '#!/usr/bin/env x\n{"\\u0073yntax": "example.com/own"}',
   '\ufeff\n {"syntax"\n:\n"example.com/own"}',
-])('lets no other program read a Dockerfile of JSON: %j', (text) => {
+])('rejects a custom frontend in a JSON Dockerfile: %j', (text) => {
   expect(dockerfileFault(text)).toMatchObject({
     what: expect.stringContaining('custom frontends are not allowed'),
   });
@@ -76,36 +81,36 @@ it.each<[Record<string, string>, boolean]>([
   [{ 'covey.retention': 'off' }, false],
   [{ 'covey.snapshot': '1s' }, false],
   [{ 'covey.retention': '1m:1y' }, false],
-])('lets a volume have so many snapshots as the store of all bears: %j', (labels, isAllowed) => {
-  const told = isAllowed
+])("limits a volume's schedule to 500 snapshots: %j", (labels, isAllowed) => {
+  const messages = isAllowed
     ? []
     : [{ what: expect.stringContaining('labels: the schedule would retain more than 500 snapshots') }];
-  expect(judged({ volumes: { data: { name: 'own_data', labels } } })).toMatchObject(told);
+  expect(check({ volumes: { data: { name: 'own_data', labels } } })).toMatchObject(messages);
 });
 
-it('lets no other program look at what is built', () => {
+it('rejects a custom SBOM generator', () => {
   const built = (build: object) =>
-    judged({ services: { web: { build: { context: '/deploy/own', ...build } } } });
+    check({ services: { web: { build: { context: '/deploy/own', ...build } } } });
   expect(built({ sbom: 'true', provenance: 'mode=max' })).toEqual([]);
   expect(built({ sbom: 'generator=example.com/own' })).toHaveLength(1);
 });
 
-it('is done soon with as much as a file may hold, and tells how much is left', () => {
+it('checks a very large file quickly, and reports the number of omitted violations', () => {
   const names = Array.from({ length: 9_000 }, (_, index) => `s${index}`);
   const source = `services:\n${names.map((name) => `  ${name}: {pid: host}`).join('\n')}\n`;
   const services = Object.fromEntries(names.map((name) => [name, { pid: 'host' }]));
-  const begun = performance.now();
-  const refusals = judged({ services }, source);
-  expect(performance.now() - begun).toBeLessThan(5_000);
-  expect(refusals).toHaveLength(101);
-  expect(refusals[99]).toMatchObject({ file: 'compose.yaml', line: 101 });
-  expect(refusals[100]?.what).toBe('8900 more settings are not allowed for tenants');
+  const startedAt = performance.now();
+  const violations = check({ services }, source);
+  expect(performance.now() - startedAt).toBeLessThan(5_000);
+  expect(violations).toHaveLength(101);
+  expect(violations[99]).toMatchObject({ file: 'compose.yaml', line: 101 });
+  expect(violations[100]?.what).toBe('8900 more settings are not allowed for tenants');
 });
 
-it('takes no time for texts that patterns could dwell on', () => {
-  const begun = performance.now();
+it('checks very long strings without excessive regex backtracking', () => {
+  const startedAt = performance.now();
   const long = 'a'.repeat(250_000);
-  expect(judged({ services: { [long]: { image: long, hostname: long } } })).toHaveLength(3);
+  expect(check({ services: { [long]: { image: long, hostname: long } } })).toHaveLength(3);
   expect(dockerfileFault('\n'.repeat(250_000))).toBeUndefined();
-  expect(performance.now() - begun).toBeLessThan(2_000);
+  expect(performance.now() - startedAt).toBeLessThan(2_000);
 });

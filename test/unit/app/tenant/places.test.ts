@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { holds, pairsOf, readPlaces } from '../../../../src/app/tenant/places.ts';
 
-it('knows the line of each key and value, as compose reads them', () => {
+it('records the line of each key and value, and resolves escapes and merges as compose does', () => {
   const [first, second, ...more] = readPlaces(
     `# first\nx-all: &all\n  "env\\x5ffile": a\nservices:\n  web:\n    <<: *all\n    ports: [1, {a: b}]\n    text: |\n      one\n      two\n    none:\n---\n{a: b}\n`,
   );
@@ -26,13 +26,13 @@ it.each([
   ['a: 1\n!!binary YQ==: 1', /^2: the tag !!binary is not allowed for tenants$/],
   ['a: 1 # \u0085b: 2', /^1: the line contains an unsupported line break or byte order mark$/],
   ['a: 1\n# \rb: 2', /^2: the line contains an unsupported line break/],
-])('refuses %j', (source, message) => {
+])('rejects %j', (source, message) => {
   expect(() => readPlaces(source)).toThrow(
     expect.objectContaining({ code: 'invalid', message: expect.stringMatching(message) }),
   );
 });
 
-it('is done soon with aliases that stand for ever more', () => {
+it('handles exponentially nested aliases quickly', () => {
   const lines = Array.from(
     { length: 60 },
     (_, index) => `a${index + 1}: &a${index + 1} {<<: [*a${index}, *a${index}]}`,

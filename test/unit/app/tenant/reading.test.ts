@@ -12,19 +12,15 @@ const services = (count: number, value: string) =>
 
 it.each([
   ['files', `x-all: &all [${'a,'.repeat(5_000)}]\n${services(5_000, '{env_file: *all}')}`, 1],
-  [
-    'files that are refused',
-    `x-all: &all [${'/a,'.repeat(5_000)}]\n${services(5_000, '{env_file: *all}')}`,
-    102,
-  ],
+  ['forbidden files', `x-all: &all [${'/a,'.repeat(5_000)}]\n${services(5_000, '{env_file: *all}')}`, 102],
   [
     'unknown keys',
     `x-all: &all {${Array.from({ length: 5_000 }, (_, index) => `k${index}: 1`).join(', ')}}\n${services(5_000, '*all')}`,
     101,
   ],
-])('ends soon where aliases stand for ever more %s', async (_, text, count) => {
-  const begun = performance.now();
+])('stops early if aliases expand to a huge number of %s', async (_, text, count) => {
+  const startedAt = performance.now();
   const { refusals } = await read(text);
-  expect(performance.now() - begun).toBeLessThan(3_000);
+  expect(performance.now() - startedAt).toBeLessThan(3_000);
   expect(refusals).toHaveLength(count);
 });

@@ -3,7 +3,7 @@ import { limitsSchema } from '../../../../src/access/people.ts';
 import { judge } from '../../../../src/app/tenant/judge.ts';
 
 const project = 'shopmaster11111';
-const about = {
+const scope = {
   limits: limitsSchema.parse({ domains: ['shop.example.com'] }),
   project,
   folder: '/deploy/shop',
@@ -12,19 +12,22 @@ const about = {
   taken: [],
 };
 
-/** What is said of the lines of a tenant's site. @param api what its service `api` says besides */
-function told(lines: string, api: object = {}): string[] {
+/**
+ * Returns the violations in the lines of a tenant's site.
+ * @param api additional settings of the service `api`
+ */
+function violations(lines: string, api: object = {}): string[] {
   const joined = { image: 'x:1', networks: { cluster_default: null } };
   const environment = { CADDYFILE: `http://shop.example.com {\n${lines}\n}` };
   const config = {
     services: { web: { ...joined, environment }, api: { ...joined, ...api } },
     networks: { cluster_default: { name: 'cluster_default', external: true } },
   };
-  return judge(config, about, []).map(({ what }) => what);
+  return judge(config, scope, []).map(({ what }) => what);
 }
 
-// The node's Caddy is on the networks of all apps, and in its folder are the files of all sites.
-describe('the Caddy of all apps asks for a tenant none but his own containers', () => {
+// The node's Caddy is on the networks of all apps, and its directory has the files of all sites.
+describe("a tenant's CADDYFILE", () => {
   it.each([
     'reverse_proxy $CONTAINER:80',
     'reverse_proxy api:80 http://API:81',
@@ -32,15 +35,15 @@ describe('the Caddy of all apps asks for a tenant none but his own containers', 
     'reverse_proxy {\n to api:80\n health_uri /\n}',
     'php_fastcgi api:9000 {\n root /var/www/html\n}',
     'forward_auth api:80 {\n uri /\n}',
-  ])('may have %j', (lines) => {
-    expect(told(lines)).toEqual([]);
+  ])("may send requests to the app's own containers: %j", (lines) => {
+    expect(violations(lines)).toEqual([]);
   });
 
   it.each([
     [`reverse_proxy ${project}-x.example.net:8500`, 'is not a container of this app'],
     [`reverse_proxy ${project}-other-1:80`, 'is not a container of this app'],
     ['reverse_proxy $CONTAINER.example.net:80', 'is not a container of this app'],
-    // Caddy would ask Docker for these names, which gives those of other apps too.
+    // Caddy would resolve these names through Docker, which also returns other apps' containers.
     ['reverse_proxy tcp/api:80', 'is not a container of this app'],
     ['map {host} {to} {\n default api\n}\nreverse_proxy {to}:80', 'is not a container of this app'],
     ['reverse_proxy {\n dynamic a api 80\n}', 'is not a container of this app'],
@@ -61,14 +64,14 @@ describe('the Caddy of all apps asks for a tenant none but his own containers', 
     ['@there file /other/x\nrespond @there yes', 'reads files on the node'],
     ["@there `file({'try_files': ['/other/x']})`\nrespond @there yes", 'reads files on the node'],
     ['metrics /metrics', 'exposes data about all apps'],
-  ])('may not have %j', (lines, why) => {
-    expect(told(lines)).toEqual([expect.stringContaining(why)]);
+  ])('may not contain %j', (lines, reason) => {
+    expect(violations(lines)).toEqual([expect.stringContaining(reason)]);
   });
 
   it.each([{ scale: 0 }, { deploy: { replicas: 0 } }, { profiles: ['later'] }])(
-    'nor a service that does not run, whose name others may have: %j',
+    'may not refer to a service that does not run, whose name another app could have: %j',
     (api) => {
-      expect(told('reverse_proxy api:80', api)).toEqual([
+      expect(violations('reverse_proxy api:80', api)).toEqual([
         expect.stringContaining('is not a container of this app'),
       ]);
     },

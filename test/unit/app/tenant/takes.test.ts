@@ -5,27 +5,27 @@ import { excess, takesOf, takesOnAll } from '../../../../src/app/tenant/takes.ts
 const GIB = 1024 ** 3;
 
 it.each<[string, object, { cpus: number; memory: number }]>([
-  ['nothing', {}, { cpus: 1, memory: GIB / 2 }],
+  ['the defaults if it sets no limits', {}, { cpus: 1, memory: GIB / 2 }],
   ['its own limits', { cpus: 0.5, mem_limit: `${GIB}` }, { cpus: 0.5, memory: GIB }],
-  ['no limit by 0', { cpus: 0, mem_limit: '0' }, { cpus: 1, memory: GIB / 2 }],
+  ['the defaults if its limits are 0', { cpus: 0, mem_limit: '0' }, { cpus: 1, memory: GIB / 2 }],
   [
-    'limits of each of three',
+    'the limits of all its replicas',
     { deploy: { replicas: 3, resources: { limits: { cpus: 0.1, memory: `${GIB}` } } } },
     { cpus: 0.3, memory: 3 * GIB },
   ],
-  ['none that runs', { scale: 0 }, { cpus: 0, memory: 0 }],
-])('a service with %s', (_, service, takes) => {
-  expect(takesOf({ services: { web: service } })).toEqual(takes);
+  ['nothing if it has 0 replicas', { scale: 0 }, { cpus: 0, memory: 0 }],
+])('a service is charged %s', (_, service, expected) => {
+  expect(takesOf({ services: { web: service } })).toEqual(expected);
 });
 
-it('what runs on further nodes too counts on each', () => {
+it('a multi-node service is charged once per node', () => {
   const config = { services: { web: { cpus: 0.5, mem_limit: `${GIB}` }, db: {} } };
   const all = takesOf(config);
   expect(takesOnAll(all, takesOf(config, ['web']), 2)).toEqual({ cpus: 2.5, memory: 3.5 * GIB });
   expect(takesOnAll(all, undefined, 2)).toEqual(all);
 });
 
-it('all apps of a tenant count together', () => {
+it("the quota applies to all of a tenant's apps together", () => {
   const tenant = { name: 'anna', limits: limitsSchema.parse({ cpus: 2, memory: 2 * GIB }) };
   const own = { cpus: 1, memory: GIB };
   expect(excess(tenant, own, [own, null, undefined])).toBeUndefined();
