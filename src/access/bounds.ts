@@ -1,7 +1,7 @@
 import { SERVICE_DEFAULTS } from './people.ts';
 
-/** Of a service, as compose prints it. */
-interface Declared {
+/** The resource fields of a service in the compose model. */
+interface ServiceResources {
   cpus?: unknown;
   mem_limit?: unknown;
   pids_limit?: unknown;
@@ -12,10 +12,10 @@ interface Declared {
 }
 
 /**
- * What each container of a tenant's service gets at most, and counts as: its own limits, and where
- * it has none the default. `0` and `-1` are none to Docker.
+ * Returns the limits of each container of a tenant's service, which also count toward the quota. A
+ * missing limit gets the default. So do `0` and `-1`, which Docker treats as unlimited.
  */
-export function boundsOf(service: Declared): { cpus: number; memory: number; pids: number } {
+export function boundsOf(service: ServiceResources): { cpus: number; memory: number; pids: number } {
   const { limits } = service.deploy?.resources ?? {};
   const first = (...amounts: unknown[]) => amounts.map(Number).find((each) => each > 0);
   return {

@@ -13,16 +13,16 @@ import type { VolumesReply } from '../generated/covey/v1/VolumesReply.ts';
 import { statusTexts } from '../lib/problem.ts';
 import type { Sight } from './sight.ts';
 
-// What a tenant gets of each answer that is about more than its own apps. Each names what stays, so
-// that a new field is not shown before somebody has thought of it.
+// Filters for responses that cover more than a tenant's own apps. Each filter lists the fields that
+// it retains, so that a new field stays hidden until it is added here.
 
-/** Those that are about an app of the tenant. */
-const own = <T extends { app?: string }>(all: readonly T[] | undefined, sight: Sight): T[] =>
-  (all ?? []).filter(({ app }) => sight.owns(app));
+/** Returns the items that belong to one of the tenant's apps. */
+const ownItems = <T extends { app?: string }>(all: readonly T[] | undefined, view: Sight): T[] =>
+  (all ?? []).filter(({ app }) => view.owns(app));
 
-export const cutApps = ({ apps = [] }: AppsReply, sight: Sight): AppsReply => ({
-  // Whose they are goes without saying.
-  apps: apps.filter(({ name }) => sight.owns(name)).map(({ owner: _, ...app }) => app),
+export const cutApps = ({ apps = [] }: AppsReply, view: Sight): AppsReply => ({
+  // The owner is omitted, because it is always the tenant.
+  apps: apps.filter(({ name }) => view.owns(name)).map(({ owner: _, ...app }) => app),
 });
 
 export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesReply => ({
@@ -35,86 +35,86 @@ export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesRepl
   })),
 });
 
-export function cutStatus(reply: StatusReply, sight: Sight): StatusReply {
-  const details = own(reply.details, sight);
+export function cutStatus(reply: StatusReply, view: Sight): StatusReply {
+  const details = ownItems(reply.details, view);
   return {
-    nodes: reply.nodes?.map((node) => cutNode(node, sight)),
+    nodes: reply.nodes?.map((node) => filterNodeStatus(node, view)),
     details,
     ...statusTexts(details),
-    balanced: own(reply.balanced, sight),
-    times: reply.times?.filter(({ problem }) => sight.owns(problem?.app)),
+    balanced: ownItems(reply.balanced, view),
+    times: reply.times?.filter(({ problem }) => view.owns(problem?.app)),
   };
 }
 
 /** Returns the problems of the tenant's apps, and the same as text. */
 function ownProblems(
   all: readonly Problem[] | undefined,
-  sight: Sight,
+  view: Sight,
 ): { details: Problem[]; problems: string[] } {
-  const details = own(all, sight);
+  const details = ownItems(all, view);
   return { details, problems: statusTexts(details).problems };
 }
 
-const cutNode = (node: NodeStatus, sight: Sight): NodeStatus => ({
+const filterNodeStatus = (node: NodeStatus, view: Sight): NodeStatus => ({
   name: node.name,
   reachable: node.reachable,
-  containers: own(node.containers, sight),
-  quarantines: own(node.quarantines, sight),
-  volumes: own(node.volumes, sight),
-  lacking: own(node.lacking, sight),
+  containers: ownItems(node.containers, view),
+  quarantines: ownItems(node.quarantines, view),
+  volumes: ownItems(node.volumes, view),
+  lacking: ownItems(node.lacking, view),
 });
 
-export const cutReleases = (reply: ReleasesReply, sight: Sight, { app }: { app: string }): ReleasesReply =>
-  app === '' ? { releases: own(reply.releases, sight), problem: '' } : reply;
+export const cutReleases = (reply: ReleasesReply, view: Sight, { app }: { app: string }): ReleasesReply =>
+  app === '' ? { releases: ownItems(reply.releases, view), problem: '' } : reply;
 
-export const cutVolumes = ({ volumes, retention }: VolumesReply, sight: Sight): VolumesReply => ({
-  volumes: own(volumes, sight),
-  retention: own(retention, sight),
+export const cutVolumes = ({ volumes, retention }: VolumesReply, view: Sight): VolumesReply => ({
+  volumes: ownItems(volumes, view),
+  retention: ownItems(retention, view),
 });
 
-export const cutOutdated = ({ images, details }: OutdatedReply, sight: Sight): OutdatedReply => ({
-  images: own(images, sight),
-  ...ownProblems(details, sight),
+export const cutOutdated = ({ images, details }: OutdatedReply, view: Sight): OutdatedReply => ({
+  images: ownItems(images, view),
+  ...ownProblems(details, view),
 });
 
-/** Who asks for the newest of all gets the newest of his own. */
+/** A tenant's request is widened to this limit, so that enough items remain after filtering. */
 export const MOST = 1_000;
-const DEFAULT = 20;
+const DEFAULT_LIST_LIMIT = 20;
 
 export const cutHistory = (
   { operations, details }: HistoryReply,
-  sight: Sight,
+  view: Sight,
   { limit }: { limit: number },
 ): HistoryReply => ({
-  operations: own(operations, sight).slice(-(limit || DEFAULT)),
-  ...ownProblems(details, sight),
+  operations: ownItems(operations, view).slice(-(limit || DEFAULT_LIST_LIMIT)),
+  ...ownProblems(details, view),
 });
 
 export const cutEvents = (
   { events = [], enabled }: EventsReply,
-  sight: Sight,
+  view: Sight,
   { limit }: { limit: number },
 ): EventsReply => ({
   events: events
-    .filter(({ apps = [] }) => apps.length > 0 && apps.every(sight.owns))
-    .slice(-(limit || DEFAULT)),
+    .filter(({ apps = [] }) => apps.length > 0 && apps.every(view.owns))
+    .slice(-(limit || DEFAULT_LIST_LIMIT)),
   enabled,
 });
 
-/** Of its site alone: what the nodes' HAProxy has names their addresses. */
-export const cutRender = (reply: RenderReply, sight: Sight): RenderReply => {
+/** Retains only the Caddyfile, because the HAProxy configuration contains the nodes' addresses. */
+export const cutRender = (reply: RenderReply, view: Sight): RenderReply => {
   const files = (reply.files ?? []).filter(({ name }) => name === 'Caddyfile');
-  const refused = own(reply.refused, sight);
+  const refused = ownItems(reply.refused, view);
   const differs = reply.differs === true && files.length + refused.length > 0;
   return { node: reply.node, files, refused, differs };
 };
 
-/** Of nodes no more than whether they are there. */
-const OF_NODES = ['node.joined', 'node.left', 'node.lost', 'node.back'];
+/** The only node events that a tenant sees are those about a node's presence. */
+const VISIBLE_NODE_EVENTS = ['node.joined', 'node.left', 'node.lost', 'node.back'];
 
-export function cutOccurrence(occurrence: Occurrence, sight: Sight): Occurrence | undefined {
+export function cutOccurrence(occurrence: Occurrence, view: Sight): Occurrence | undefined {
   const { kind = '', at, app, node, text } = occurrence;
-  if (app) return sight.owns(app) ? occurrence : undefined;
+  if (app) return view.owns(app) ? occurrence : undefined;
   if (kind.startsWith('watch.')) return occurrence;
-  return OF_NODES.includes(kind) ? { kind, at, node, text, details: {} } : undefined;
+  return VISIBLE_NODE_EVENTS.includes(kind) ? { kind, at, node, text, details: {} } : undefined;
 }

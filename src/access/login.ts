@@ -2,24 +2,24 @@ import { CoveyError } from '../lib/errors.ts';
 import type { Account } from './binding.ts';
 import { foldCase, isUserName, STAFF, type StaffRole } from './people.ts';
 
-/** What a provider says of who has signed in, by the names of its claims. */
+/** The claims that an OpenID Connect provider sends about a signed-in person. */
 export type Claims = Readonly<Record<string, unknown>>;
 
-/** Which claims say who somebody is, as the settings have it. */
+/** The settings that map claims to a user name and a role. */
 export interface Naming {
   readonly issuer?: string | undefined;
-  /** Claim with his name. */
+  /** The claim that contains the user name. */
   readonly user: string;
-  /** What stands behind the @ of each name, and is left out. */
+  /** The domain that must follow the @ in each name. It is stripped from the name. */
   readonly domain?: string | undefined;
   readonly allowUnverifiedEmail?: boolean | undefined;
-  /** Claim with his groups. */
+  /** The claim that contains the groups. */
   readonly groups: string;
   readonly roles: Readonly<Record<string, StaffRole>>;
 }
 
-/** In `roles`: whoever has signed in. */
-const EVERYBODY = '*';
+/** The key in `roles` that matches everyone who signs in. */
+const ANY_GROUP = '*';
 
 const GOOGLE_ISSUER = /^https:\/\/accounts\.google\.com\/?$/i;
 
@@ -33,13 +33,13 @@ export function accountIn({ iss, sub }: Claims): Account {
 }
 
 /**
- * The name that somebody has in the cluster, and the highest role of his groups.
- * @throws CoveyError `denied` for who can't be any of its users
+ * Returns the person's user name in the cluster, and the highest role of their groups.
+ * @throws CoveyError `denied` if the claims cannot belong to a user of the cluster
  */
-export function personIn(claims: Claims, naming: Naming): { name: string; role: StaffRole | undefined } {
-  const { user, domain, groups, roles } = naming;
-  const said = claims[user];
-  if (typeof said !== 'string' || said === '') {
+export function personIn(claims: Claims, mapping: Naming): { name: string; role: StaffRole | undefined } {
+  const { user, domain, groups, roles } = mapping;
+  const claimed = claims[user];
+  if (typeof claimed !== 'string' || claimed === '') {
     throw new CoveyError(
       'denied',
       `The provider did not send your user name: the claim "${user}" is missing.`,
@@ -48,18 +48,18 @@ export function personIn(claims: Claims, naming: Naming): { name: string; role: 
       },
     );
   }
-  if (user === 'email' && !naming.allowUnverifiedEmail && !isEmailVerified(claims)) {
-    throw new CoveyError('denied', `The provider has not verified the address ${said}.`, {
+  if (user === 'email' && !mapping.allowUnverifiedEmail && !isEmailVerified(claims)) {
+    throw new CoveyError('denied', `The provider has not verified the address ${claimed}.`, {
       hint: 'Verify it there and sign in again. If users cannot choose their address at this provider, an admin can set `login.allowUnverifiedEmail`.',
     });
   }
-  const name = nameIn(said, domain);
-  assertGoogleDomain(claims, naming, said);
-  const own = [claims[groups]].flat();
-  const given = [EVERYBODY, ...own].map((group) =>
+  const name = toUserName(claimed, domain);
+  assertGoogleDomain(claims, mapping, claimed);
+  const memberships = [claims[groups]].flat();
+  const granted = [ANY_GROUP, ...memberships].map((group) =>
     typeof group === 'string' && Object.hasOwn(roles, group) ? roles[group] : undefined,
   );
-  return { name, role: STAFF.find((role) => given.includes(role)) };
+  return { name, role: STAFF.find((role) => granted.includes(role)) };
 }
 
 /** Amazon Cognito sends the flag as a string. Entra has no such claim, but offers `xms_edov`. */
@@ -94,15 +94,17 @@ export function describeGroups(claims: Claims, { groups: claim }: Pick<Naming, '
   return `The provider sent no groups in the claim "${claim}".`;
 }
 
-/** Names of another domain are those of other people. */
-function nameIn(said: string, domain: string | undefined): string {
-  const at = said.lastIndexOf('@');
-  const isThere = domain !== undefined && foldCase(said.slice(at + 1)) === foldCase(domain);
-  const name = at > 0 && isThere ? said.slice(0, at) : said;
-  if (isUserName(name) && (domain === undefined || name !== said)) return name;
+/**
+ * Strips the domain from a name. A name in another domain is a different person and is rejected.
+ */
+function toUserName(claimed: string, domain: string | undefined): string {
+  const at = claimed.lastIndexOf('@');
+  const isInDomain = domain !== undefined && foldCase(claimed.slice(at + 1)) === foldCase(domain);
+  const name = at > 0 && isInDomain ? claimed.slice(0, at) : claimed;
+  if (isUserName(name) && (domain === undefined || name !== claimed)) return name;
   throw new CoveyError(
     'denied',
-    `You signed in as ${said}, which is not a valid user name for this cluster.`,
+    `You signed in as ${claimed}, which is not a valid user name for this cluster.`,
     {
       hint: domain
         ? `Sign in with an account in the domain ${domain}.`

@@ -3,67 +3,76 @@ import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 
 /**
- * What somebody may do: everything; everything but deciding who may do what; look at everything;
- * ask for metrics and health alone; have apps of his own, within limits.
+ * The roles of users:
+ * - `admin` may do everything.
+ * - `operator` may do everything except manage access.
+ * - `viewer` has read-only access.
+ * - `monitor` may read only metrics and health.
+ * - `tenant` may manage their own apps, within limits.
  */
 export const ROLES = ['admin', 'operator', 'viewer', 'monitor', 'tenant'] as const;
 
 export type PersonRole = (typeof ROLES)[number];
 
-/** What the provider of a company's logins can make of somebody: a tenant has to have limits. */
+/** The roles that single sign-on can grant. `tenant` is excluded, because a tenant needs limits. */
 export const STAFF = ['admin', 'operator', 'viewer', 'monitor'] as const;
 
 export type StaffRole = (typeof STAFF)[number];
 
 const amount = z.number().positive();
 
-/** What a tenant may have, all its apps together. What is not there has no limit, but for lists. */
+/**
+ * The limits for all of a tenant's apps together. A missing amount is unlimited. The lists are
+ * allowlists.
+ */
 export const limitsSchema = z.looseObject({
-  /** Patterns of URLs: `*` stands for anything but "/", `**` for anything. */
+  /** URL patterns. `*` matches anything except "/", and `**` matches anything. */
   repositories: z.array(z.string().min(1)).default([]),
-  /** Hosts of its sites; `*.example.com` has all below example.com, at any depth. */
+  /**
+   * The allowed site hosts. `*.example.com` matches all subdomains of example.com, at any depth.
+   */
   domains: z.array(z.string().min(1)).default([]),
-  /** Names of the nodes that its apps may be on; none: all. */
+  /** The nodes on which the tenant's apps may run. An empty list allows all nodes. */
   nodes: z.array(z.string().min(1)).default([]),
   apps: z.int().positive().optional(),
   cpus: amount.optional(),
-  /** Bytes. */
+  /** Memory in bytes. */
   memory: amount.optional(),
-  /** Bytes of its volumes, and of what its containers write beside them, on each node. */
+  /** Bytes per node, for volumes and the writable layers of containers. */
   disk: amount.optional(),
-  /** Bytes of its images, on each node. */
+  /** Bytes of images per node. */
   images: amount.optional(),
-  /** Of Docker's runtimes, by which all its containers run: `runsc` is gVisor. */
+  /** The Docker runtime for all of the tenant's containers, such as `runsc` (gVisor). */
   runtime: z.string().min(1).optional(),
-  /** Ports of the nodes that its apps may publish, both included; without it none. */
+  /** The inclusive range of node ports that the apps may publish. If absent, none is allowed. */
   ports: z.tuple([z.int().min(1).max(65_535), z.int().min(1).max(65_535)]).optional(),
 });
 
 export type Limits = z.output<typeof limitsSchema>;
 
-/** Where none are written down: what lists allow is then nothing, and amounts have no limit. */
+/** Applies if no limits are stored: no repositories, domains or ports, and unlimited amounts. */
 export const NO_LIMITS: Limits = limitsSchema.parse({});
 
 /** The value of `covey/users/NAME` in Consul. */
 const userSchema = z.looseObject({
   role: z.enum(ROLES),
-  /** Of a tenant. */
+  /** Set only for a tenant. */
   limits: limitsSchema.optional(),
-  /** Nothing of his counts, his certificate and tokens included. */
+  /** True if all of the user's access is denied, including by certificate or token. */
   blocked: z.boolean().default(false),
   /**
-   * He is none any more. The key stays, since an operator's certificate of a name that nobody has
-   * is an admin's, and nobody knows which were issued, to revoke them.
+   * True if the user was removed. The key remains because an operator certificate without a user
+   * grants the admin role, and issued certificates are not tracked and so cannot be revoked.
    */
   removed: z.boolean().default(false),
-  /** Who made him, and when (UTC). */
+  /** The creator of the user, and the creation time (UTC). */
   by: z.string().default(''),
   since: z.string().default(''),
 });
 
 export type User = z.output<typeof userSchema>;
 
-/** Whose app it is, for those who may see their own alone. */
+/** A tenant as the owner of apps. A tenant may see only their own apps. */
 export interface Tenant {
   readonly name: string;
   readonly limits: Limits;
@@ -71,20 +80,20 @@ export interface Tenant {
 
 /** The value of `covey/tokens/ID` in Consul. */
 const tokenSchema = z.looseObject({
-  /** Whose it is: whoever shows it is that user. */
+  /** The user that the token authenticates. */
   user: z.string().min(1),
-  /** Of its secret, see `hashOf`. */
+  /** The hash of the token's secret. See `hashTokenSecret`. */
   hash: z.string().min(1),
   note: z.string().default(''),
-  /** Who made it, and when (UTC). */
+  /** The creator of the token, and the creation time (UTC). */
   by: z.string().default(''),
   since: z.string().default(''),
-  /** When it ends (UTC); without it never. */
+  /** The expiry time (UTC). If absent, the token never expires. */
   until: z.iso.datetime().optional(),
-  /** He has signed in by a provider, and it goes when he signs out. */
+  /** Set if the token is a single sign-on session. It is deleted when the user signs out. */
   session: z
     .looseObject({
-      /** By his groups; it counts where there is no user of his name. */
+      /** The role of the user's groups. It applies if no user record has that name. */
       role: z.enum(STAFF).optional(),
     })
     .optional(),
@@ -92,10 +101,10 @@ const tokenSchema = z.looseObject({
 
 export type TokenRecord = z.output<typeof tokenSchema>;
 
-/** Of users: a name that a certificate can have, and a network of Docker. */
-const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+/** A user name must be valid both in a certificate and in the name of a Docker network. */
+const USER_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
-export const isUserName = (name: string): boolean => NAME.test(name);
+export const isUserName = (name: string): boolean => USER_NAME.test(name);
 
 /** Lower-cases ASCII letters only: `toLowerCase` also maps the Kelvin sign to "k". */
 export const foldCase = (text: string): string => text.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase());
@@ -108,7 +117,7 @@ export function assertUserName(name: string): void {
   });
 }
 
-/** @throws CoveyError `invalid`, which names the key in Consul */
+/** @throws CoveyError `invalid`, naming the token */
 export function parseToken(id: string, value: string): TokenRecord {
   try {
     return tokenSchema.parse(JSON.parse(value));
@@ -124,7 +133,7 @@ export function parseToken(id: string, value: string): TokenRecord {
   }
 }
 
-/** @throws CoveyError `invalid`, which names the key in Consul */
+/** @throws CoveyError `invalid`, naming the Consul key */
 export function parseUser(name: string, value: string): User {
   try {
     return userSchema.parse(JSON.parse(value));
@@ -140,17 +149,20 @@ export function parseUser(name: string, value: string): User {
   }
 }
 
-/** What each service of a tenant's app gets at most where its compose file sets no limit. */
+/** The limits for each service of a tenant's app that sets none in its compose file. */
 export const SERVICE_DEFAULTS = { cpus: 1, memory: 512 * 1024 * 1024, pids: 512 } as const;
 
-/** The network on which Caddy and HAProxy reach the containers of all apps but those of tenants. */
+/** The network on which Caddy and HAProxy reach the containers of all apps except tenants' apps. */
 export const CLUSTER_NETWORK = 'cluster_default';
 
-/** The network on which a tenant's apps and the node's Caddy reach each other, and nobody else. */
+/** Returns the network that only a tenant's apps and the node's Caddy share. */
 export const networkOf = (tenant: string): string => `covey-tenant-${tenant}`;
 
 export const isTenantNetwork = (network: string): boolean => network.startsWith(networkOf(''));
 
-/** Of a container's networks that on which the proxies reach it: all have `common` but tenants'. */
+/**
+ * Returns the network on which the proxies reach a container. That is `common`, except for a
+ * tenant's container.
+ */
 export const proxiedOn = (networks: Readonly<Record<string, unknown>>, common: string): string =>
   common in networks ? common : (Object.keys(networks).find(isTenantNetwork) ?? common);

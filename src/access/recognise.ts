@@ -13,10 +13,10 @@ import {
 } from './people.ts';
 import { isSecretOf, readToken } from './token.ts';
 
-/** What of an entry can't be read, and so lets nobody in. */
+/** The parse error of an entry. An unreadable entry denies access. */
 type Unreadable = { readonly error: string };
 
-/** The users by name and the tokens by id, as Consul has them. */
+/** The users by name and the tokens by ID, as stored in Consul. */
 export interface People {
   readonly users: ReadonlyMap<string, User | Unreadable>;
   readonly tokens: ReadonlyMap<string, TokenRecord | Unreadable>;
@@ -24,7 +24,7 @@ export interface People {
 
 type Values = Readonly<Record<string, string>>;
 
-/** @param values the values of Consul's keys, by what follows their prefix */
+/** @param values the values of the Consul keys, by the part of the key after its prefix */
 export function readPeople(values: { users: Values; tokens: Values }): People {
   return { users: readAll(values.users, parseUser), tokens: readAll(values.tokens, parseToken) };
 }
@@ -37,48 +37,48 @@ function readAll<T>(values: Values, parse: (name: string, value: string) => T): 
       return { error: asCoveyError(thrown).message };
     }
   };
-  // The folder itself, as Consul's web page makes it, is nobody.
+  // Skip the directory key that Consul's UI creates.
   const named = Object.entries(values).filter(([name]) => name !== '');
   return new Map(named.map(([name, value]) => [name, read(name, value)]));
 }
 
-/** Who somebody is for the cluster. */
+/** An authenticated caller. */
 export interface Recognised {
-  /** For history and logs: also says by which token he came. */
+  /** The name for the history and logs. It includes the token ID, if a token was used. */
   name: string;
   role: 'peer' | PersonRole;
   tenant?: Tenant;
-  /** The name alone. */
+  /** The plain user name. */
   user: string;
-  /** Id of the token that he has shown. */
+  /** The ID of the token that the caller presented. */
   tokenId?: string;
 }
 
 export type Shown = { certificate: { name: string; role: string } } | { token: string };
 
 /**
- * Who has shown this. The certificate of a node may do everything, whatever the users are: so
- * nobody can lock the last way in. That of an operator makes him an admin unless there is a user of
- * his name.
- * @param people undefined where it is not known who is blocked
- * @throws CoveyError `denied` for who is blocked or removed, and for a token that is not good;
- * `unavailable` where that is not known; `invalid` for a mangled token
+ * Identifies the caller who presented the credentials. A node certificate always has full access,
+ * regardless of the users, so the cluster cannot be locked completely. An operator certificate
+ * grants the admin role, unless a user has its name.
+ * @param people undefined if the users have not been read yet
+ * @throws CoveyError `denied` for a blocked or removed user or a rejected token, `unavailable` if
+ * the users have not been read, or `invalid` for a malformed token
  */
-export function recognise(people: People | undefined, shown: Shown, now: number): Recognised {
-  if ('certificate' in shown && shown.certificate.role === 'peer') {
-    const { name } = shown.certificate;
+export function recognise(people: People | undefined, credentials: Shown, now: number): Recognised {
+  if ('certificate' in credentials && credentials.certificate.role === 'peer') {
+    const { name } = credentials.certificate;
     return { name, role: 'peer', user: name };
   }
-  if (people === undefined) throw unknownPeople();
-  if ('token' in shown) return byToken(people, shown.token, now);
-  const { name } = shown.certificate;
+  if (people === undefined) throw usersNotLoadedError();
+  if ('token' in credentials) return authenticateToken(people, credentials.token, now);
+  const { name } = credentials.certificate;
   const user = people.users.get(name);
-  if (user !== undefined) return personOf(name, user);
+  if (user !== undefined) return callerOf(name, user);
   for (const [other, record] of spellingsOf(people.users, name)) assertActive(other, record);
   return { name, role: 'admin', user: name };
 }
 
-function byToken({ users, tokens }: People, text: string, now: number): Recognised {
+function authenticateToken({ users, tokens }: People, text: string, now: number): Recognised {
   const { id, secret } = readToken(text);
   const token = tokens.get(id);
   if (token === undefined || 'error' in token || !isSecretOf(secret, token.hash)) {
@@ -97,21 +97,21 @@ function byToken({ users, tokens }: People, text: string, now: number): Recognis
   }
   const person = token.session
     ? signedInAs(users, token.user, token.session.role)
-    : personOf(token.user, users.get(token.user));
+    : callerOf(token.user, users.get(token.user));
   return { ...person, name: `${person.user} (token ${id})`, tokenId: id };
 }
 
 /**
- * Who somebody is that a provider of logins has named.
- * @param role by his groups, which counts where there is no user of his name
- * @throws CoveyError `denied` for who is blocked or removed, or nobody here; `unavailable` where
- * that is not known
+ * Identifies a person who has signed in through the single sign-on provider.
+ * @param role the role of their groups, which applies if no user has their name
+ * @throws CoveyError `denied` if they are blocked, removed or have no access, or `unavailable` if
+ * the users have not been read
  */
 export function recogniseNamed(
   people: People | undefined,
   { name, role }: { name: string; role?: StaffRole | undefined },
 ): Recognised {
-  if (people === undefined) throw unknownPeople();
+  if (people === undefined) throw usersNotLoadedError();
   const { users } = people;
   if (role !== undefined || spellingsOf(users, name).length > 0) return signedInAs(users, name, role);
   throw notAUser(name);
@@ -123,7 +123,7 @@ export const notAUser = (name: string): CoveyError =>
     hint: `Ask an admin to run \`covey user add ${name} --role ROLE\`.`,
   });
 
-const unknownPeople = () =>
+const usersNotLoadedError = () =>
   new CoveyError('unavailable', 'This node has not read the users from Consul yet.', {
     hint: 'Try again, or run `covey doctor` on the node to check Consul. The CLI on a node always has access.',
   });
@@ -147,7 +147,7 @@ function signedInAs(users: People['users'], name: string, groupRole: StaffRole |
       hint: 'Ask an admin to bind your account to one of them with `covey user bind`.',
     });
   }
-  return personOf(match ?? name, users.get(match ?? name));
+  return callerOf(match ?? name, users.get(match ?? name));
 }
 
 /** @throws CoveyError `denied` if the user is missing, unreadable, removed or blocked */
@@ -169,18 +169,18 @@ function assertActive(name: string, user: User | Unreadable | undefined): assert
   }
 }
 
-function personOf(name: string, user: User | Unreadable | undefined): Recognised {
+function callerOf(name: string, user: User | Unreadable | undefined): Recognised {
   assertActive(name, user);
   const { role, limits } = user;
   const tenant = role === 'tenant' && { tenant: { name, limits: limits ?? NO_LIMITS } };
   return { name, role, user: name, ...tenant };
 }
 
-/** When the next token ends, in unix milliseconds; undefined: none will. */
+/** Returns when the next token expires, in unix milliseconds, or undefined if none will. */
 export function nextEnd({ tokens }: People, now: number): number | undefined {
-  const ends = [...tokens.values()].flatMap((token) =>
+  const expiries = [...tokens.values()].flatMap((token) =>
     'until' in token && token.until !== undefined ? [Date.parse(token.until as string)] : [],
   );
-  const later = ends.filter((end) => end > now);
+  const later = expiries.filter((expiry) => expiry > now);
   return later.length === 0 ? undefined : Math.min(...later);
 }

@@ -22,7 +22,7 @@ import type { PersonRole, Tenant } from './people.ts';
 import { isRepositoryAllowed } from './repositories.ts';
 import type { SeenApp, Sight } from './sight.ts';
 
-/** The calls of service Cluster: what each takes and gives. */
+/** The request and response types of each call of the Cluster service. */
 type Calls = {
   [Name in keyof ClusterDefinition as string extends Name ? never : Name]: ClusterDefinition[Name] extends {
     requestDeserialize: (bytes: Buffer) => infer Request;
@@ -36,60 +36,65 @@ export type Call = keyof Calls;
 
 type Staff = Exclude<PersonRole, 'admin' | 'tenant'>;
 
-/** Who may make a call. Admins and the nodes themselves may make all. */
+/** Specifies who may make a call. Admins and nodes may make every call. */
 export interface Rule<Request, Answer> {
-  /** What it does, as in "anna may not …". */
+  /** The action, as a phrase that completes "anna may not …". */
   readonly does: string;
   readonly staff: readonly Staff[];
-  /** Without it no tenant may. */
+  /** If absent, tenants may not make the call. */
   readonly tenant?: TenantRule<Request, Answer>;
 }
 
 export interface TenantRule<Request, Answer> {
-  /** The apps that a request is about; each has to be the tenant's. */
+  /** Returns the apps that a request affects. Each must belong to the tenant. */
   about(request: Request): readonly Meant[];
-  /** @throws CoveyError `denied` where it goes beyond the tenant's limits */
-  within?(request: Request, who: Asking): void;
-  /** What is asked for instead, so that enough is left of the answer. */
+  /** @throws CoveyError `denied` if the request exceeds the tenant's limits */
+  within?(request: Request, caller: Asking): void;
+  /** Rewrites the request, so that enough of the response remains after filtering. */
   ask?(request: Request): Request;
-  /** What is shown of an answer; undefined: nothing. Without it all of it is the tenant's. */
-  cut?(answer: Answer, sight: Sight, request: Request): Answer | undefined;
+  /**
+   * Returns the visible part of a response, or undefined to drop it. Without this function, the
+   * tenant receives the full response.
+   */
+  cut?(answer: Answer, view: Sight, request: Request): Answer | undefined;
 }
 
-/** An app, by its name or by where it comes from; what that omits is that of the app before it. */
+/** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */
 export type Meant = Pick<AppRef, 'name' | 'repo' | 'branch'> & {
-  /** There may be none yet. */
+  /** True if the app does not have to exist yet. */
   mayBeNew?: boolean;
 };
 
 export interface Asking {
   readonly tenant: Tenant;
-  /** Its apps. */
+  /** The tenant's apps. */
   readonly apps: readonly SeenApp[];
-  /** Those that the request is about and that are there. */
+  /** The existing apps that the request affects. */
   readonly found: readonly SeenApp[];
 }
 
-const CHANGES = ['operator'] as const;
-const READS = ['operator', 'viewer'] as const;
-const ADMINS = [] as const;
-const EVERYBODY = ['operator', 'viewer', 'monitor'] as const;
+const WRITERS = ['operator'] as const;
+const READERS = ['operator', 'viewer'] as const;
+const ADMINS_ONLY = [] as const;
+const ALL_STAFF = ['operator', 'viewer', 'monitor'] as const;
 
-const named = ({ app }: { app: string }): Meant[] => [{ name: app, repo: '', branch: '' }];
-const namedOrAll = (request: { app: string }): Meant[] => (request.app === '' ? [] : named(request));
-const placed = ({ repo, branch }: { repo: string; branch: string }): Meant[] => [{ name: '', repo, branch }];
-const deployed = (request: DeployRequest): Meant[] =>
-  placed(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit }));
-const both = ({ source, target }: MigrateRequest): Meant[] => {
-  const nothing = { name: '', repo: '', branch: '' };
-  return [source ?? nothing, target ?? nothing];
+const byName = ({ app }: { app: string }): Meant[] => [{ name: app, repo: '', branch: '' }];
+const byNameOrAll = (request: { app: string }): Meant[] => (request.app === '' ? [] : byName(request));
+const byRepository = ({ repo, branch }: { repo: string; branch: string }): Meant[] => [
+  { name: '', repo, branch },
+];
+const deployTargets = (request: DeployRequest): Meant[] =>
+  byRepository(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit }));
+const migrateTargets = ({ source, target }: MigrateRequest): Meant[] => {
+  const empty = { name: '', repo: '', branch: '' };
+  return [source ?? empty, target ?? empty];
 };
 
-const nobody = { about: () => [] };
-const ownApp = { about: named };
+const noApps = { about: () => [] };
+const ownApp = { about: byName };
 
-const copied = {
-  about: named,
+const cloneRule = {
+  about: byName,
   within: ({ to }: { to: string }, { tenant, found }: Asking): void => {
     const [app] = found;
     if (to === '' || app === undefined || to.startsWith(`${app.project}_`)) return;
@@ -99,8 +104,11 @@ const copied = {
   },
 };
 
-/** By what a release is started says how the node keeps a tenant's containers in. */
-function inVolume(
+/**
+ * Limits a tenant to files in volumes. A release directory would reveal how the node confines the
+ * tenant's containers.
+ */
+function assertVolumeFiles(
   { release, fromBackup }: { release: boolean; fromBackup: boolean },
   { tenant }: Asking,
 ): void {
@@ -114,209 +122,227 @@ function inVolume(
   });
 }
 
-/** Who had an app of that name before is not to be known by a backup. */
-const restored = {
-  about: named,
-  within: (request: { to: string; fromBackup: boolean }, who: Asking): void => {
+/**
+ * Tenants may not restore backups, which could contain data of an earlier app with the same name.
+ */
+const restoreRule = {
+  about: byName,
+  within: (request: { to: string; fromBackup: boolean }, caller: Asking): void => {
     if (request.fromBackup)
-      throw new CoveyError('denied', `${who.tenant.name} may not restore from backups.`, {
+      throw new CoveyError('denied', `${caller.tenant.name} may not restore from backups.`, {
         hint: 'Ask an operator of the cluster to do this.',
       });
-    copied.within(request, who);
+    cloneRule.within(request, caller);
   },
 };
 
-const change = (name: string, flag: string) =>
+const changeHint = (name: string, flag: string) =>
   `To change this, an admin can run \`covey user set ${name} ${flag}\`.`;
 
-/** @throws CoveyError `denied` for a repository that the tenant may not deploy from */
-function fromOwnRepository({ repo }: { repo: string }, { tenant: { name, limits } }: Asking): void {
+/** @throws CoveyError `denied` if the tenant may not deploy from the repository */
+function assertAllowedRepository({ repo }: { repo: string }, { tenant: { name, limits } }: Asking): void {
   const { repositories } = limits;
   if (!isRepositoryAllowed(repo, repositories)) {
     const allowed = repositories.length === 0 ? 'none' : repositories.join(', ');
     throw new CoveyError('denied', `${name} may not deploy from ${repo}. Allowed repositories: ${allowed}.`, {
-      hint: change(name, '--repo PATTERN'),
+      hint: changeHint(name, '--repo PATTERN'),
     });
   }
 }
 
-/** @throws CoveyError `denied`, which says what the tenant may have */
-function withinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>, who: Asking): void {
-  fromOwnRepository(request, who);
+/** @throws CoveyError `denied`, stating the limit that the request exceeds */
+function assertWithinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>, caller: Asking): void {
+  assertAllowedRepository(request, caller);
   const { master, slave } = request;
-  const { tenant, apps, found } = who;
+  const { tenant, apps, found } = caller;
   const { name, limits } = tenant;
   const { nodes } = limits;
-  const stranger = [master, slave].find((node) => node !== '' && nodes.length > 0 && !nodes.includes(node));
-  if (stranger !== undefined) {
+  const forbiddenNode = [master, slave].find(
+    (node) => node !== '' && nodes.length > 0 && !nodes.includes(node),
+  );
+  if (forbiddenNode !== undefined) {
     throw new CoveyError(
       'denied',
-      `${name} may not use the node ${stranger}. Allowed nodes: ${nodes.join(', ')}.`,
+      `${name} may not use the node ${forbiddenNode}. Allowed nodes: ${nodes.join(', ')}.`,
       {
-        hint: change(name, '--node NAME'),
+        hint: changeHint(name, '--node NAME'),
       },
     );
   }
   if (found.length === 0) assertRoom(tenant, apps.length);
 }
 
-/** @throws CoveyError `denied` where a tenant has as many apps as it may */
-export function assertRoom({ name, limits: { apps: most } }: Tenant, apps: number): void {
-  if (most === undefined || apps < most) return;
-  throw new CoveyError('denied', `${name} has reached the app limit: ${apps} of ${most} in use.`, {
-    hint: `Destroy an app that you no longer need (this deletes its volumes). ${change(name, '--apps NUMBER')}`,
+/** @throws CoveyError `denied` if the tenant has reached the app limit */
+export function assertRoom({ name, limits: { apps: max } }: Tenant, apps: number): void {
+  if (max === undefined || apps < max) return;
+  throw new CoveyError('denied', `${name} has reached the app limit: ${apps} of ${max} in use.`, {
+    hint: `Destroy an app that you no longer need (this deletes its volumes). ${changeHint(name, '--apps NUMBER')}`,
   });
 }
 
-/** As if it were deployed, which comes next. */
-const sent = {
+/** A push is checked like the deploy that follows it. */
+const pushRule = {
   about: ({ start }: PushInput): Meant[] =>
-    start ? placed(start).map((app) => ({ ...app, mayBeNew: true })) : [],
-  within: ({ start }: PushInput, who: Asking): void => {
-    if (start) withinLimits(start, who);
+    start ? byRepository(start).map((app) => ({ ...app, mayBeNew: true })) : [],
+  within: ({ start }: PushInput, caller: Asking): void => {
+    if (start) assertWithinLimits(start, caller);
   },
 };
 
 /**
- * Of an app that is there, or that the tenant could deploy. Who names it in both ways means both.
+ * A secret must belong to an existing app of the tenant, or to one that the tenant could deploy. If
+ * a request has both a name and a repository, both are checked.
  */
 const ownSecret = {
   about: (request: { app: string; repo: string; branch: string }): Meant[] => [
-    ...namedOrAll(request),
+    ...byNameOrAll(request),
     ...(request.repo === '' && request.app !== ''
       ? []
-      : placed(request).map((app) => ({ ...app, mayBeNew: true }))),
+      : byRepository(request).map((app) => ({ ...app, mayBeNew: true }))),
   ],
-  within: (request: { app: string; repo: string }, who: Asking): void => {
-    if (request.repo !== '' || request.app === '') fromOwnRepository(request, who);
+  within: (request: { app: string; repo: string }, caller: Asking): void => {
+    if (request.repo !== '' || request.app === '') assertAllowedRepository(request, caller);
   },
 };
 
-/** What is planned, as if it were asked for itself; of several the one that the call plans. */
-function planned(request: PlanRequest): Pick<TenantRule<void, never>, 'about' | 'within'> {
+/**
+ * Checks a planned request like the request itself. If several are set, this picks the same one as
+ * the handler.
+ */
+function planRule(request: PlanRequest): Pick<TenantRule<void, never>, 'about' | 'within'> {
   const { deploy, destroy, snapshot, restore, clone, migrate, rollback } = request;
-  if (deploy) return { about: () => deployed(deploy), within: (_, who) => withinLimits(deploy, who) };
-  if (destroy) return { about: () => placed(destroy) };
-  if (snapshot) return { about: () => named(snapshot) };
-  if (restore) return { about: () => named(restore), within: (_, who) => restored.within(restore, who) };
-  if (clone) return { about: () => named(clone), within: (_, who) => copied.within(clone, who) };
-  if (migrate) return { about: () => both(migrate) };
-  return rollback ? { about: () => named(rollback) } : nobody; // the call refuses what plans nothing
+  if (deploy)
+    return { about: () => deployTargets(deploy), within: (_, caller) => assertWithinLimits(deploy, caller) };
+  if (destroy) return { about: () => byRepository(destroy) };
+  if (snapshot) return { about: () => byName(snapshot) };
+  if (restore)
+    return { about: () => byName(restore), within: (_, caller) => restoreRule.within(restore, caller) };
+  if (clone) return { about: () => byName(clone), within: (_, caller) => cloneRule.within(clone, caller) };
+  if (migrate) return { about: () => migrateTargets(migrate) };
+  return rollback ? { about: () => byName(rollback) } : noApps; // the handler rejects an empty request
 }
 
-/** The one place that says who may do what. A call without a rule does not compile. */
+/** The only definition of who may make each call. A call without a rule does not compile. */
 export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Calls[Name]['answer']> } = {
-  Deploy: { does: 'deploy apps', staff: CHANGES, tenant: { about: deployed, within: withinLimits } },
-  Push: { does: 'push commits', staff: CHANGES, tenant: sent },
-  Destroy: { does: 'destroy apps', staff: CHANGES, tenant: { about: placed } },
-  Rollback: { does: 'roll back apps', staff: CHANGES, tenant: ownApp },
-  Maintenance: { does: 'change the maintenance mode of apps', staff: CHANGES, tenant: ownApp },
-  Follow: { does: 'configure automatic deploys', staff: CHANGES, tenant: ownApp },
-  Snapshot: { does: 'create snapshots', staff: CHANGES, tenant: ownApp },
-  Restore: { does: 'restore volumes', staff: CHANGES, tenant: restored },
-  Clone: { does: 'copy volumes', staff: CHANGES, tenant: copied },
-  Migrate: { does: 'migrate data', staff: CHANGES, tenant: { about: both } },
+  Deploy: {
+    does: 'deploy apps',
+    staff: WRITERS,
+    tenant: { about: deployTargets, within: assertWithinLimits },
+  },
+  Push: { does: 'push commits', staff: WRITERS, tenant: pushRule },
+  Destroy: { does: 'destroy apps', staff: WRITERS, tenant: { about: byRepository } },
+  Rollback: { does: 'roll back apps', staff: WRITERS, tenant: ownApp },
+  Maintenance: { does: 'change the maintenance mode of apps', staff: WRITERS, tenant: ownApp },
+  Follow: { does: 'configure automatic deploys', staff: WRITERS, tenant: ownApp },
+  Snapshot: { does: 'create snapshots', staff: WRITERS, tenant: ownApp },
+  Restore: { does: 'restore volumes', staff: WRITERS, tenant: restoreRule },
+  Clone: { does: 'copy volumes', staff: WRITERS, tenant: cloneRule },
+  Migrate: { does: 'migrate data', staff: WRITERS, tenant: { about: migrateTargets } },
   Plan: {
     does: 'plan operations',
-    staff: CHANGES,
+    staff: WRITERS,
     tenant: {
-      about: (request) => planned(request).about(),
-      within: (request, who) => planned(request).within?.(undefined, who),
+      about: (request) => planRule(request).about(),
+      within: (request, caller) => planRule(request).within?.(undefined, caller),
     },
   },
   Exec: {
     does: 'run commands in containers',
-    staff: CHANGES,
-    tenant: { about: ({ start }) => (start ? named(start) : []) },
+    staff: WRITERS,
+    tenant: { about: ({ start }) => (start ? byName(start) : []) },
   },
 
-  // Data of an app has passwords of its users, which a log should not.
-  Files: { does: 'read files from volumes', staff: CHANGES, tenant: { about: named, within: inVolume } },
+  // Viewers may read logs but not files, because an app's data contains its users' passwords.
+  Files: {
+    does: 'read files from volumes',
+    staff: WRITERS,
+    tenant: { about: byName, within: assertVolumeFiles },
+  },
 
-  Apps: { does: 'list apps', staff: READS, tenant: { ...nobody, cut: cutApps } },
-  App: { does: 'inspect apps', staff: READS, tenant: ownApp },
-  Releases: { does: 'list releases', staff: READS, tenant: { about: namedOrAll, cut: cutReleases } },
+  Apps: { does: 'list apps', staff: READERS, tenant: { ...noApps, cut: cutApps } },
+  App: { does: 'inspect apps', staff: READERS, tenant: ownApp },
+  Releases: { does: 'list releases', staff: READERS, tenant: { about: byNameOrAll, cut: cutReleases } },
   Outdated: {
     does: 'list outdated images',
-    staff: READS,
-    tenant: { about: namedOrAll, cut: cutOutdated },
+    staff: READERS,
+    tenant: { about: byNameOrAll, cut: cutOutdated },
   },
-  Snapshots: { does: 'list snapshots', staff: READS, tenant: ownApp },
-  Steps: { does: 'view the progress of operations', staff: READS, tenant: ownApp },
-  Logs: { does: 'read logs', staff: READS, tenant: ownApp },
-  Volumes: { does: 'list volumes', staff: READS, tenant: { about: namedOrAll, cut: cutVolumes } },
-  Nodes: { does: 'list nodes', staff: READS, tenant: { ...nobody, cut: cutNodes } },
-  Traffic: { does: 'view traffic statistics', staff: READS, tenant: ownApp },
-  Loads: { does: 'view the load of nodes', staff: READS },
-  Watch: { does: 'watch the cluster', staff: READS, tenant: { about: namedOrAll, cut: cutOccurrence } },
+  Snapshots: { does: 'list snapshots', staff: READERS, tenant: ownApp },
+  Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
+  Logs: { does: 'read logs', staff: READERS, tenant: ownApp },
+  Volumes: { does: 'list volumes', staff: READERS, tenant: { about: byNameOrAll, cut: cutVolumes } },
+  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, cut: cutNodes } },
+  Traffic: { does: 'view traffic statistics', staff: READERS, tenant: ownApp },
+  Loads: { does: 'view the load of nodes', staff: READERS },
+  Watch: { does: 'watch the cluster', staff: READERS, tenant: { about: byNameOrAll, cut: cutOccurrence } },
   History: {
     does: 'read the history',
-    staff: READS,
+    staff: READERS,
     tenant: {
-      about: namedOrAll,
-      ask: (request) => (request.app === '' && isLimit(request) ? { ...request, limit: MOST } : request),
+      about: byNameOrAll,
+      ask: (request) => (request.app === '' && isValidLimit(request) ? { ...request, limit: MOST } : request),
       cut: cutHistory,
     },
   },
   Events: {
     does: 'list events',
-    staff: READS,
+    staff: READERS,
     tenant: {
-      ...nobody,
-      ask: (request) => (isLimit(request) ? { ...request, limit: MOST } : request),
+      ...noApps,
+      ask: (request) => (isValidLimit(request) ? { ...request, limit: MOST } : request),
       cut: cutEvents,
     },
   },
-  Status: { does: 'view the status', staff: EVERYBODY, tenant: { ...nobody, cut: cutStatus } },
-  RootCertificate: { does: 'download the root certificate', staff: READS, tenant: nobody },
-  WhoAmI: { does: 'view their own identity', staff: EVERYBODY, tenant: nobody },
+  Status: { does: 'view the status', staff: ALL_STAFF, tenant: { ...noApps, cut: cutStatus } },
+  RootCertificate: { does: 'download the root certificate', staff: READERS, tenant: noApps },
+  WhoAmI: { does: 'view their own identity', staff: ALL_STAFF, tenant: noApps },
 
-  Secrets: { does: 'list secrets', staff: CHANGES, tenant: ownSecret },
-  SetSecret: { does: 'set secrets', staff: CHANGES, tenant: ownSecret },
-  RemoveSecret: { does: 'remove secrets', staff: CHANGES, tenant: ownSecret },
-  RotateSecrets: { does: 'rotate the encryption key of secrets', staff: CHANGES },
+  Secrets: { does: 'list secrets', staff: WRITERS, tenant: ownSecret },
+  SetSecret: { does: 'set secrets', staff: WRITERS, tenant: ownSecret },
+  RemoveSecret: { does: 'remove secrets', staff: WRITERS, tenant: ownSecret },
+  RotateSecrets: { does: 'rotate the encryption key of secrets', staff: WRITERS },
 
-  // A backup has the secrets of whoever had an app of that name.
-  Backup: { does: 'create backups', staff: CHANGES },
-  BackupCluster: { does: "back up Consul's data", staff: CHANGES },
-  // It says who may do what.
-  RestoreCluster: { does: 'restore users and tokens', staff: ADMINS },
-  ProveBackup: { does: 'verify backups', staff: CHANGES },
-  Backups: { does: 'list backups', staff: READS },
-  BackupStore: { does: 'view the backup store', staff: READS },
-  SetBackupStore: { does: 'configure the backup store', staff: CHANGES },
+  // Not for tenants: a backup can contain the secrets of an earlier app with the same name.
+  Backup: { does: 'create backups', staff: WRITERS },
+  BackupCluster: { does: "back up Consul's data", staff: WRITERS },
+  // The restored data controls access.
+  RestoreCluster: { does: 'restore users and tokens', staff: ADMINS_ONLY },
+  ProveBackup: { does: 'verify backups', staff: WRITERS },
+  Backups: { does: 'list backups', staff: READERS },
+  BackupStore: { does: 'view the backup store', staff: READERS },
+  SetBackupStore: { does: 'configure the backup store', staff: WRITERS },
 
-  // What apps have in their CADDYFILE may be a secret.
+  // Not for viewers: a CADDYFILE can contain secrets.
   Render: {
     does: 'view the proxy configuration',
-    staff: CHANGES,
-    tenant: { about: named, cut: cutRender },
+    staff: WRITERS,
+    tenant: { about: byName, cut: cutRender },
   },
-  Records: { does: 'compare records', staff: READS },
-  Doctor: { does: 'run diagnostics on nodes', staff: READS },
-  Event: { does: 'fire events', staff: CHANGES },
-  SettleRecords: { does: 'resolve record conflicts', staff: CHANGES },
-  Leave: { does: 'make nodes leave the cluster', staff: CHANGES },
-  RemoveNode: { does: 'remove nodes', staff: CHANGES },
+  Records: { does: 'compare records', staff: READERS },
+  Doctor: { does: 'run diagnostics on nodes', staff: READERS },
+  Event: { does: 'fire events', staff: WRITERS },
+  SettleRecords: { does: 'resolve record conflicts', staff: WRITERS },
+  Leave: { does: 'make nodes leave the cluster', staff: WRITERS },
+  RemoveNode: { does: 'remove nodes', staff: WRITERS },
 
-  Users: { does: 'list users', staff: ADMINS },
-  SetUser: { does: 'change users', staff: ADMINS },
-  RemoveUser: { does: 'remove users', staff: ADMINS },
-  BindUser: { does: 'bind users to accounts', staff: ADMINS },
-  Tokens: { does: 'list tokens', staff: ADMINS },
-  MakeToken: { does: 'create tokens', staff: ADMINS },
-  RemoveToken: { does: 'revoke tokens', staff: ADMINS },
+  Users: { does: 'list users', staff: ADMINS_ONLY },
+  SetUser: { does: 'change users', staff: ADMINS_ONLY },
+  RemoveUser: { does: 'remove users', staff: ADMINS_ONLY },
+  BindUser: { does: 'bind users to accounts', staff: ADMINS_ONLY },
+  Tokens: { does: 'list tokens', staff: ADMINS_ONLY },
+  MakeToken: { does: 'create tokens', staff: ADMINS_ONLY },
+  RemoveToken: { does: 'revoke tokens', staff: ADMINS_ONLY },
 };
 
-/** What is no limit the call itself refuses. */
-const isLimit = ({ limit }: { limit: number }): boolean => limit >= 0 && limit <= MOST;
+/** An invalid limit is left unchanged, so that the handler rejects it. */
+const isValidLimit = ({ limit }: { limit: number }): boolean => limit >= 0 && limit <= MOST;
 
-/** The metrics of a node, which have a port of their own. They name all apps. */
-export const METRICS = { does: 'read metrics', staff: EVERYBODY };
+/** The rule for a node's metrics, which have their own port. They contain the names of all apps. */
+export const METRICS = { does: 'read metrics', staff: ALL_STAFF };
 
 /**
- * Refuses who may not do something at all.
- * @throws CoveyError `denied`, which says which role it takes and who can give it
+ * Rejects a caller whose role may never perform the action.
+ * @throws CoveyError `denied`, stating the required role and who can grant it
  */
 export function assertRole(
   { does, staff, tenant }: { does: string; staff: readonly Staff[]; tenant?: object },
@@ -326,12 +352,12 @@ export function assertRole(
   if (role === 'peer' || role === 'admin') return;
   if (role === 'tenant' ? tenant !== undefined : staff.some((each) => each === role)) return;
   const name = caller.user ?? caller.name;
-  const enough = staff.length === 0 ? 'admin' : `${staff.join(', ')} or admin`;
+  const required = staff.length === 0 ? 'admin' : `${staff.join(', ')} or admin`;
   throw new CoveyError(
     'denied',
-    `${name} has the role ${role} and may not ${does}. This requires the role ${enough}.`,
+    `${name} has the role ${role} and may not ${does}. This requires the role ${required}.`,
     {
-      hint: change(name, '--role ROLE'),
+      hint: changeHint(name, '--role ROLE'),
     },
   );
 }

@@ -1,11 +1,11 @@
 import { withoutUsers } from './repositories.ts';
 
-/** What is looked at of an app to tell whose it is, and to find it in a text. */
+/** The fields of an app that identify its owner, and by which it can be found in a text. */
 export interface SeenApp {
   readonly name: string;
-  /** The tenant whose app it is. */
+  /** The tenant who owns the app. */
   readonly owner: string | undefined;
-  /** Its compose project, with which the names of its containers and volumes begin. */
+  /** The compose project, which is the prefix of the app's container and volume names. */
   readonly project: string;
   readonly repo: string;
   readonly master: string;
@@ -18,48 +18,48 @@ export interface SeenCluster {
   readonly nodes: readonly { readonly name: string; readonly address: string }[];
 }
 
-/** What one tenant sees of the cluster. */
+/** One tenant's view of the cluster. */
 export interface Sight {
-  /** Its apps. */
+  /** The tenant's apps. */
   readonly apps: readonly SeenApp[];
   owns(app: string | undefined): boolean;
-  /** Somebody else has an app of that name. */
+  /** Whether an app with this name belongs to another owner. */
   isForeign(app: string): boolean;
-  /** The text without what names apps of others, and with names of nodes for their addresses. */
+  /** Redacts the names of other owners' apps, and replaces node addresses with node names. */
   text(text: string): string;
 }
 
-const OTHER = 'another app';
-const REPOSITORY = 'another repository';
+const OTHER_APP = 'another app';
+const OTHER_REPOSITORY = 'another repository';
 
 /**
- * @param asked what the tenant has said itself: that it is told again hides nothing, and a name
- * that was replaced in an answer to it would tell that there is such an app
+ * @param requestText the text that the tenant sent. Words in it are not redacted: they reveal
+ * nothing new, and redacting one would confirm that such an app exists.
  */
-export function createSight(tenant: string, { apps, nodes }: SeenCluster, asked = ''): Sight {
+export function createSight(tenant: string, { apps, nodes }: SeenCluster, requestText = ''): Sight {
   const own = apps.filter(({ owner }) => owner === tenant);
   const names = new Set(own.map(({ name }) => name));
   const others = apps.filter(({ name }) => !names.has(name));
   const ownWords = own.flatMap(wordsOf);
-  // The first that a word is counts: its own before that of another app that shares a volume.
+  // The first entry for a word wins, so a volume shared with another app keeps its name.
   const words = new Map<string, string | undefined>();
-  const learn = (word: string, instead: string | undefined) => {
-    if (word !== '' && !words.has(word)) words.set(word, instead);
+  const register = (word: string, replacement: string | undefined) => {
+    if (word !== '' && !words.has(word)) words.set(word, replacement);
   };
-  for (const word of [...ownWords, ...own.map(({ repo }) => repo)]) learn(word, undefined);
-  for (const word of others.flatMap(wordsOf)) learn(word, OTHER);
-  for (const { repo } of others) learn(repo, REPOSITORY);
-  for (const { name, address } of nodes) learn(address, name);
-  const known = wordsIn([...words.keys()]);
-  const said = `${asked}\n${withoutUsers(asked)}`;
+  for (const word of [...ownWords, ...own.map(({ repo }) => repo)]) register(word, undefined);
+  for (const word of others.flatMap(wordsOf)) register(word, OTHER_APP);
+  for (const { repo } of others) register(repo, OTHER_REPOSITORY);
+  for (const { name, address } of nodes) register(address, name);
+  const pattern = wordPattern([...words.keys()]);
+  const sent = `${requestText}\n${withoutUsers(requestText)}`;
   return {
     apps: own,
     owns: (app) => app !== undefined && names.has(app),
     isForeign: (app) => others.some(({ name }) => name === app),
     text: (text) =>
-      text.replace(known, (found: string, word: string) => {
-        const instead = words.get(word);
-        return instead === undefined || said.includes(found) ? found : instead;
+      text.replace(pattern, (found: string, word: string) => {
+        const replacement = words.get(word);
+        return replacement === undefined || sent.includes(found) ? found : replacement;
       }),
   };
 }
@@ -67,20 +67,20 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, asked 
 const wordsOf = ({ name, project, volumes }: SeenApp): string[] => [name, project, ...volumes];
 
 /**
- * Any of some words, the longest first, as words of their own or as the beginning of a longer one
- * with "_" or "-", as containers and volumes have it.
+ * Returns a pattern that matches any of the words, longest first. A word matches alone, or as a
+ * prefix followed by "_" or "-", as in container and volume names.
  */
-function wordsIn(words: readonly string[]): RegExp {
+function wordPattern(words: readonly string[]): RegExp {
   const all = words
     .filter((word) => word !== '')
     .toSorted((a, b) => b.length - a.length)
     .map((word) => word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));
-  // Nothing is like the empty set.
+  // An empty character class matches nothing.
   const any = all.length === 0 ? '[]' : all.join('|');
   return new RegExp(`(?<![A-Za-z0-9])(${any})(?:[_-][\\w-]*(?:[.][\\w-]+)*|(?![A-Za-z0-9]))`, 'g');
 }
 
-/** The same message with another text wherever it has one; bytes stay as they are. */
+/** Returns a copy of a message with `change` applied to every string. Bytes are left unchanged. */
 export function withTexts<T>(message: T, change: (text: string) => string): T {
   const walk = (value: unknown): unknown => {
     if (typeof value === 'string') return change(value);

@@ -2,60 +2,58 @@ import { createHash, randomBytes, timingSafeEqual, X509Certificate } from 'node:
 import { CoveyError } from '../lib/errors.ts';
 
 /**
- * A token is one word: `covey_ID_SECRET_PIN_SUM`, all in hex. Whoever holds it gets in by the
- * secret. By the pin he knows the cluster without having any file of it. The sum tells a token that
- * was cut or mistyped from one that is not good any more.
+ * A token is a single word, `covey_ID_SECRET_PIN_SUM`, with all parts in hex. The secret
+ * authenticates the holder. The pin lets the client verify the cluster without any certificate
+ * file. The checksum distinguishes a truncated or mistyped token from one that is no longer valid.
  */
-const FORM = /^(covey_([0-9a-f]{12})_([0-9a-f]{64})_([0-9a-f]{64}))_([0-9a-f]{8})$/;
+const TOKEN_FORMAT = /^(covey_([0-9a-f]{12})_([0-9a-f]{64})_([0-9a-f]{64}))_([0-9a-f]{8})$/;
 
 export interface Token {
-  /** Names it in lists and logs; no secret. */
+  /** Identifies the token in lists and logs. It is not secret. */
   readonly id: string;
   /** 256 random bits. */
   readonly secret: string;
-  /** As `pinOf` gives it. */
+  /** The pin of the cluster's CA. See `caPinOf`. */
   readonly pin: string;
 }
 
 /**
- * A new token for the cluster of this authority (`ca.pem`). `text` is for its holder alone, and
- * `hash` is what the cluster keeps.
- * @throws CoveyError `invalid` for what is no certificate
+ * Creates a token for the cluster with this CA (`ca.pem`). Only the holder gets `text`, and the
+ * cluster stores `hash`.
+ * @throws CoveyError `invalid` if the PEM is not a certificate
  */
-export function makeToken(authorityPem: string): { id: string; text: string; hash: string } {
+export function makeToken(caPem: string): { id: string; text: string; hash: string } {
   const id = randomBytes(6).toString('hex');
   const secret = randomBytes(32).toString('hex');
-  const told = `covey_${id}_${secret}_${pinOf(authorityPem)}`;
-  return { id, text: `${told}_${sumOf(told)}`, hash: hashOf(secret) };
+  const body = `covey_${id}_${secret}_${pinOf(caPem)}`;
+  return { id, text: `${body}_${checksumOf(body)}`, hash: hashOf(secret) };
 }
 
-/** @throws CoveyError `invalid` for a mangled one, of which the message repeats nothing */
+/** @throws CoveyError `invalid` for a malformed token. The message contains no part of it. */
 export function readToken(text: string): Token {
-  const [, told = '', id = '', secret = '', pin = '', sum] = FORM.exec(text.trim()) ?? [];
-  if (sum !== undefined && sum === sumOf(told)) return { id, secret, pin };
+  const [, body = '', id = '', secret = '', pin = '', sum] = TOKEN_FORMAT.exec(text.trim()) ?? [];
+  if (sum !== undefined && sum === checksumOf(body)) return { id, secret, pin };
   throw new CoveyError('invalid', 'The token is incomplete or is not a covey token.', {
     hint: 'Copy the complete token again. It is a single word that starts with "covey_".',
   });
 }
 
-/**
- * What is kept of a secret. It is random and long, so nobody finds it by trying: one hash will do.
- */
+/** Returns the stored form of a secret. One hash is enough, as the secret is long and random. */
 export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
-/** Takes the same time for whatever is wrong. */
+/** Compares a secret with a stored hash in constant time. */
 export function isSecretOf(secret: string, hash: string): boolean {
-  const [shown, kept] = [Buffer.from(hashOf(secret)), Buffer.from(hash)];
-  return shown.length === kept.length && timingSafeEqual(shown, kept);
+  const [presented, stored] = [Buffer.from(hashOf(secret)), Buffer.from(hash)];
+  return presented.length === stored.length && timingSafeEqual(presented, stored);
 }
 
 /**
- * SHA-256 of the public key of an authority, the first one of a PEM file, in hex.
- * @throws CoveyError `invalid` for what is no certificate
+ * Returns the SHA-256 of a CA's public key in hex, using the first certificate in the PEM file.
+ * @throws CoveyError `invalid` if the PEM is not a certificate
  */
-export function pinOf(authorityPem: string): string {
+export function pinOf(caPem: string): string {
   try {
-    const { publicKey } = new X509Certificate(authorityPem);
+    const { publicKey } = new X509Certificate(caPem);
     return createHash('sha256')
       .update(publicKey.export({ type: 'spki', format: 'der' }))
       .digest('hex');
@@ -64,4 +62,4 @@ export function pinOf(authorityPem: string): string {
   }
 }
 
-const sumOf = (told: string): string => createHash('sha256').update(told).digest('hex').slice(0, 8);
+const checksumOf = (body: string): string => createHash('sha256').update(body).digest('hex').slice(0, 8);

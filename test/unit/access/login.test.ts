@@ -1,67 +1,78 @@
 import { expect, test } from 'vitest';
 import { accountIn, describeGroups, personIn } from '../../../src/access/login.ts';
 
-const naming = {
+const mapping = {
   user: 'preferred_username',
   groups: 'groups',
   roles: { staff: 'viewer', ops: 'operator', boss: 'admin' } as const,
 };
 
 test.each([
-  ['a name, and the highest role of some groups', {}, ['staff', 'boss', 'ops'], 'anna', 'admin'],
-  ['one group, which some tell without a list', {}, 'ops', 'anna', 'operator'],
+  ['the name, and the highest role of several groups', {}, ['staff', 'boss', 'ops'], 'anna', 'admin'],
+  ['the role of a single group that is sent as a string', {}, 'ops', 'anna', 'operator'],
   [
-    'groups that have no role, as those have that every object knows',
+    'no role for unmapped groups, including names of Object properties',
     {},
     ['constructor', 7],
     'anna',
     undefined,
   ],
-  ['no groups', {}, undefined, 'anna', undefined],
-  ['a role for everybody', { roles: { '*': 'viewer' } }, undefined, 'anna', 'viewer'],
-  ['a name of the one domain', { domain: 'Example.com' }, undefined, 'anna@example.com', undefined],
-] as const)('%s', (_, more, groups, preferred_username, role) => {
-  expect(personIn({ preferred_username, groups }, { ...naming, ...more })).toEqual({ name: 'anna', role });
+  ['no role if there are no groups', {}, undefined, 'anna', undefined],
+  ['the role that "*" grants to everyone', { roles: { '*': 'viewer' } }, undefined, 'anna', 'viewer'],
+  [
+    'the name without the configured domain',
+    { domain: 'Example.com' },
+    undefined,
+    'anna@example.com',
+    undefined,
+  ],
+] as const)('derives from the claims %s', (_, more, groups, preferred_username, role) => {
+  expect(personIn({ preferred_username, groups }, { ...mapping, ...more })).toEqual({ name: 'anna', role });
 });
 
 test.each([
-  ['no name', {}, { sub: '1', email: 'a@b.c' }, 'the claim "preferred_username" is missing.'],
+  ['a missing name claim', {}, { sub: '1', email: 'a@b.c' }, 'the claim "preferred_username" is missing.'],
   [
-    'a name that no user can have',
+    'a name that is not a valid user name',
     {},
     { preferred_username: 'anna@example.com' },
     'is not a valid user name for this',
   ],
   [
-    'another domain',
+    'a name in another domain',
     { domain: 'example.com' },
     { preferred_username: 'anna@evil.com' },
     'is not a valid user name',
   ],
   [
-    'one that ends like it',
+    'a domain that only ends with the configured one',
     { domain: 'example.com' },
     { preferred_username: 'a@evil-example.com' },
     'is not a valid user name',
   ],
   [
-    'a domain alone',
+    'a name that is only the domain',
     { domain: 'example.com' },
     { preferred_username: 'example.com' },
     'is not a valid user name',
   ],
-  ['no domain at all', { domain: 'example.com' }, { preferred_username: 'anna' }, 'is not a valid user name'],
   [
-    'an address that may be of somebody else',
+    'a name without the required domain',
+    { domain: 'example.com' },
+    { preferred_username: 'anna' },
+    'is not a valid user name',
+  ],
+  [
+    'an unverified email address',
     { user: 'email', domain: 'example.com' },
     { email: 'anna@example.com', email_verified: false },
     'The provider has not verified the address anna@example.com.',
   ],
-])('nobody comes in with %s', (_, more, claims, message) => {
-  expect(() => personIn(claims, { ...naming, ...more })).toThrow(message);
+])('denies a sign-in with %s', (_, more, claims, message) => {
+  expect(() => personIn(claims, { ...mapping, ...more })).toThrow(message);
 });
 
-const byEmail = { ...naming, user: 'email', domain: 'example.com' };
+const byEmail = { ...mapping, user: 'email', domain: 'example.com' };
 const email = 'anna@example.com';
 
 test.each([undefined, null, false, 'false', 0, ''])('denies an address with email_verified %j', (value) => {
@@ -95,7 +106,7 @@ test('accepts a Google account of the organization, and a Gmail account, which h
 
 test('denies a domain that equals the configured one only after Unicode case folding', () => {
   const claims = { preferred_username: 'anna@wor\u212A.example' };
-  expect(() => personIn(claims, { ...naming, domain: 'work.example' })).toThrow('is not a valid user name');
+  expect(() => personIn(claims, { ...mapping, domain: 'work.example' })).toThrow('is not a valid user name');
 });
 
 test('identifies an account by issuer and subject, and denies one without them', () => {
@@ -111,5 +122,5 @@ test.each([
   [{ _claim_names: { groups: 'src1' } }, 'because the account has too many groups'],
   [{}, 'sent no groups in the claim "groups".'],
 ])('describes the groups of %j', (claims, text) => {
-  expect(describeGroups(claims, naming)).toContain(text);
+  expect(describeGroups(claims, mapping)).toContain(text);
 });

@@ -5,11 +5,11 @@ import { authority } from '../../support/people.ts';
 
 const now = Date.parse('2026-03-01T10:00:00Z');
 const pem = await authority();
-const made = makeToken(pem);
-const hash = made.hash;
+const issued = makeToken(pem);
+const hash = issued.hash;
 const other = makeToken(pem);
 
-const people = readPeople({
+const accessData = readPeople({
   users: {
     '': '',
     anna: '{"role": "viewer"}',
@@ -20,15 +20,15 @@ const people = readPeople({
     broken: '{"role": "king"}',
   },
   tokens: {
-    [made.id]: JSON.stringify({ user: 'agency', hash, until: '2026-03-01T10:00:01.000Z' }),
+    [issued.id]: JSON.stringify({ user: 'agency', hash, until: '2026-03-01T10:00:01.000Z' }),
     aaaaaaaaaaaa: '{}',
   },
 });
 
-const operator = (name: string) => recognise(people, { certificate: { name, role: 'operator' } }, now);
+const operator = (name: string) => recognise(accessData, { certificate: { name, role: 'operator' } }, now);
 
-describe('a certificate', () => {
-  test('of an operator is an admin, unless there is a user of his name', () => {
+describe('certificate authentication', () => {
+  test('grants an operator certificate the admin role, unless a user has its name', () => {
     expect(operator('carl')).toMatchObject({ name: 'carl', role: 'admin' });
     expect(operator('anna')).toMatchObject({ name: 'anna', role: 'viewer' });
     expect(operator('agency')).toMatchObject({
@@ -38,69 +38,69 @@ describe('a certificate', () => {
     expect(operator('bare').tenant?.limits).toEqual({ repositories: [], domains: [], nodes: [] });
   });
 
-  test('of who is blocked or removed, or can not be read, is refused', () => {
+  test('denies a user who is blocked, removed or unreadable', () => {
     expect(() => operator('bert')).toThrow('bert is blocked.');
     expect(() => operator('gone')).toThrow('gone is no longer a user of this cluster');
     expect(() => operator('broken')).toThrow('Access is denied for broken');
   });
 
-  test('of a node may do everything, whatever the users are', () => {
-    const shown = { certificate: { name: 'bert', role: 'peer' } };
-    expect(recognise(people, shown, now)).toMatchObject({ name: 'bert', role: 'peer' });
-    expect(recognise(undefined, shown, now)).toMatchObject({ role: 'peer' });
+  test('always accepts a node certificate, even before the users are loaded', () => {
+    const credentials = { certificate: { name: 'bert', role: 'peer' } };
+    expect(recognise(accessData, credentials, now)).toMatchObject({ name: 'bert', role: 'peer' });
+    expect(recognise(undefined, credentials, now)).toMatchObject({ role: 'peer' });
     expect(() => recognise(undefined, { certificate: { name: 'carl', role: 'operator' } }, now)).toThrow(
       'has not read the users from Consul yet',
     );
   });
 });
 
-describe('a token', () => {
-  const show = (text: string, at = now) => recognise(people, { token: text }, at);
+describe('token authentication', () => {
+  const authenticate = (text: string, at = now) => recognise(accessData, { token: text }, at);
 
-  test('is its user, and history says which one it was', () => {
-    expect(show(made.text)).toMatchObject({
-      name: `agency (token ${made.id})`,
+  test("authenticates the token's user, adds the token ID to the name, and reports its expiry", () => {
+    expect(authenticate(issued.text)).toMatchObject({
+      name: `agency (token ${issued.id})`,
       user: 'agency',
-      tokenId: made.id,
+      tokenId: issued.id,
       role: 'tenant',
       tenant: { name: 'agency' },
     });
-    expect(nextEnd(people, now)).toBe(now + 1_000);
-    expect(nextEnd(people, now + 1_000)).toBeUndefined();
+    expect(nextEnd(accessData, now)).toBe(now + 1_000);
+    expect(nextEnd(accessData, now + 1_000)).toBeUndefined();
   });
 
-  test('that has ended, was taken back or has another secret is refused', () => {
-    expect(() => show(made.text, now + 1_000)).toThrow(
-      `The token ${made.id} expired on 2026-03-01T10:00:01.000Z.`,
+  test('rejects a token that has expired, was revoked or has the wrong secret', () => {
+    expect(() => authenticate(issued.text, now + 1_000)).toThrow(
+      `The token ${issued.id} expired on 2026-03-01T10:00:01.000Z.`,
     );
-    expect(() => show(other.text)).toThrow(`The token ${other.id} is not valid`);
+    expect(() => authenticate(other.text)).toThrow(`The token ${other.id} is not valid`);
     const { secret } = readToken(other.text);
     const wrong = readPeople({
       users: { agency: '{"role": "admin"}' },
-      tokens: { [made.id]: JSON.stringify({ user: 'agency', hash: hashOf(secret) }) },
+      tokens: { [issued.id]: JSON.stringify({ user: 'agency', hash: hashOf(secret) }) },
     });
-    expect(() => recognise(wrong, { token: made.text }, now)).toThrow('is not valid');
+    expect(() => recognise(wrong, { token: issued.text }, now)).toThrow('is not valid');
   });
 
   test.each([
     ['blocked', '{"role": "tenant", "blocked": true}', 'agency is blocked'],
     ['removed', '{"role": "tenant", "removed": true}', 'agency is no longer a user'],
     ['unknown', undefined, 'agency is no longer a user'],
-  ])('of a user who is %s is refused', (_, agency, why) => {
-    const tokens = { [made.id]: JSON.stringify({ user: 'agency', hash }) };
-    const known = readPeople({ users: agency === undefined ? {} : { agency }, tokens });
-    expect(() => recognise(known, { token: made.text }, now)).toThrow(why);
+  ])('rejects the token of a user who is %s', (_, agency, message) => {
+    const tokens = { [issued.id]: JSON.stringify({ user: 'agency', hash }) };
+    const data = readPeople({ users: agency === undefined ? {} : { agency }, tokens });
+    expect(() => recognise(data, { token: issued.text }, now)).toThrow(message);
   });
 });
 
 describe('a name that differs from a user only in case', () => {
   const withSession = (user: string, users: Record<string, string>) => {
     const token = JSON.stringify({ user, hash, session: { role: 'admin' } });
-    return recognise(readPeople({ users, tokens: { [made.id]: token } }), { token: made.text }, now);
+    return recognise(readPeople({ users, tokens: { [issued.id]: token } }), { token: issued.text }, now);
   };
   const blocked = '{"role": "viewer", "blocked": true}';
 
-  test('has the role and the limits of that user in a session', () => {
+  test('gets the role and the limits of that user in a session', () => {
     expect(withSession('Agency', { agency: '{"role": "tenant"}' })).toMatchObject({
       user: 'agency',
       role: 'tenant',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createSight } from '../../../src/access/sight.ts';
 
-const theirs = {
+const foreignApp = {
   name: 'shop_master.11111',
   project: 'shopmaster11111',
   repo: 'https://git.example.com/agency/shop',
@@ -15,9 +15,9 @@ test.each([
   'https://git.example.com/agency/shop.git',
   'https://token@git.example.com/agency/shop',
   'https://bot:pass@git.example.com/agency/shop',
-])('a repository that a tenant has named as %s is told again without who fetches it', (asked) => {
-  const { text } = createSight('agency', { apps: [theirs], nodes: [] }, `test\n${asked}`);
-  const hint = `covey secret set ${theirs.repo} key --branch test`;
+])('does not redact a repository that the tenant sent as %s, even without its credentials', (url) => {
+  const { text } = createSight('agency', { apps: [foreignApp], nodes: [] }, `test\n${url}`);
+  const hint = `covey secret set ${foreignApp.repo} key --branch test`;
   expect(text(hint)).toBe(hint);
-  expect(text(theirs.name)).toBe('another app');
+  expect(text(foreignApp.name)).toBe('another app');
 });

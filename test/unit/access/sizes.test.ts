@@ -8,11 +8,11 @@ test.each([
   ['4GiB', 4 * 1024 ** 3, '4G'],
   ['100', 100, '100'],
   ['2048K', 2048 * 1024, '2M'],
-])('%s is %i bytes', (text, bytes, shown) => {
+])('parses %s as %i bytes and formats it again', (text, bytes, formatted) => {
   expect(parseSize(text)).toBe(bytes);
-  expect(formatSize(bytes)).toBe(shown);
+  expect(formatSize(bytes)).toBe(formatted);
 });
 
-test.each(['', '0', '4X', '-1G', '4 G 5', '99999999P'])('"%s" is none', (text) => {
+test.each(['', '0', '4X', '-1G', '4 G 5', '99999999P'])('rejects "%s" as an invalid size', (text) => {
   expect(() => parseSize(text)).toThrow(`"${text}" is not a valid size.`);
 });

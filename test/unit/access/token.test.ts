@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => rm(dir, { recursive: true }));
 
 describe('a token', () => {
-  it('is one word that says who, by what, and to which cluster', () => {
+  it("is a single word that contains the ID, the secret and the cluster's pin", () => {
     const { id, text, hash } = makeToken(pem);
     const { secret, pin, id: read } = readToken(text);
     expect(text).toMatch(/^\w+$/);
@@ -29,18 +29,18 @@ describe('a token', () => {
     expect(hash).not.toContain(secret);
   });
 
-  it('is another one each time', () => {
+  it('has a new ID and secret each time', () => {
     const [one, two] = [makeToken(pem), makeToken(pem)];
     expect(one.id).not.toBe(two.id);
     expect(isSecretOf(readToken(one.text).secret, two.hash)).toBe(false);
   });
 
-  it('is read with the end of its line', () => {
+  it('is parsed despite surrounding whitespace', () => {
     const { id, text } = makeToken(pem);
     expect(readToken(` ${text}\n`).id).toBe(id);
   });
 
-  it('is refused when any letter is missing or another one, and is not repeated', () => {
+  it('is rejected if any character is missing or changed, and is not repeated in the error', () => {
     const { text } = makeToken(pem);
     const mangled = [...text].flatMap((letter, at) => {
       const [before, after] = [text.slice(0, at), text.slice(at + 1)];
@@ -52,17 +52,17 @@ describe('a token', () => {
   });
 });
 
-it('compares with a hash that somebody has cut or emptied', () => {
+it('does not match a secret against a truncated, empty or invalid hash', () => {
   const { secret } = readToken(makeToken(pem).text);
   for (const hash of ['', hashOf(secret).slice(1), 'ü']) expect(isSecretOf(secret, hash)).toBe(false);
 });
 
-it('makes the pin that openssl makes', () => {
+it('computes the same CA pin as openssl', () => {
   const key = execFileSync('openssl', ['x509', '-in', path, '-pubkey', '-noout'], { encoding: 'utf8' });
   const der = execFileSync('openssl', ['pkey', '-pubin', '-outform', 'DER'], { input: key });
   expect(pinOf(pem)).toBe(createHash('sha256').update(der).digest('hex'));
 });
 
-it('says what is no authority', () => {
+it('fails to create a token if the CA certificate is invalid', () => {
   expect(() => makeToken('nothing')).toThrow('Cannot read the CA certificate (ca.pem).');
 });
