@@ -11,66 +11,72 @@ import {
   withoutTombstones,
 } from './node-state.ts';
 
-/** What somebody may lack of one node: its entries with versions above `from`, up to `to`. */
+/**
+ * The part of one node's state that a receiver may be missing: the entries with versions above
+ * `from`, up to and including `to`.
+ */
 export interface NodeDelta {
-  /** How much the sender holds. Where the delta was cut, `to` is below its version. */
+  /** The sender's stamp. If the delta was truncated, `to` is below the stamp's version. */
   readonly stamp: Stamp;
   readonly from: number;
   readonly to: number;
-  /** In the order of their versions. */
+  /** The entries in version order. */
   readonly entries: readonly Entry[];
 }
 
-/** What a delta is to its receiver; `gap`: of no use without what comes before it. */
+/**
+ * The result of a merge: the new state, `old` if the delta has nothing new, or `gap` if earlier
+ * entries are missing.
+ */
 export type Merged = 'old' | 'gap' | NodeState;
 
 /**
- * The first part, in at most so many bytes, of what `theirs` lacks of a state that is ahead of it.
- * Undefined where not even one entry has room.
+ * Returns the entries of `state` that a copy with the stamp `theirs` is missing, truncated to
+ * `budget` bytes. The state must be ahead of that copy. Returns undefined if no entry fits.
  */
 export function deltaFor(state: NodeState, theirs: Stamp, budget: number): NodeDelta | undefined {
   const { stamp } = state;
   const from = baseOf(theirs, stamp);
-  let left = budget - deltaBytes(stamp);
-  if (left < 0) return undefined;
+  let remainingBytes = budget - deltaBytes(stamp);
+  if (remainingBytes < 0) return undefined;
   const start = from === 0 ? 0 : state.entries.findIndex(({ version }) => version > from);
   if (start < 0) return { stamp, from, to: stamp.version, entries: [] };
   let end = start;
   for (; end < state.entries.length; end++) {
-    left -= entryBytes(state.entries[end] as Entry);
-    if (left < 0) break;
+    remainingBytes -= entryBytes(state.entries[end] as Entry);
+    if (remainingBytes < 0) break;
   }
-  const whole = end === state.entries.length;
-  if (whole && start === 0) return { stamp, from, to: stamp.version, entries: state.entries };
+  const isComplete = end === state.entries.length;
+  if (isComplete && start === 0) return { stamp, from, to: stamp.version, entries: state.entries };
   const entries = state.entries.slice(start, end);
-  if (whole) return { stamp, from, to: stamp.version, entries };
+  if (isComplete) return { stamp, from, to: stamp.version, entries };
   const last = entries.at(-1);
   return last && { stamp, from, to: last.version, entries };
 }
 
 /**
- * Takes a delta into what is held of its node, or says why not. Where the sender has collected
- * tombstones that were not seen here, the whole state is replaced.
+ * Merges a delta into the local copy of its node. If the sender has collected tombstones that this
+ * copy has not seen, the delta replaces the complete state.
  */
-export function merge(held: NodeState | undefined, delta: NodeDelta): Merged {
+export function merge(local: NodeState | undefined, delta: NodeDelta): Merged {
   const { stamp, to } = delta;
-  const own = held?.stamp ?? unknown(stamp.node);
+  const own = local?.stamp ?? unknown(stamp.node);
   if (compareStamps(stamp, own) <= 0) return 'old';
   if (stamp.goneAt > 0) return { stamp, entries: [] };
   const base = baseOf(own, stamp);
   if (delta.from > base) return 'gap';
   const floor = Math.max(base === 0 ? 0 : own.floor, stamp.floor);
   const next = to === stamp.version && floor === stamp.floor ? stamp : { ...stamp, version: to, floor };
-  // Somebody else has brought more since then.
+  // Another sender has delivered more in the meantime.
   if (compareStamps(next, own) <= 0) return 'old';
   const fresh = delta.from === base ? delta.entries : delta.entries.filter(({ version }) => version > base);
-  const entries = base === 0 ? fresh : replaced(held?.entries ?? [], fresh);
+  const entries = base === 0 ? fresh : replaced(local?.entries ?? [], fresh);
   return { stamp: next, entries: withoutTombstones(entries, floor) };
 }
 
 /**
- * From which version on a state is sent to who holds `theirs`. From 0, in place of all, where that
- * is of another run or may have a key whose tombstone is collected already.
+ * Returns the version after which a delta for `theirs` starts. Returns 0, which replaces the copy,
+ * if the copy is from another incarnation or may have a key whose tombstone was already collected.
  */
 function baseOf(theirs: Stamp, ahead: Stamp): number {
   const sameRun = theirs.incarnation === ahead.incarnation && ahead.goneAt === 0;

@@ -2,56 +2,61 @@ import { deltaFor, type NodeDelta } from './delta.ts';
 import { deltaBytes, entryBytes, type Stamp, stampBytes } from './node-state.ts';
 import type { Replica } from './replica.ts';
 
-/** Which nodes somebody knows, and how much of each. */
+/** The stamps of the node states that the sender has. */
 export interface Digest {
   readonly stamps: readonly Stamp[];
-  /** Whether these are all; else a part for which there was room, another one each time. */
+  /** False if not all stamps fit. The digest then has a different subset each time. */
   readonly whole: boolean;
 }
 
 /**
- * `syn` begins an exchange, `deltas` ends it with what the answer asked for, and `news` brings what
- * has just changed, to be passed on.
+ * `syn` starts an exchange, and `deltas` finishes it with the entries that the reply requested.
+ * `news` pushes recent changes, which the receiver forwards.
  */
 export type Request =
   | { readonly kind: 'syn'; readonly digest: Digest }
   | { readonly kind: 'deltas'; readonly deltas: readonly NodeDelta[] }
   | { readonly kind: 'news'; readonly deltas: readonly NodeDelta[] };
 
-/** What the other one lacks, and how much is held here of the nodes of which it has more. */
+/**
+ * The deltas that the requester is missing, and the responder's stamps for the nodes on which the
+ * requester is ahead.
+ */
 export interface Reply {
   readonly want: readonly Stamp[];
   readonly deltas: readonly NodeDelta[];
 }
 
 export interface Transport {
-  /** Brings back the answer. The request may arrive though this fails, as it does by the signal. */
+  /** Returns the reply. The request may have arrived even if the call fails or is aborted. */
   send(node: string, request: Request, signal: AbortSignal): Promise<Reply>;
 }
 
-/** Most bytes of a digest, of what an answer asks for, and of the deltas of one message, each. */
+/** The size limit, applied separately to a digest, a reply's stamps, and a message's deltas. */
 export const MESSAGE_LIMIT = 32 * 1024;
 
-/** Of that for news, which goes to several: what has no room is told with the next exchanges. */
+/** The share of that limit for news, which goes to several nodes. Exchanges deliver the rest. */
 const NEWS_SHARE = 0.5;
 
 /**
- * The conversation between two nodes, Scuttlebutt's three messages and news, as functions of the
- * messages: rounds send them over any transport.
+ * The protocol between two nodes: the three Scuttlebutt messages, and news. These functions only
+ * create and process messages, so rounds can send them over any transport.
  */
 export interface Gossip {
   syn(): Request;
-  /** What has changed since the last call, for others to pass on; undefined where nothing has. */
+  /** Returns the changes since the last call, for other nodes to forward, or undefined if none. */
   news(): Request | undefined;
   receive(request: Request): Reply;
-  /** Takes the answer to a request. Gives what the other one still wants. */
+  /**
+   * Processes a reply. Returns a request with the deltas that the other node still needs, if any.
+   */
   answered(reply: Reply): Request | undefined;
 }
 
 export function createGossip(deps: { replica: Replica; random: Random; limit?: number }): Gossip {
   const { replica, random, limit = MESSAGE_LIMIT } = deps;
 
-  /** From a random place on, where not all have room: who is left out now comes soon. */
+  /** If not all stamps fit, starts at a random position, so that every node is included soon. */
   function makeDigest(): Digest {
     const stamps = [...replica.states().values()].map(({ stamp }) => stamp);
     const fitting = withinLimit(stamps);
@@ -69,28 +74,29 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
   }
 
   function withinLimit(stamps: readonly Stamp[]): readonly Stamp[] {
-    let left = limit;
+    let remainingBytes = limit;
     const end = stamps.findIndex((stamp) => {
-      left -= stampBytes(stamp);
-      return left < 0;
+      remainingBytes -= stampBytes(stamp);
+      return remainingBytes < 0;
     });
     return end < 0 ? stamps : stamps.slice(0, end);
   }
 
   /**
-   * All that is lacking of one node after the other, in random order, as far as there is room. So
-   * at most one is cut, none waits for another, and who lacks much gets different nodes from
-   * others.
+   * Returns complete deltas node by node, in random order, until the limit is reached. At most one
+   * delta is truncated, no node's changes delay another's, and a receiver that is far behind gets
+   * different nodes from different senders.
    */
-  function deltasFor(lacking: readonly Stamp[], most = limit): NodeDelta[] {
+  function deltasFor(outdated: readonly Stamp[], maxBytes = limit): NodeDelta[] {
     const deltas: NodeDelta[] = [];
-    let left = most;
-    for (const theirs of sample(lacking, lacking.length, random)) {
+    let remainingBytes = maxBytes;
+    for (const theirs of sample(outdated, outdated.length, random)) {
       const state = replica.states().get(theirs.node);
-      const delta = state && deltaFor(state, theirs, left);
+      const delta = state && deltaFor(state, theirs, remainingBytes);
       if (!delta) continue;
       deltas.push(delta);
-      left -= deltaBytes(delta.stamp) + delta.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
+      remainingBytes -=
+        deltaBytes(delta.stamp) + delta.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     }
     return deltas;
   }
@@ -114,9 +120,9 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
 
     answered: ({ want, deltas }) => {
       replica.apply(deltas, { news: false });
-      const wanted = replica.compare(want, false).ahead;
-      const lacking = deltasFor(wanted);
-      return lacking.length === 0 ? undefined : { kind: 'deltas', deltas: lacking };
+      const requested = replica.compare(want, false).ahead;
+      const missing = deltasFor(requested);
+      return missing.length === 0 ? undefined : { kind: 'deltas', deltas: missing };
     },
   };
 }
@@ -135,27 +141,28 @@ export interface RoundDeps {
 const FANOUT = 1;
 
 /**
- * To how many others each node passes news on: so it comes to all of n nodes with 1 - e^(-e^-2),
- * that is 87 %, where no message is lost, else to all but one or two. Exchanges do the rest.
+ * Returns the number of nodes to which each node forwards news. Without message loss, news reaches
+ * all n nodes with probability e^(-e^-2), or 87%, and otherwise all but one or two. Exchanges
+ * deliver it to the rest.
  */
 export function newsFanout(nodes: number): number {
   return Math.ceil(Math.log(Math.max(nodes, 1))) + 2;
 }
 
-/** Exchanges with random others, and with those that are to be tried besides. Never fails. */
+/** Runs an exchange with a random node, and with each node in `extraNodes`. Never rejects. */
 export async function exchangeRound(
   { gossip, transport, random }: RoundDeps,
   others: readonly string[],
   signal: AbortSignal,
-  besides: readonly string[] = [],
+  extraNodes: readonly string[] = [],
 ): Promise<Contact[]> {
-  const chosen = [...new Set([...sample(others, FANOUT, random), ...besides])];
+  const chosen = [...new Set([...sample(others, FANOUT, random), ...extraNodes])];
   return Promise.all(
-    chosen.map((node) => converse(gossip, transport, { node, request: gossip.syn() }, signal)),
+    chosen.map((node) => runExchange(gossip, transport, { node, request: gossip.syn() }, signal)),
   );
 }
 
-/** Sends what has changed since the last call to random others, if anything has. Never fails. */
+/** Pushes the changes since the last call, if any, to random nodes. Never rejects. */
 export async function newsRound(
   { gossip, transport, random }: RoundDeps,
   others: readonly string[],
@@ -164,35 +171,35 @@ export async function newsRound(
   const request = gossip.news();
   if (request === undefined) return [];
   const chosen = sample(others, newsFanout(others.length + 1), random);
-  return Promise.all(chosen.map((node) => converse(gossip, transport, { node, request }, signal)));
+  return Promise.all(chosen.map((node) => runExchange(gossip, transport, { node, request }, signal)));
 }
 
-async function converse(
+async function runExchange(
   gossip: Gossip,
   transport: Transport,
   { node, request }: { node: string; request: Request },
   signal: AbortSignal,
 ): Promise<Contact> {
   try {
-    const rest = gossip.answered(await transport.send(node, request, signal));
-    if (rest) await transport.send(node, rest, signal);
+    const followUp = gossip.answered(await transport.send(node, request, signal));
+    if (followUp) await transport.send(node, followUp, signal);
     return { node };
   } catch (error) {
-    // The caller says it, if it matters: there is a next round.
+    // The caller reports the error if it matters. The next round tries again.
     return { node, error };
   }
 }
 
-/** A number from 0 up to 1, without it. */
+/** Returns a number from 0 (inclusive) to 1 (exclusive). */
 export type Random = () => number;
 
-/** At most so many of the items, in random order, each as likely as any other. */
+/** Returns a uniform random sample of at most `count` items, in random order. */
 export function sample<T>(items: readonly T[], count: number, random: Random): T[] {
   const rest = [...items];
-  const most = Math.min(count, rest.length);
-  for (let index = 0; index < most; index++) {
+  const size = Math.min(count, rest.length);
+  for (let index = 0; index < size; index++) {
     const other = index + Math.floor(random() * (rest.length - index));
     [rest[index], rest[other]] = [rest[other] as T, rest[index] as T];
   }
-  return rest.slice(0, most);
+  return rest.slice(0, size);
 }

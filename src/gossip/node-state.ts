@@ -1,20 +1,20 @@
-/** One fact that a node tells of itself. */
+/** One key that a node publishes about itself. */
 export interface Entry {
   readonly key: string;
-  /** Of the change that wrote it, counted by the node from 1 in each of its runs. */
+  /** The number of the change that wrote the entry. A node counts from 1 in each incarnation. */
   readonly version: number;
-  /** JSON; undefined is a tombstone: the key is deleted. */
+  /** The value as JSON. Undefined marks a tombstone: the key is deleted. */
   readonly value: string | undefined;
 }
 
-/** What somebody holds of one node. It never changes: each change makes a new one. */
+/** A copy of one node's state. It is immutable, so each change creates a new object. */
 export interface NodeState {
   readonly stamp: Stamp;
-  /** In the order of their versions, one for each key. */
+  /** One entry per key, in version order. */
   readonly entries: readonly Entry[];
 }
 
-/** Changes one key; the same state where it has that value already. */
+/** Returns the state with one key changed, or the same object if the key already has that value. */
 export function written(state: NodeState, key: string, value: string | undefined): NodeState {
   if (state.entries.find((entry) => entry.key === key)?.value === value) return state;
   const version = state.stamp.version + 1;
@@ -24,12 +24,12 @@ export function written(state: NodeState, key: string, value: string | undefined
   };
 }
 
-/** Without the tombstones up to `floor`. */
+/** Returns the state without the tombstones up to `floor`. */
 export function collected(state: NodeState, floor: number): NodeState {
   return { stamp: { ...state.stamp, floor }, entries: withoutTombstones(state.entries, floor) };
 }
 
-/** The same live entries as another run of the node, counted anew. */
+/** Returns the live entries as a new incarnation of the node, with versions renumbered from 1. */
 export function reborn({ stamp, entries }: NodeState, incarnation: number): NodeState {
   const live = entries.filter(({ value }) => value !== undefined);
   return {
@@ -38,12 +38,12 @@ export function reborn({ stamp, entries }: NodeState, incarnation: number): Node
   };
 }
 
-/** The run is over: nothing of it is held but that. */
+/** Returns the state of an incarnation that has left, which has no entries. */
 export function departed({ stamp: { node, incarnation } }: NodeState, goneAt: number): NodeState {
   return { stamp: { node, incarnation, version: 0, floor: 0, goneAt }, entries: [] };
 }
 
-/** Each of `later` is of a higher version than all that was there. */
+/** Adds or replaces entries. Every version in `later` must be above those in `entries`. */
 export function replaced(entries: readonly Entry[], later: readonly Entry[]): readonly Entry[] {
   if (entries.length === 0) return later;
   const keys = new Set(later.map(({ key }) => key));
@@ -55,16 +55,16 @@ export function withoutTombstones(entries: readonly Entry[], floor: number): rea
   return entries.every(stays) ? entries : entries.filter(stays);
 }
 
-/** How much of a node's state somebody holds. A digest is made of these. */
+/** Describes how much of a node's state a copy has. A digest is a list of stamps. */
 export interface Stamp {
   readonly node: string;
-  /** Which run of the node wrote it: its start in unix ms, or higher. 0: nothing is known. */
+  /** The run of the node: its start time in unix ms, or higher. 0 if the node is unknown. */
   readonly incarnation: number;
-  /** All entries up to here are held, unless a later one of the key has taken their place. */
+  /** The copy has all entries up to this version, except those that a later entry replaced. */
   readonly version: number;
-  /** Tombstones up to this version are collected: none is held, and none of what they removed. */
+  /** Tombstones up to this version are collected. The copy has neither them nor their keys. */
   readonly floor: number;
-  /** Since when that run is over for good, in unix ms. 0: it is not. */
+  /** When this incarnation left permanently, in unix ms. 0 if it has not left. */
   readonly goneAt: number;
 }
 
@@ -73,16 +73,18 @@ export function unknown(node: string): Stamp {
 }
 
 /**
- * Up to which version all deletions are taken into account. It is above `version` while a whole
- * state comes in pieces, which were cut from one with the deletions behind it.
+ * Returns the version up to which the copy reflects all deletions. It is above `version` while a
+ * complete state arrives in chunks, because the chunks come from a state with those deletions
+ * applied.
  */
 export function settled({ version, floor }: Stamp): number {
   return Math.max(version, floor);
 }
 
 /**
- * Which of two stamps of one node is ahead: above 0 where `a` is. The order is total, so all end
- * with the same. A node that is gone is ahead of all of its run, and behind its next one.
+ * Compares two stamps of one node. The result is positive if `a` is ahead. The order is total, so
+ * all copies converge. A departure is ahead of everything else in its incarnation, and behind the
+ * next incarnation.
  */
 export function compareStamps(a: Stamp, b: Stamp): number {
   return (
@@ -94,7 +96,7 @@ export function compareStamps(a: Stamp, b: Stamp): number {
   );
 }
 
-/** Bytes of a whole number in a protobuf message, its tag included. */
+/** Returns the size of an integer in a protobuf message, including its tag. */
 function numberBytes(value: number): number {
   let bytes = 2;
   for (let rest = value; rest >= 128; rest /= 128) bytes += 1;
@@ -105,7 +107,7 @@ const lengthBytes = (length: number) => numberBytes(length) + length;
 
 const textBytes = (text: string) => lengthBytes(Buffer.byteLength(text));
 
-/** Bytes of a stamp within a message (proto/covey/v1/peer.proto). */
+/** Returns the size of a stamp in a message (proto/covey/v1/peer.proto). */
 export function stampBytes({ node, incarnation, version, floor, goneAt }: Stamp): number {
   return lengthBytes(
     textBytes(node) +
@@ -120,7 +122,7 @@ export function entryBytes({ key, version, value }: Entry): number {
   return lengthBytes(textBytes(key) + numberBytes(version) + (value === undefined ? 0 : textBytes(value)));
 }
 
-/** Most bytes of a delta without its entries; its own length is below 2 MiB. */
+/** Returns the maximum size of a delta without its entries, assuming that it is under 2 MiB. */
 export function deltaBytes(stamp: Stamp): number {
   return 4 + stampBytes(stamp) + 2 * numberBytes(stamp.version);
 }

@@ -13,49 +13,62 @@ import {
   written,
 } from './node-state.ts';
 
-/** Most bytes of one entry: each has room in a delta, so none keeps back those behind it. */
+/** Every entry must fit into a delta, so that none blocks the entries after it. */
 export const ENTRY_LIMIT = 8 * 1024;
 
 const INCARNATION_STEP = 1_000;
 
 export interface ReplicaOptions {
   node: string;
-  /** Its start, in unix ms. */
+  /** The node's start time, in unix ms. */
   incarnation: number;
-  /** Unix ms. */
+  /** Returns the time in unix ms. */
   now: () => number;
   random: () => number;
-  /** How long a deleted key has a tombstone, in ms. */
+  /** How long the tombstone of a deleted key is retained, in ms. */
   keepTombstones: number;
-  /** How long a gone node is remembered, in ms. Who was cut off for longer may bring it back. */
+  /**
+   * How long a departure is retained, in ms. A node that was partitioned for longer may reintroduce
+   * the departed node.
+   */
   keepGone: number;
 }
 
-/** Stamps of the other node where this one is ahead, and of this one where the other is. */
+/**
+ * `ahead` has the other node's stamps where this node is ahead. `behind` has this node's stamps
+ * where the other node is ahead.
+ */
 interface Difference {
   ahead: Stamp[];
   behind: Stamp[];
 }
 
-/** All that one node holds of all nodes. It alone writes its own entries, and does so here. */
+/** One node's copies of all node states. Only this node writes its own entries, through `write`. */
 export interface Replica {
   readonly node: string;
   states(): ReadonlyMap<string, NodeState>;
-  /** Another number after each change of the states. */
+  /** Returns a counter that increases with each change of the states. */
   revision(): number;
-  /** Changes an own entry; undefined deletes it. Errors: `invalid` where it is too long. */
+  /**
+   * Sets one of this node's entries, or deletes it for undefined. Errors: `invalid` if too long.
+   */
   write(key: string, value: string | undefined): void;
-  /** This node goes for good, and takes back nothing that others say of it from then on. */
+  /** Marks this node as permanently gone. It then no longer refutes what others report about it. */
   leave(): void;
-  /** Another node is gone for good. One that is not refutes it by a new incarnation. */
+  /** Marks another node as gone. If it is still running, it refutes that with a new incarnation. */
   remove(node: string): void;
-  /** `whole`: the other node holds nothing of nodes that are not among the stamps. */
-  compare(stamps: readonly Stamp[], whole: boolean): Difference;
-  /** Takes what is new; `news`: also for `takeNews`. Gives what is held where there is a gap. */
+  /** @param isComplete true if the other node has no state for nodes missing from `stamps` */
+  compare(stamps: readonly Stamp[], isComplete: boolean): Difference;
+  /**
+   * Merges the deltas. With `news`, `takeNews` also returns the changes. Returns the local stamps
+   * of the nodes whose delta would leave a gap.
+   */
   apply(deltas: readonly NodeDelta[], options: { news: boolean }): Stamp[];
-  /** Nodes that changed here or by news since the last call, with their stamps from before. */
+  /**
+   * Returns the nodes changed locally or by news since the last call, with their earlier stamps.
+   */
   takeNews(): Map<string, Stamp>;
-  /** Forgets tombstones, and nodes that are gone, when their time is over. */
+  /** Garbage-collects expired tombstones and departed nodes. */
   collect(): void;
 }
 
@@ -64,49 +77,52 @@ export function createReplica(options: ReplicaOptions): Replica {
   const states = new Map<string, NodeState>();
   let own: NodeState = { stamp: { ...unknown(self), incarnation: options.incarnation }, entries: [] };
   states.set(self, own);
-  /** The tombstones of this node, from the oldest. */
+  /** This node's tombstones, oldest first. */
   let tombstones: { version: number; at: number }[] = [];
   let news = new Map<string, Stamp>();
   let revision = 0;
 
-  function hold(state: NodeState): void {
+  function store(state: NodeState): void {
     states.set(state.stamp.node, state);
     revision += 1;
   }
 
-  function note(node: string): void {
+  function markAsNews(node: string): void {
     if (!news.has(node)) news.set(node, states.get(node)?.stamp ?? unknown(node));
   }
 
-  function become(state: NodeState): void {
-    note(self);
+  function setOwnState(state: NodeState): void {
+    markAsNews(self);
     own = state;
-    hold(state);
+    store(state);
   }
 
-  /** Somebody knows of this node what it has not written: an earlier run, or that it is gone. */
+  /**
+   * Starts a new incarnation if another node has a stamp for this node that is ahead of its own: an
+   * earlier run, or a departure.
+   */
   function refute(stamp: Stamp): void {
     if (own.stamp.goneAt > 0 || compareStamps(stamp, own.stamp) <= 0) return;
-    // Not just the next number: a run that nobody here has heard of may have taken that.
-    become(reborn(own, stamp.incarnation + 1 + Math.floor(options.random() * INCARNATION_STEP)));
+    // Add a random step, because a run that this node has not seen may have used the next number.
+    setOwnState(reborn(own, stamp.incarnation + 1 + Math.floor(options.random() * INCARNATION_STEP)));
     tombstones = [];
   }
 
-  const isForgotten = ({ goneAt }: Stamp) => goneAt > 0 && goneAt + options.keepGone <= now();
+  const isExpired = ({ goneAt }: Stamp) => goneAt > 0 && goneAt + options.keepGone <= now();
 
-  function compare(stamps: readonly Stamp[], whole: boolean): Difference {
+  function compare(stamps: readonly Stamp[], isComplete: boolean): Difference {
     const difference: Difference = { ahead: [], behind: [] };
-    let known = 0;
+    let matched = 0;
     for (const theirs of stamps) {
       if (theirs.node === self) refute(theirs);
       const mine = states.get(theirs.node)?.stamp;
-      if (mine) known += 1;
-      if (isForgotten(theirs)) continue;
+      if (mine) matched += 1;
+      if (isExpired(theirs)) continue;
       const order = compareStamps(mine ?? unknown(theirs.node), theirs);
       if (order > 0) difference.ahead.push(theirs);
       if (order < 0 && theirs.node !== self) difference.behind.push(mine ?? unknown(theirs.node));
     }
-    if (whole && known < states.size) {
+    if (isComplete && matched < states.size) {
       const named = new Set(stamps.map(({ node }) => node));
       for (const node of states.keys()) if (!named.has(node)) difference.ahead.push(unknown(node));
     }
@@ -121,16 +137,16 @@ export function createReplica(options: ReplicaOptions): Replica {
         refute(delta.stamp);
         continue;
       }
-      if (isForgotten(delta.stamp)) continue;
-      const held = states.get(node);
-      const merged = merge(held, delta);
+      if (isExpired(delta.stamp)) continue;
+      const local = states.get(node);
+      const merged = merge(local, delta);
       if (merged === 'old') continue;
       if (merged === 'gap') {
-        gaps.push(held?.stamp ?? unknown(node));
+        gaps.push(local?.stamp ?? unknown(node));
         continue;
       }
-      if (isNews) note(node);
-      hold(merged);
+      if (isNews) markAsNews(node);
+      store(merged);
     }
     return gaps;
   }
@@ -140,41 +156,41 @@ export function createReplica(options: ReplicaOptions): Replica {
     states: () => states,
     revision: () => revision,
     write: (key, value) => {
-      // A node that is gone has nothing more to say.
+      // A node that has left publishes nothing.
       if (own.stamp.goneAt > 0) return;
       const next = written(own, key, value);
       if (next === own) return;
       assertFits({ key, version: next.stamp.version, value });
-      become(next);
+      setOwnState(next);
       if (value === undefined) tombstones.push({ version: next.stamp.version, at: now() });
     },
     leave: () => {
-      if (own.stamp.goneAt === 0) become(departed(own, now()));
+      if (own.stamp.goneAt === 0) setOwnState(departed(own, now()));
     },
     remove: (node) => {
       const state = states.get(node);
       if (node === self || state === undefined || state.stamp.goneAt > 0) return;
-      note(node);
-      hold(departed(state, now()));
+      markAsNews(node);
+      store(departed(state, now()));
     },
     compare,
     apply,
     takeNews: () => {
-      const taken = news;
+      const pending = news;
       news = new Map();
-      return taken;
+      return pending;
     },
     collect: () => {
       for (const [node, { stamp }] of states)
-        if (node !== self && isForgotten(stamp) && states.delete(node)) revision += 1;
+        if (node !== self && isExpired(stamp) && states.delete(node)) revision += 1;
       const last = tombstones.findLastIndex(({ at }) => at + options.keepTombstones <= now());
       const floor = tombstones[last]?.version;
       if (floor === undefined) return;
       tombstones = tombstones.slice(last + 1);
       if (own.stamp.goneAt > 0) return;
-      // No news: it is told with the next exchange, since nobody waits for it.
+      // This is not urgent, so it is left to the next exchange instead of being pushed as news.
       own = collected(own, floor);
-      hold(own);
+      store(own);
     },
   };
 }

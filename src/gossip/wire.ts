@@ -3,10 +3,10 @@ import { CoveyError } from '../lib/errors.ts';
 import type { NodeDelta } from './delta.ts';
 import type { Reply, Request } from './gossip.ts';
 
-// Messages as they come over gRPC, and as they go. Their form is checked, so that no peer can leave
-// a state here that has gaps or disorder.
+// Converts gossip messages to and from their gRPC form. Incoming messages are validated, so that no
+// peer can leave this node with a state that has gaps or entries out of order.
 
-/** Room is left above: a node may have to take a higher incarnation than it hears of itself. */
+/** The limit leaves headroom, because a node may have to exceed an incarnation that it receives. */
 const count = z
   .int()
   .nonnegative()
@@ -54,7 +54,7 @@ const request = z.union([
 
 const reply = z.object({ want: z.array(stamp), deltas: z.array(delta) });
 
-/** A `GossipRequest` as it has come. Errors: `invalid`. */
+/** Parses a received `GossipRequest`. Errors: `invalid`. */
 export function parseRequest(wire: unknown): Request {
   const parsed = request.safeParse(wire);
   if (!parsed.success) throw malformed(parsed.error);
@@ -63,7 +63,7 @@ export function parseRequest(wire: unknown): Request {
   return { kind: data.kind, deltas: (data.kind === 'news' ? data.news : data.deltas).deltas };
 }
 
-/** A `GossipReply` as it has come. Errors: `invalid`. */
+/** Parses a received `GossipReply`. Errors: `invalid`. */
 export function parseReply(wire: unknown): Reply {
   const parsed = reply.safeParse(wire);
   if (!parsed.success) throw malformed(parsed.error);
@@ -82,25 +82,25 @@ function malformed(error: z.ZodError): CoveyError {
 
 const clock = z.object({ timeMs: count.default(0) });
 
-/** The time on the clock of who sent a `GossipReply`, in unix ms; 0: it does not tell. */
+/** Returns the sender's clock time from a `GossipReply` in unix ms, or 0 if it is missing. */
 export function timeIn(wire: unknown): number {
   return clock.safeParse(wire).data?.timeMs ?? 0;
 }
 
-/** As a `GossipRequest`. */
+/** Converts a request to a `GossipRequest`. */
 export function wireRequest(message: Request) {
   if (message.kind === 'syn')
     return { syn: { stamps: [...message.digest.stamps], whole: message.digest.whole } };
-  const wired = { deltas: message.deltas.map(wireDelta) };
-  return message.kind === 'news' ? { news: wired } : { deltas: wired };
+  const encoded = { deltas: message.deltas.map(encodeDelta) };
+  return message.kind === 'news' ? { news: encoded } : { deltas: encoded };
 }
 
-/** As a `GossipReply`. */
+/** Converts a reply to a `GossipReply`. */
 export function wireReply(message: Reply) {
-  return { want: [...message.want], deltas: message.deltas.map(wireDelta) };
+  return { want: [...message.want], deltas: message.deltas.map(encodeDelta) };
 }
 
-function wireDelta({ entries, ...delta }: NodeDelta) {
-  const wired = entries.map(({ value, ...entry }) => ({ ...entry, ...(value !== undefined && { value }) }));
-  return { ...delta, entries: wired };
+function encodeDelta({ entries, ...delta }: NodeDelta) {
+  const encoded = entries.map(({ value, ...entry }) => ({ ...entry, ...(value !== undefined && { value }) }));
+  return { ...delta, entries: encoded };
 }

@@ -19,30 +19,30 @@ const stamp = (version: number, floor = 0, more: Partial<Stamp> = {}): Stamp => 
   ...more,
 });
 const live = (key: string, version: number): Entry => ({ key, version, value: `"${key}${version}"` });
-const dead = (key: string, version: number): Entry => ({ key, version, value: undefined });
+const tombstone = (key: string, version: number): Entry => ({ key, version, value: undefined });
 const state = (of: Stamp, ...entries: Entry[]): NodeState => ({ stamp: of, entries });
-const ALL = 100_000;
+const LARGE_BUDGET_BYTES = 100_000;
 
-/** Room for a delta with these entries and no more. */
-const room = (...entries: Entry[]) =>
+/** Returns a byte budget that fits exactly these entries in a delta. */
+const budgetFor = (...entries: Entry[]) =>
   stampBytes(stamp(9)) + 8 + entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 
 describe('the order of stamps', () => {
   const inOrder: [string, Stamp][] = [
-    ['nothing', unknown('n')],
-    ['a run that has said nothing', stamp(0)],
-    ['some', stamp(3)],
-    ['more', stamp(8)],
-    ['less, but cut from a state with later deletions behind it', stamp(3, 10)],
-    ['more of that', stamp(6, 10)],
-    ['beyond these deletions', stamp(11)],
-    ['as much, with tombstones collected', stamp(11, 10)],
-    ['gone', stamp(0, 0, { goneAt: 1 })],
-    ['said to be gone later', stamp(0, 0, { goneAt: 2 })],
-    ['the next run', stamp(0, 0, { incarnation: 8 })],
+    ['an unknown node', unknown('n')],
+    ['an incarnation without entries', stamp(0)],
+    ['a low version', stamp(3)],
+    ['a higher version', stamp(8)],
+    ['a lower version from a state with a higher floor', stamp(3, 10)],
+    ['more of the same state', stamp(6, 10)],
+    ['a version above that floor', stamp(11)],
+    ['the same version with tombstones collected', stamp(11, 10)],
+    ['a departure', stamp(0, 0, { goneAt: 1 })],
+    ['a later departure', stamp(0, 0, { goneAt: 2 })],
+    ['the next incarnation', stamp(0, 0, { incarnation: 8 })],
   ];
 
-  it('goes from nothing to the next run', () => {
+  it('ranges from an unknown node to the next incarnation', () => {
     const shuffled = inOrder.toReversed();
     expect(shuffled.toSorted(([, a], [, b]) => compareStamps(a, b)).map(([name]) => name)).toEqual(
       inOrder.map(([name]) => name),
@@ -51,44 +51,73 @@ describe('the order of stamps', () => {
 });
 
 describe('a delta', () => {
-  const whole = state(stamp(9), live('a', 2), live('b', 5), dead('c', 6), live('d', 9));
+  const complete = state(stamp(9), live('a', 2), live('b', 5), tombstone('c', 6), live('d', 9));
 
   it.each<[string, Stamp, Partial<NodeDelta>]>([
-    ['all for who knows nothing', unknown('n'), { from: 0, to: 9, entries: whole.entries }],
-    ['what is above a version', stamp(5), { from: 5, to: 9, entries: [dead('c', 6), live('d', 9)] }],
-    ['all for who knows another run', stamp(30, 0, { incarnation: 6 }), { from: 0, entries: whole.entries }],
-    ['all for who knows a run that is gone', stamp(0, 0, { incarnation: 6, goneAt: 5 }), { from: 0 }],
-  ])('has %s', (_, theirs, expected) => {
-    expect(deltaFor(whole, theirs, ALL)).toMatchObject({ stamp: whole.stamp, ...expected });
+    ['all entries for a receiver that has none', unknown('n'), { from: 0, to: 9, entries: complete.entries }],
+    [
+      "the entries above the receiver's version",
+      stamp(5),
+      { from: 5, to: 9, entries: [tombstone('c', 6), live('d', 9)] },
+    ],
+    [
+      'all entries for a receiver that has an earlier incarnation',
+      stamp(30, 0, { incarnation: 6 }),
+      { from: 0, entries: complete.entries },
+    ],
+    [
+      'all entries for a receiver that has a departed incarnation',
+      stamp(0, 0, { incarnation: 6, goneAt: 5 }),
+      { from: 0 },
+    ],
+  ])('contains %s', (_, theirs, expected) => {
+    expect(deltaFor(complete, theirs, LARGE_BUDGET_BYTES)).toMatchObject({
+      stamp: complete.stamp,
+      ...expected,
+    });
   });
 
-  it('is cut behind an entry, and says how far it goes', () => {
-    const [a, b] = whole.entries as [Entry, Entry];
-    expect(deltaFor(whole, unknown('n'), room(a, b))).toMatchObject({ to: 5, entries: [a, b] });
-    expect(deltaFor(whole, unknown('n'), room(a, b) - 1)).toMatchObject({ to: 2, entries: [a] });
-    expect(deltaFor(whole, unknown('n'), room(a) - 1)).toBeUndefined();
-    expect(deltaFor(whole, unknown('n'), 5)).toBeUndefined();
+  it('is truncated after a complete entry, and states the last version that it covers', () => {
+    const [a, b] = complete.entries as [Entry, Entry];
+    expect(deltaFor(complete, unknown('n'), budgetFor(a, b))).toMatchObject({ to: 5, entries: [a, b] });
+    expect(deltaFor(complete, unknown('n'), budgetFor(a, b) - 1)).toMatchObject({ to: 2, entries: [a] });
+    expect(deltaFor(complete, unknown('n'), budgetFor(a) - 1)).toBeUndefined();
+    expect(deltaFor(complete, unknown('n'), 5)).toBeUndefined();
   });
 
-  it('is the whole state for who may have what is collected here', () => {
+  it('contains the complete state if the receiver may have missed a collected deletion', () => {
     const collected = state(stamp(9, 6), live('a', 2), live('b', 5), live('d', 9));
-    expect(deltaFor(collected, stamp(5), ALL)).toMatchObject({ from: 0, entries: collected.entries });
-    expect(deltaFor(collected, stamp(6), ALL)).toMatchObject({ from: 6, entries: [live('d', 9)] });
-    // Cut from a state that had collected as much: it goes on from there.
-    expect(deltaFor(collected, stamp(2, 6), ALL)).toMatchObject({ from: 2 });
+    expect(deltaFor(collected, stamp(5), LARGE_BUDGET_BYTES)).toMatchObject({
+      from: 0,
+      entries: collected.entries,
+    });
+    expect(deltaFor(collected, stamp(6), LARGE_BUDGET_BYTES)).toMatchObject({
+      from: 6,
+      entries: [live('d', 9)],
+    });
+    // The receiver has a first chunk from a state with the same floor, so the transfer resumes.
+    expect(deltaFor(collected, stamp(2, 6), LARGE_BUDGET_BYTES)).toMatchObject({ from: 2 });
   });
 
-  it('says that tombstones are collected where that is all', () => {
-    expect(deltaFor(state(stamp(9, 6), live('d', 9)), stamp(9), ALL)).toMatchObject({ from: 9, entries: [] });
+  it('has no entries if only the floor has changed', () => {
+    expect(deltaFor(state(stamp(9, 6), live('d', 9)), stamp(9), LARGE_BUDGET_BYTES)).toMatchObject({
+      from: 9,
+      entries: [],
+    });
   });
 
-  it('says that a node is gone, and nothing else', () => {
+  it('has only the stamp if the node has left', () => {
     const gone = state(stamp(0, 0, { goneAt: 1 }));
-    expect(deltaFor(gone, stamp(9), ALL)).toEqual({ stamp: gone.stamp, from: 0, to: 0, entries: [] });
+    expect(deltaFor(gone, stamp(9), LARGE_BUDGET_BYTES)).toEqual({
+      stamp: gone.stamp,
+      from: 0,
+      to: 0,
+      entries: [],
+    });
   });
 });
 
-describe('merging', () => {
+describe('mergeDelta', () => {
   const delta = (of: Stamp, from: number, to: number, ...entries: Entry[]): NodeDelta => ({
     stamp: of,
     from,
@@ -96,54 +125,56 @@ describe('merging', () => {
     entries,
   });
 
-  it('replaces keys by their later versions', () => {
+  it('replaces entries by their later versions', () => {
     const merged = merge(state(stamp(2), live('a', 1), live('b', 2)), delta(stamp(4), 2, 4, live('a', 4)));
     expect(merged).toEqual(state(stamp(4), live('b', 2), live('a', 4)));
   });
 
-  it('takes of a delta what is new', () => {
+  it('applies only the new entries of a delta', () => {
     const merged = merge(state(stamp(2), live('b', 2)), delta(stamp(4), 0, 4, live('b', 2), live('a', 4)));
     expect(merged).toEqual(state(stamp(4), live('b', 2), live('a', 4)));
   });
 
-  it('takes nothing behind a gap', () => {
+  it('applies nothing after a gap', () => {
     expect(merge(state(stamp(2), live('b', 2)), delta(stamp(9), 3, 9, live('a', 9)))).toBe('gap');
     expect(merge(undefined, delta(stamp(9), 3, 9, live('a', 9)))).toBe('gap');
   });
 
   it.each<[string, NodeState, NodeDelta]>([
-    ['what is known', state(stamp(9), live('a', 9)), delta(stamp(9), 8, 9, live('a', 9))],
-    ['an earlier run', state(stamp(0, 0, { incarnation: 8 })), delta(stamp(9), 0, 9, live('a', 9))],
-    ['a run that is over', state(stamp(0, 0, { goneAt: 1 })), delta(stamp(9), 0, 9, live('a', 9))],
-    ['a first piece of what is known', state(stamp(5), live('a', 5)), delta(stamp(9), 0, 3, live('b', 3))],
-  ])('takes nothing of %s', (_, held, old) => {
-    expect(merge(held, old)).toBe('old');
+    ['entries that it already has', state(stamp(9), live('a', 9)), delta(stamp(9), 8, 9, live('a', 9))],
+    ['an earlier incarnation', state(stamp(0, 0, { incarnation: 8 })), delta(stamp(9), 0, 9, live('a', 9))],
+    ['an incarnation that has left', state(stamp(0, 0, { goneAt: 1 })), delta(stamp(9), 0, 9, live('a', 9))],
+    ['a first chunk that it already has', state(stamp(5), live('a', 5)), delta(stamp(9), 0, 3, live('b', 3))],
+  ])('ignores %s', (_, local, old) => {
+    expect(merge(local, old)).toBe('old');
   });
 
-  it('drops what was deleted, with its tombstone, when the deletion is collected', () => {
-    const held = state(stamp(5), live('a', 1), live('k', 5));
-    // At the sender k was deleted with version 9, and that is collected since.
-    const merged = merge(held, delta(stamp(12, 10), 0, 12, live('a', 1), live('d', 12)));
+  it('drops a deleted key whose tombstone the sender has already collected', () => {
+    const local = state(stamp(5), live('a', 1), live('k', 5));
+    // The sender deleted k in version 9, and has collected that tombstone since.
+    const merged = merge(local, delta(stamp(12, 10), 0, 12, live('a', 1), live('d', 12)));
     expect(merged).toEqual(state(stamp(12, 10), live('a', 1), live('d', 12)));
   });
 
-  it('takes nothing from who has not heard of deletions that are settled here, though that is of a higher version', () => {
-    const inPieces = state(stamp(3, 10), live('a', 3));
-    expect(merge(inPieces, delta(stamp(8), 3, 8, live('k', 5), live('b', 8)))).toBe('old');
+  it('ignores a sender that is behind the local floor, even if its version is higher', () => {
+    const partial = state(stamp(3, 10), live('a', 3));
+    expect(merge(partial, delta(stamp(8), 3, 8, live('k', 5), live('b', 8)))).toBe('old');
   });
 
-  it('goes on in pieces from who has all tombstones, and then knows of those that it has not', () => {
-    const inPieces = state(stamp(3, 10), live('a', 3));
-    const rest = delta(stamp(11), 3, 11, dead('k', 9), live('b', 11));
-    expect(merge(inPieces, rest)).toEqual(state(stamp(11, 10), live('a', 3), live('b', 11)));
+  it('resumes a chunked transfer from a sender that has all tombstones, and retains the local floor', () => {
+    const partial = state(stamp(3, 10), live('a', 3));
+    const rest = delta(stamp(11), 3, 11, tombstone('k', 9), live('b', 11));
+    expect(merge(partial, rest)).toEqual(state(stamp(11, 10), live('a', 3), live('b', 11)));
   });
 
-  it('drops tombstones when the node has collected them', () => {
-    const held = state(stamp(9), live('a', 2), dead('c', 6), dead('d', 9));
-    expect(merge(held, delta(stamp(9, 6), 9, 9))).toEqual(state(stamp(9, 6), live('a', 2), dead('d', 9)));
+  it('drops tombstones that their node has collected', () => {
+    const local = state(stamp(9), live('a', 2), tombstone('c', 6), tombstone('d', 9));
+    expect(merge(local, delta(stamp(9, 6), 9, 9))).toEqual(
+      state(stamp(9, 6), live('a', 2), tombstone('d', 9)),
+    );
   });
 
-  it('holds nothing of a node that is gone', () => {
+  it('drops all entries of a node that has left', () => {
     const gone = stamp(0, 0, { goneAt: 1 });
     expect(merge(state(stamp(9), live('a', 9)), delta(gone, 0, 0))).toEqual(state(gone));
   });

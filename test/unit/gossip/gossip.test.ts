@@ -18,21 +18,21 @@ function makeNode(name: string, limit?: number) {
 }
 
 describe('an exchange', () => {
-  it('brings each what the other has, in three messages', () => {
+  it('synchronizes both nodes in three messages', () => {
     const a = makeNode('a');
     const b = makeNode('b');
     a.replica.write('k', '1');
     b.replica.write('l', '2');
     const reply = b.gossip.receive(a.gossip.syn());
     expect(reply.want).toMatchObject([{ node: 'a', incarnation: 0 }]);
-    const rest = a.gossip.answered(reply);
+    const followUp = a.gossip.answered(reply);
     expect(entriesOf(a.replica, 'b')).toEqual({ l: '2' });
-    expect(rest?.kind).toBe('deltas');
-    expect(b.gossip.receive(rest as Request)).toEqual({ want: [], deltas: [] });
+    expect(followUp?.kind).toBe('deltas');
+    expect(b.gossip.receive(followUp as Request)).toEqual({ want: [], deltas: [] });
     expect(entriesOf(b.replica, 'a')).toEqual({ k: '1' });
   });
 
-  it('ends with the answer where both hold the same', () => {
+  it('finishes after the reply if both nodes have the same state', () => {
     const a = makeNode('a');
     const b = makeNode('b');
     tell(a.replica, b.replica);
@@ -42,7 +42,7 @@ describe('an exchange', () => {
     expect(a.gossip.answered(reply)).toBeUndefined();
   });
 
-  it('keeps each message within its limit, and comes to the end by and by', () => {
+  it('keeps each message within the limit, and converges over several rounds', () => {
     const limit = 400;
     const [a, b] = [makeNode('a', limit), makeNode('b', limit)];
     for (let index = 0; index < 40; index++) {
@@ -58,17 +58,17 @@ describe('an exchange', () => {
       expect(requestBytes(syn)).toBeLessThanOrEqual(limit + 2);
       const reply = to.gossip.receive(syn);
       expect(replyBytes(reply)).toBeLessThanOrEqual(2 * limit);
-      const rest = from.gossip.answered(reply);
-      if (!rest) continue;
-      expect(requestBytes(rest)).toBeLessThanOrEqual(limit);
-      to.gossip.receive(rest);
+      const followUp = from.gossip.answered(reply);
+      if (!followUp) continue;
+      expect(requestBytes(followUp)).toBeLessThanOrEqual(limit);
+      to.gossip.receive(followUp);
     }
     expect(rounds).toBeGreaterThan(5);
   });
 });
 
 describe('news', () => {
-  it('is passed on by whom it is news to, and by nobody else', () => {
+  it('is forwarded only by a node for which it is new', () => {
     const [a, b] = [makeNode('a'), makeNode('b')];
     expect(a.gossip.news()).toBeUndefined();
     a.replica.write('k', '1');
@@ -80,7 +80,7 @@ describe('news', () => {
     expect(b.gossip.news()).toBeUndefined();
   });
 
-  it('that is learnt by an exchange is not passed on: it is told with the next exchanges', () => {
+  it('does not include state that was received in an exchange', () => {
     const [a, b] = [makeNode('a'), makeNode('b')];
     a.replica.write('k', '1');
     b.gossip.answered(a.gossip.receive(b.gossip.syn()));
@@ -88,7 +88,7 @@ describe('news', () => {
     expect(b.gossip.news()).toBeUndefined();
   });
 
-  it('brings what was missed before it', () => {
+  it('with a gap makes the sender deliver the missing entries', () => {
     const [a, b] = [makeNode('a'), makeNode('b')];
     a.replica.write('k', '1');
     a.gossip.news();
@@ -103,12 +103,12 @@ describe('news', () => {
 describe('a round', () => {
   const { signal } = new AbortController();
 
-  it('talks to random others, and says who did not answer', async () => {
+  it('contacts random nodes, and reports those that did not respond', async () => {
     const { gossip, replica } = makeNode('a');
-    const asked: string[] = [];
+    const sent: string[] = [];
     const transport = {
       send: async (node: string, { kind }: Request) => {
-        asked.push(`${kind} to ${node}`);
+        sent.push(`${kind} to ${node}`);
         if (node === 'c') throw new Error('refused');
         return { want: [], deltas: [] };
       },
@@ -123,7 +123,7 @@ describe('a round', () => {
     ]);
     expect(await exchangeRound(deps, ['b'], signal)).toEqual([{ node: 'b' }]);
     expect(await exchangeRound(deps, [], signal)).toEqual([]);
-    expect(asked.toSorted()).toEqual(['news to b', 'news to c', 'syn to b']);
+    expect(sent.toSorted()).toEqual(['news to b', 'news to c', 'syn to b']);
   });
 
   it.each([
@@ -131,11 +131,11 @@ describe('a round', () => {
     [3, 4],
     [50, 6],
     [1000, 9],
-  ])('sends news of %i nodes to %i others', (nodes, others) => {
+  ])('in a cluster of %i nodes sends news to %i nodes', (nodes, others) => {
     expect(newsFanout(nodes)).toBe(others);
   });
 
-  it('chooses each as often as any other', () => {
+  it('samples all nodes with equal probability', () => {
     const random = seeded(3);
     const counts = new Map<string, number>();
     for (let draw = 0; draw < 3_000; draw++)

@@ -14,7 +14,7 @@ const value = fc.oneof(
 const weighted = (weight: number, arbitrary: fc.Arbitrary<Deed>) => ({ weight, arbitrary });
 const kind = <T extends Deed['do']>(name: T) => fc.constant(name);
 
-const deed = fc.oneof(
+const action = fc.oneof(
   weighted(24, fc.record({ do: kind('write'), node: fc.nat(1), key, value })),
   weighted(24, fc.record({ do: kind('exchange'), node, with: node, legs })),
   weighted(12, fc.record({ do: kind('news'), node, to: node, legs })),
@@ -25,24 +25,24 @@ const deed = fc.oneof(
   weighted(1, fc.record({ do: kind('remove'), node, by: node })),
 );
 
-const story = fc.record({
-  deeds: fc.array(deed, { minLength: 1, maxLength: 120, size: 'max' }),
-  // So little that most of what is sent is cut, up to more than there is.
+const scenario = fc.record({
+  deeds: fc.array(action, { minLength: 1, maxLength: 120, size: 'max' }),
+  // The limits range from truncating most messages to truncating none.
   limit: fc.constantFrom(120, 160, 250, 100_000),
 });
 
-test('nothing dead comes back and nothing is left out, whatever is lost, late or sent twice', () => {
+test('no deleted entry returns and none is missing, even if messages are lost, late or duplicated', () => {
   fc.assert(
-    fc.property(story, ({ deeds, limit }) => {
+    fc.property(scenario, ({ deeds, limit }) => {
       const world = createWorld({ nodes: 4, limit });
       for (const each of deeds) {
         const before = world.nodes.map(({ replica }) => new Map(replica.states()));
-        const held = world.nodes.map(({ replica }) => replica);
+        const replicasBefore = world.nodes.map(({ replica }) => replica);
         world.perform(each);
         expect(world.faults()).toEqual([]);
         for (const [index, { replica }] of world.nodes.entries()) {
-          // Whoever runs on never goes back.
-          if (replica !== held[index]) continue;
+          // A node that has not restarted never moves backwards.
+          if (replica !== replicasBefore[index]) continue;
           for (const [name, { stamp }] of before[index] ?? [])
             expect(compareStamps(replica.states().get(name)?.stamp as Stamp, stamp)).toBeGreaterThanOrEqual(
               0,
@@ -54,9 +54,9 @@ test('nothing dead comes back and nothing is left out, whatever is lost, late or
   );
 });
 
-test('all end with the same, that of each node itself, once messages arrive', () => {
+test("all nodes converge on each node's own state once messages arrive", () => {
   fc.assert(
-    fc.property(story, ({ deeds, limit }) => {
+    fc.property(scenario, ({ deeds, limit }) => {
       const world = createWorld({ nodes: 4, limit });
       for (const each of deeds) world.perform(each);
       for (let round = 0; round < 100 && !world.agree(); round++)

@@ -3,8 +3,8 @@ import { unknown } from '../../../src/gossip/node-state.ts';
 import { ENTRY_LIMIT } from '../../../src/gossip/replica.ts';
 import { deltaOf, entriesOf, makeReplica, stampOf, tell } from './replicas.ts';
 
-describe('what a node writes', () => {
-  it('counts its changes, and nothing that is none', () => {
+describe('a write', () => {
+  it('increases the version only if the value changes', () => {
     const { replica } = makeReplica('a');
     replica.write('k', '1');
     replica.write('l', '1');
@@ -15,7 +15,7 @@ describe('what a node writes', () => {
     expect(entriesOf(replica, 'a')).toEqual({ k: '2', l: '1' });
   });
 
-  it('is refused where it is too long to be told', () => {
+  it('is rejected if the entry exceeds the size limit', () => {
     const { replica } = makeReplica('a');
     expect(() => replica.write('k', 'x'.repeat(ENTRY_LIMIT))).toThrow(
       `k has ${ENTRY_LIMIT + 11} bytes, but the limit is ${ENTRY_LIMIT}.`,
@@ -23,7 +23,7 @@ describe('what a node writes', () => {
     expect(stampOf(replica).version).toBe(0);
   });
 
-  it('is news, with what it was before', () => {
+  it('is reported as news once, with the previous stamp', () => {
     const { replica } = makeReplica('a');
     replica.write('k', '1');
     replica.takeNews();
@@ -33,7 +33,7 @@ describe('what a node writes', () => {
     expect(replica.takeNews().size).toBe(0);
   });
 
-  it('has a tombstone for a time when it is deleted', () => {
+  it('that deletes a key leaves a tombstone until it expires', () => {
     const { replica, clock } = makeReplica('a');
     replica.write('k', '1');
     replica.write('k', undefined);
@@ -52,7 +52,7 @@ describe('what a node writes', () => {
 });
 
 describe('a restart', () => {
-  it('is ahead of what others know of the run before, which is dropped', () => {
+  it('replaces the state of the previous incarnation on other nodes', () => {
     const before = makeReplica('a').replica;
     const other = makeReplica('b').replica;
     before.write('old', '1');
@@ -65,7 +65,7 @@ describe('a restart', () => {
     expect(entriesOf(other, 'a')).toEqual({ new: '1' });
   });
 
-  it('with a clock set back takes a number above that of the run before, once it hears of it', () => {
+  it('with the clock set back picks a higher incarnation once it learns of the previous one', () => {
     const before = makeReplica('a').replica;
     const other = makeReplica('b').replica;
     before.write('old', '1');
@@ -86,7 +86,7 @@ describe('a restart', () => {
 });
 
 describe('a node that leaves', () => {
-  it('says so, is known for a time to be gone, and says nothing else', () => {
+  it('announces its departure, publishes nothing more, and is eventually forgotten', () => {
     const a = makeReplica('a').replica;
     const { replica: b, clock } = makeReplica('b');
     const stale = makeReplica('c').replica;
@@ -104,7 +104,7 @@ describe('a node that leaves', () => {
     expect(b.states().has('a')).toBe(false);
   });
 
-  it('is forgotten by all at one time, not kept alive from one to the other', () => {
+  it('is not reintroduced by a node that has not yet collected its expired departure', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b');
     const c = makeReplica('c');
@@ -114,12 +114,12 @@ describe('a node that leaves', () => {
     b.clock.now += 1_000;
     b.replica.collect();
     tell(c.replica, b.replica, 'a');
-    const known = [...c.replica.states().values()].map(({ stamp }) => stamp);
-    expect(b.replica.compare(known, true).behind.map(({ node }) => node)).toEqual(['c']);
+    const stamps = [...c.replica.states().values()].map(({ stamp }) => stamp);
+    expect(b.replica.compare(stamps, true).behind.map(({ node }) => node)).toEqual(['c']);
     expect(b.replica.states().has('a')).toBe(false);
   });
 
-  it('is back as soon as it starts again', () => {
+  it('returns as soon as it restarts', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
     tell(a, b);
@@ -133,7 +133,7 @@ describe('a node that leaves', () => {
     expect(entriesOf(b, 'a')).toEqual({ k: '1' });
   });
 
-  it('that is removed and runs on says that it does', () => {
+  it('refutes its removal if it is still running', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
     a.write('k', '1');
@@ -145,8 +145,8 @@ describe('a node that leaves', () => {
   });
 });
 
-describe('comparing', () => {
-  it('tells who is ahead, node by node', () => {
+describe('comparing states', () => {
+  it('reports for each node which side is ahead', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
     const c = makeReplica('c').replica;
@@ -165,7 +165,7 @@ describe('comparing', () => {
     expect(b.compare([stampOf(a)], false).ahead).toEqual([]);
   });
 
-  it('says what is held where a part between is missing', () => {
+  it('returns the local stamp if a delta would leave a gap', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
     a.write('k', '1');

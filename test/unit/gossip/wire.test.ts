@@ -27,21 +27,21 @@ const replies: Reply[] = [
   { want: [], deltas: [] },
 ];
 
-/** A message by itself and all messages around it: tag and length. */
-const FRAME = 5;
+/** The tag and length of the enclosing message. */
+const FRAME_BYTES = 5;
 
-describe('a message of gossip', () => {
+describe('a gossip message', () => {
   it.each(requests)(
-    'comes over gRPC as it went, in as many bytes as it is said to have: $kind',
+    'survives gRPC serialization as a $kind request, and has about the estimated size',
     (request) => {
       const bytes = peerMethods.Gossip.requestSerialize(wireRequest(request));
       expect(parseRequest(peerMethods.Gossip.requestDeserialize(bytes))).toEqual(request);
-      expect(bytes.length).toBeLessThanOrEqual(requestBytes(request) + FRAME);
+      expect(bytes.length).toBeLessThanOrEqual(requestBytes(request) + FRAME_BYTES);
       expect(requestBytes(request)).toBeLessThanOrEqual(bytes.length + 12);
     },
   );
 
-  it.each(replies)('comes back as it went', (reply) => {
+  it.each(replies)('survives gRPC serialization as a reply, and has about the estimated size', (reply) => {
     const bytes = peerMethods.Gossip.responseSerialize(wireReply(reply));
     expect(parseReply(peerMethods.Gossip.responseDeserialize(bytes))).toEqual(reply);
     expect(bytes.length).toBeLessThanOrEqual(replyBytes(reply));
@@ -50,25 +50,25 @@ describe('a message of gossip', () => {
 
   const [entry] = delta.entries;
   it.each<[string, object]>([
-    ['a run that is none', { ...delta, stamp: { ...stamp, incarnation: 0 } }],
-    ['an end behind that of the sender', { ...delta, to: 301 }],
-    ['an end before its start', { ...delta, from: 5, to: 4, entries: [] }],
-    ['an entry before its start', { ...delta, from: 9 }],
-    ['an entry behind its end', { ...delta, to: 299 }],
+    ['incarnation 0', { ...delta, stamp: { ...stamp, incarnation: 0 } }],
+    ["a range that ends above the sender's version", { ...delta, to: 301 }],
+    ['a range that ends before it starts', { ...delta, from: 5, to: 4, entries: [] }],
+    ['an entry below its range', { ...delta, from: 9 }],
+    ['an entry above its range', { ...delta, to: 299 }],
     ['entries out of order', { ...delta, entries: delta.entries.toReversed() }],
-    ['a key twice', { ...delta, entries: [entry, { ...entry, version: 10 }] }],
-    ['entries of a node that is gone', { ...delta, stamp: { ...stamp, goneAt: 1 } }],
-    ['a version that is no whole number', { ...delta, stamp: { ...stamp, version: 300.5 } }],
+    ['a duplicate key', { ...delta, entries: [entry, { ...entry, version: 10 }] }],
+    ['entries of a node that has left', { ...delta, stamp: { ...stamp, goneAt: 1 } }],
+    ['a version that is not an integer', { ...delta, stamp: { ...stamp, version: 300.5 } }],
     ['a node without a name', { ...delta, stamp: { ...stamp, node: '' } }],
     ['no stamp', { ...delta, stamp: null }],
-  ])('is refused with %s', (_, bad) => {
+  ])('is rejected with %s', (_, bad) => {
     expect(() => parseRequest({ kind: 'news', news: { deltas: [bad] } })).toThrow(
       'Received a malformed gossip message: ',
     );
     expect(() => parseReply({ want: [], deltas: [bad] })).toThrow('Received a malformed gossip message: ');
   });
 
-  it('is refused with nothing in it', () => {
+  it('is rejected if it is empty', () => {
     expect(() => parseRequest({})).toThrow('Received a malformed gossip message: ');
   });
 });
