@@ -1,25 +1,26 @@
 import { z } from 'zod';
 
-// What a node tells of itself, an entry of gossip for each thing, so that a change costs no more
-// than itself. Texts from outside are cut, since an entry has a bound (ENTRY_LIMIT).
+// The facts that a node publishes about itself. Each is a separate gossip entry, so that a change
+// sends only that fact. External text is truncated, because an entry has a size limit
+// (`MAX_GOSSIP_ENTRY_BYTES`).
 
-/** Longest text of an error, in characters; only a stack of them is longer. */
-const TEXT = 1_000;
-/** Longest line of a healthcheck. */
-const LINE = 200;
-/** Most names of diverged snapshots of one volume, and of other ones that are kept. */
-const NAMES = 20;
-/** Longest path of a subvolume in a volume, and most of them. */
-const PATH = 200;
-const PATHS = 4;
+/** Only a long chain of errors exceeds this. */
+const MAX_ERROR_CHARS = 1_000;
+/** The limit for a line of health check output. */
+const MAX_HEALTH_LINE_CHARS = 200;
+/** The limit for each list of a volume's snapshots: the diverged ones and the safety snapshots. */
+const MAX_SNAPSHOT_NAMES = 20;
+/** The limits for the paths of subvolumes that are nested in a volume. */
+const MAX_PATH_CHARS = 200;
+const MAX_PATHS = 4;
 
-const cutTo = (most: number) =>
-  z.string().transform((text) => (text.length > most ? `${text.slice(0, most - 1)}…` : text));
-const cut = cutTo(TEXT);
+const truncatedTo = (maxChars: number) =>
+  z.string().transform((text) => (text.length > maxChars ? `${text.slice(0, maxChars - 1)}…` : text));
+const errorText = truncatedTo(MAX_ERROR_CHARS);
 
 const peerFact = z.object({ version: z.string(), commit: z.string().optional(), address: z.string() });
 
-/** It follows the records, and serves them up to this generation. */
+/** The node watches the records, and its proxies serve them up to this generation. */
 const servingFact = z.object({ generation: z.number() });
 
 const containerFact = z.object({
@@ -29,16 +30,16 @@ const containerFact = z.object({
   state: z.string(),
   health: z.string(),
   restarts: z.number(),
-  /** These an older peer does not tell. */
+  /** Older peers omit `down` and `oneOff`. */
   down: z.boolean().default(false),
   oneOff: z.boolean().default(false),
-  /** Why it is not healthy, where its healthcheck says so. */
-  complaint: cutTo(LINE).optional(),
-  /** Of a service whose members decide by majority: what this one does, and the bytes it lacks. */
+  /** Why the container is unhealthy, if its health check reports a reason. */
+  complaint: truncatedTo(MAX_HEALTH_LINE_CHARS).optional(),
+  /** For a member of a quorum service: its role, and its replication lag in bytes. */
   member: z.object({ service: z.string(), role: z.string(), lagBytes: z.number() }).optional(),
 });
 
-const quarantineFact = z.object({ app: z.string(), part: z.string(), error: cut });
+const quarantineFact = z.object({ app: z.string(), part: z.string(), error: errorText });
 
 const volumeFact = z.object({
   volume: z.string(),
@@ -47,38 +48,38 @@ const volumeFact = z.object({
   snapshots: z.number(),
   newest: z.string(),
   newestAt: z.number(),
-  diverged: z.array(z.string()).transform((names) => names.slice(0, NAMES)),
-  /** An older peer does not tell it. */
+  diverged: z.array(z.string()).transform((names) => names.slice(0, MAX_SNAPSHOT_NAMES)),
+  /** The safety snapshots from a removal or an undo. Older peers omit this. */
   kept: z
     .array(z.string())
     .default([])
-    .transform((names) => names.slice(-NAMES)),
+    .transform((names) => names.slice(-MAX_SNAPSHOT_NAMES)),
   replicatedTo: z.string(),
   replicatedAt: z.number(),
   intervalMs: z.number(),
-  replicationError: cut,
-  /** An older peer does not tell it. */
-  clockDoubt: cut.default(''),
-  /** Subvolumes that somebody has made in it. Version 0.1.0 tells none, nor the trouble. */
+  replicationError: errorText,
+  /** Evidence that the node's clock is wrong. Older peers omit this. */
+  clockDoubt: errorText.default(''),
+  /** Subvolumes that are nested in the volume. Version 0.1.0 omits these and `trouble`. */
   subvolumes: z
-    .array(cutTo(PATH))
-    .transform((paths) => paths.slice(0, PATHS))
+    .array(truncatedTo(MAX_PATH_CHARS))
+    .transform((paths) => paths.slice(0, MAX_PATHS))
     .default([]),
-  /** Why nothing can take its place. */
-  trouble: cut.default(''),
+  /** Why the volume cannot be replaced or replicated. */
+  trouble: errorText.default(''),
   /** The reason of the resulting problem. An older peer omits it and adds the fix to `trouble`. */
   troubleReason: z.string().optional(),
 });
 
-/** A release that it should have as the app's slave, and why it has not got it. */
-const lackingFact = z.object({ app: z.string(), error: cut });
+/** A release that the node needs as the app's slave, and why it is missing. */
+const missingReleaseFact = z.object({ app: z.string(), error: errorText });
 
 /** An error or warning of a periodic `covey doctor` check. */
 const findingFact = z.object({
   check: z.string(),
   state: z.string(),
-  found: cut,
-  hint: cut,
+  found: errorText,
+  hint: errorText,
   /** Set if the finding concerns one app. An older peer sends one finding for all apps instead. */
   app: z.string().optional(),
   reason: z.string().optional(),
@@ -88,7 +89,7 @@ const findingFact = z.object({
 /** A site certificate that is missing (`expiresAt` is 0) or overdue for renewal. */
 const certificateFact = z.object({ app: z.string(), host: z.string(), expiresAt: z.number() });
 
-/** What a tenant has on its disk. */
+/** A tenant's disk usage on the node. */
 const tenantFact = z.object({ tenant: z.string(), diskBytes: z.number(), imageBytes: z.number() });
 
 const loadFact = z.object({
@@ -103,7 +104,9 @@ const loadFact = z.object({
 
 const reachFact = z.object({ node: z.string(), reached: z.boolean(), since: z.number() });
 
-/** By the first part of an entry's key. Of those with a second part there may be many. */
+/**
+ * The schemas by the first part of an entry's key. Kinds with a second part can have many entries.
+ */
 export const kinds = {
   peer: peerFact,
   serving: servingFact,
@@ -111,7 +114,7 @@ export const kinds = {
   container: containerFact,
   quarantine: quarantineFact,
   volume: volumeFact,
-  lacking: lackingFact,
+  lacking: missingReleaseFact,
   finding: findingFact,
   certificate: certificateFact,
   tenant: tenantFact,
@@ -122,5 +125,5 @@ export type Kind = keyof typeof kinds;
 
 export type Fact<K extends Kind> = z.output<(typeof kinds)[K]>;
 
-/** The key of the only fact of its kind. */
+/** Returns the gossip key of a fact. Omit `name` for a kind that has only one fact. */
 export const keyOf = (kind: Kind, name?: string) => (name === undefined ? kind : `${kind}/${name}`);

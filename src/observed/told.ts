@@ -2,12 +2,12 @@ import type { Entry, NodeState } from '../gossip/node-state.ts';
 import { readJson } from '../lib/json.ts';
 import { type Fact, type Kind, keyOf, kinds } from './facts.ts';
 
-/** All that a node told of itself and that is understood, by name. */
-export type Told = ReturnType<typeof readAll>;
+/** All facts that a node has published and that this version can parse, sorted by name. */
+export type Told = ReturnType<typeof parseFacts>;
 
-function readAll({ entries }: NodeState) {
+function parseFacts({ entries }: NodeState) {
   const sorted = entries.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-  const all = <K extends Kind>(kind: K): Fact<K>[] => sorted.flatMap((entry) => factIn(kind, entry) ?? []);
+  const all = <K extends Kind>(kind: K): Fact<K>[] => sorted.flatMap((entry) => parseFact(kind, entry) ?? []);
   return {
     peer: all('peer')[0],
     serving: all('serving')[0],
@@ -23,42 +23,42 @@ function readAll({ entries }: NodeState) {
   };
 }
 
-/** A state never changes, so what it says is read once. */
-const read = new WeakMap<NodeState, Told>();
+/** States are immutable, so each is parsed only once. */
+const cache = new WeakMap<NodeState, Told>();
 
 export function toldBy(state: NodeState): Told {
-  const told = read.get(state) ?? readAll(state);
-  read.set(state, told);
-  return told;
+  const facts = cache.get(state) ?? parseFacts(state);
+  cache.set(state, facts);
+  return facts;
 }
 
-/** Changes one entry of what this node tells; undefined deletes it. */
+/** Sets one of this node's gossip entries, or deletes it for undefined. */
 export type Write = (key: string, value: string | undefined) => void;
 
-/** Tells all facts of one kind, by name; those that are there no more are deleted. */
+/** Publishes all facts of one kind, by name, and deletes those that are no longer present. */
 export interface Teller {
   tell<K extends Kind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
 }
 
 export function createTeller(write: Write): Teller {
-  const told = new Map<Kind, Set<string>>();
+  const publishedKeys = new Map<Kind, Set<string>>();
   return {
     tell: (kind, facts) => {
-      const before = told.get(kind) ?? new Set();
-      const now = new Set<string>();
+      const before = publishedKeys.get(kind) ?? new Set();
+      const current = new Set<string>();
       for (const [name, fact] of facts) {
         const key = keyOf(kind, name);
-        now.add(key);
+        current.add(key);
         write(key, JSON.stringify(kinds[kind].parse(fact)));
       }
-      told.set(kind, now);
-      for (const key of before) if (!now.has(key)) write(key, undefined);
+      publishedKeys.set(kind, current);
+      for (const key of before) if (!current.has(key)) write(key, undefined);
     },
   };
 }
 
-/** A fact as another node tells it; undefined where this version does not understand it. */
-function factIn<K extends Kind>(kind: K, { key, value }: Entry): Fact<K> | undefined {
+/** Parses an entry as a fact. Returns undefined if it has another kind or an unsupported format. */
+function parseFact<K extends Kind>(kind: K, { key, value }: Entry): Fact<K> | undefined {
   if (value === undefined || (key !== kind && !key.startsWith(`${kind}/`))) return undefined;
   return readJson<unknown>(value, kinds[kind]) as Fact<K> | undefined;
 }

@@ -7,7 +7,7 @@ const stateOf = (entries: Record<string, string | undefined>): NodeState => ({
   entries: Object.entries(entries).map(([key, value], index): Entry => ({ key, value, version: index + 1 })),
 });
 
-function makeTeller() {
+function makePublisher() {
   const entries: Record<string, string | undefined> = {};
   let writes = 0;
   const { tell } = createTeller((key, value) => {
@@ -29,8 +29,8 @@ const container = (name: string, state = 'running') => ({
 });
 const byName = <T extends { name: string }>(...facts: T[]) => new Map(facts.map((fact) => [fact.name, fact]));
 
-it('what a node tells is what the others read, each kind by name', () => {
-  const { tell, read } = makeTeller();
+it('other nodes read the published facts, grouped by kind and sorted by name', () => {
+  const { tell, read } = makePublisher();
   tell('peer', new Map([[undefined, { version: '1.2.3', address: '10.0.0.1' }]]));
   tell('serving', new Map([[undefined, { generation: 7 }]]));
   tell('container', byName(container('b'), container('a')));
@@ -51,8 +51,8 @@ it('what a node tells is what the others read, each kind by name', () => {
   });
 });
 
-it('what is there no more is deleted, and other kinds stay', () => {
-  const { tell, read } = makeTeller();
+it('deletes facts that are no longer published, and leaves other kinds unchanged', () => {
+  const { tell, read } = makePublisher();
   tell('serving', new Map([[undefined, { generation: 7 }]]));
   tell('container', byName(container('a'), container('b')));
   tell('container', byName(container('b', 'exited')));
@@ -61,8 +61,8 @@ it('what is there no more is deleted, and other kinds stay', () => {
   expect(read().containers).toEqual([]);
 });
 
-it('long texts and many names are cut, so that an entry has room', () => {
-  const { tell, read } = makeTeller();
+it('truncates long texts and lists, so that an entry stays within its limit', () => {
+  const { tell, read } = makePublisher();
   tell('quarantine', new Map([['shop/caddy', { app: 'shop', part: 'caddy', error: 'x'.repeat(20_000) }]]));
   expect(read().quarantines[0]?.error).toHaveLength(1_000);
   expect(read().quarantines[0]?.error).toMatch(/…$/);
@@ -91,10 +91,10 @@ it('long texts and many names are cut, so that an entry has room', () => {
   expect(read().volumes[0]?.kept).toEqual(diverged.slice(-20));
 });
 
-it('what another version of covey tells is passed over where it is not understood', () => {
-  const told = toldBy(
+it('skips facts from another version that it cannot parse', () => {
+  const facts = toldBy(
     stateOf({
-      // What an older one does not tell is not so.
+      // Flags that an older version omits default to false.
       'container/a': JSON.stringify({
         ...container('a'),
         down: undefined,
@@ -108,11 +108,11 @@ it('what another version of covey tells is passed over where it is not understoo
       serving: JSON.stringify({ generation: 7 }),
     }),
   );
-  expect(told.containers).toEqual([container('a')]);
-  expect(told.serving).toEqual({ generation: 7 });
+  expect(facts.containers).toEqual([container('a')]);
+  expect(facts.serving).toEqual({ generation: 7 });
 });
 
-it('a state is read once', () => {
+it('parses each state only once', () => {
   const state = stateOf({ serving: JSON.stringify({ generation: 7 }) });
   expect(toldBy(state)).toBe(toldBy(state));
 });
