@@ -22,38 +22,46 @@ export async function ask<Request extends object, Reply>(
   command: Command,
   method: Method<Request, Reply>,
   request: NoInfer<Request>,
-  text: (reply: Reply) => string,
-  how: {
-    /** Something is not well: the command exits with 1. Default: the answer names a problem. */
+  format: (reply: Reply) => string,
+  options: {
+    /** If it returns true, the command exits with 1. Default: the reply lists a problem. */
     isWrong?: (reply: Reply) => boolean;
-    /** In milliseconds, where the answer may take longer than usual. */
+    /** In milliseconds, for calls that may take longer than the default deadline. */
     deadline?: number;
-    ownOnly?: boolean;
+    ownOnly?: boolean; // no fallback to other nodes' peers
     lookup?: AppLookup;
     /** The text is a message and not a table, so the names in it are shortened. */
     isMessage?: boolean;
   } = {},
 ): Promise<void> {
-  const { isWrong = hasProblem, deadline, ownOnly = false, isMessage = false } = how;
+  const {
+    isWrong: hasProblems = listsProblem,
+    deadline,
+    ownOnly: localPeerOnly = false,
+    isMessage = false,
+  } = options;
   const isReadOnly = READ_ONLY.some((name) => clusterMethods[name].path === method.path);
-  const lookup: AppLookup = { prefix: isReadOnly ? 'any' : 'word', ...how.lookup };
+  const lookup: AppLookup = { prefix: isReadOnly ? 'any' : 'word', ...options.lookup };
   const work = async (session: Session) => {
     const { connection, signal, json } = session;
     const reply = await connection.call(method, await withApp(request, session, lookup), {
       signal,
       deadline,
     });
-    const shown = json ? '' : text(reply);
+    const text = json ? '' : format(reply);
     if (json) printJson(reply);
-    else if (shown !== '') print(isMessage ? await session.shorten(shown) : shown);
-    if (isWrong(reply)) process.exitCode = problems;
+    else if (text !== '') print(isMessage ? await session.shorten(text) : text);
+    if (hasProblems(reply)) process.exitCode = problems;
   };
-  await withPeer(command, work, { ownOnly });
+  await withPeer(command, work, { ownOnly: localPeerOnly });
 }
 
-function hasProblem(reply: unknown): boolean {
-  const { problems: found = [], problem = '' } = reply as { problems?: readonly string[]; problem?: string };
-  return found.length > 0 || problem !== '';
+function listsProblem(reply: unknown): boolean {
+  const { problems: problemList = [], problem = '' } = reply as {
+    problems?: readonly string[];
+    problem?: string;
+  };
+  return problemList.length > 0 || problem !== '';
 }
 
 /** Returns the request with the full name in its `app` field, if it has that field. */

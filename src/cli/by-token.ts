@@ -5,10 +5,10 @@ import type { Target } from '../rpc/dial.ts';
 import type { Keys } from '../rpc/tls.ts';
 
 /**
- * What somebody gets in with who has a token. The certificate of the cluster's authority is asked
- * of a peer, unless it is known.
- * @throws CoveyError `invalid` for what is no token, or one of another authority, and `unavailable`
- * where no peer of the token's cluster answers
+ * Returns the connection keys for a token. If `ca` is not given, fetches the CA certificate from a
+ * peer.
+ * @throws CoveyError `invalid` if the token is malformed or belongs to another CA, and
+ * `unavailable` if no peer of the token's cluster responds
  */
 export async function keysByToken(
   text: string,
@@ -20,10 +20,10 @@ export async function keysByToken(
       hint: "Select the token's cluster with `--cluster`, or log in to it with `covey login`.",
     });
   }
-  return { ca: ca ?? (await askedOf(await peers(), pin)), cert: '', key: '', token: text.trim() };
+  return { ca: ca ?? (await fetchCaCertificate(await peers(), pin)), cert: '', key: '', token: text.trim() };
 }
 
-async function askedOf(peers: readonly Target[], pin: string): Promise<string> {
+async function fetchCaCertificate(peers: readonly Target[], pin: string): Promise<string> {
   const failures: string[] = [];
   for (const peer of peers) {
     try {

@@ -7,12 +7,12 @@ import { hasCode, readIfThere, writeNew } from '../lib/files.ts';
 import { formatTarget, parseTarget } from '../rpc/dial.ts';
 import { type Keys, loadTls } from '../rpc/tls.ts';
 
-/** What a machine that is no node has to know of a cluster to reach it. */
+/** The addresses and credentials with which a machine outside a cluster connects to it. */
 export interface ClusterAccess {
   name: string;
-  /** Its nodes, `host:port`: they are tried in turn. */
+  /** The cluster's peers as `host:port`, in the order in which they are tried. */
   peers: readonly string[];
-  /** The authority's certificate, and an operator's with its key, or a token. */
+  /** The CA certificate, and either an operator certificate with its key or a token. */
   keys: Keys;
 }
 
@@ -20,28 +20,28 @@ export interface KnownCluster {
   readonly name: string;
   readonly peers: readonly string[];
   readonly tlsDir: string;
-  /** What one gets in by. */
+  /** The authentication method. */
   readonly by: 'certificate' | 'token';
 }
 
-const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+const CLUSTER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
 /**
- * Keeps the access to a cluster in `~/.covey/clusters/NAME`, in the place of what was there. The
- * first one is the one that is asked from then on.
- * @throws CoveyError `invalid` for what gives no access, and then nothing is changed
+ * Saves a cluster in `~/.covey/clusters/NAME`, replacing any earlier one of that name. It becomes
+ * the default cluster if there is none.
+ * @throws CoveyError `invalid` if the name, peers or certificates are invalid; nothing is changed
  */
 export async function saveCluster({ name, peers, keys }: ClusterAccess): Promise<void> {
-  const folder = folderOf('clusters', name);
+  const directory = folderOf('clusters', name);
   const [first, ...others] = peers.map((peer) => formatTarget(parseTarget(peer)));
   if (first === undefined) {
     throw new CoveyError('invalid', `No node is specified for the cluster ${name}.`, {
       hint: 'Specify at least one node.',
     });
   }
-  // Nobody finds it before it is whole.
-  const fresh = join(ownDir(), `.${name}.${randomUUID()}`);
-  const path = (file: string) => join(fresh, file);
+  // Write to a temporary directory, so that other commands never see an incomplete cluster.
+  const tempDir = join(coveyHomeDir(), `.${name}.${randomUUID()}`);
+  const path = (file: string) => join(tempDir, file);
   const paths = { ca: path('ca.pem'), cert: path('operator.pem'), key: path('operator.key') };
   const write = (file: string, text: string) => writeNew(file, text, { mode: 0o600, overwrite: false });
   try {
@@ -53,31 +53,31 @@ export async function saveCluster({ name, peers, keys }: ClusterAccess): Promise
     } else {
       await write(path('token'), `${keys.token}\n`);
     }
-    await writePeers(fresh, [first, ...others], false);
-    await mkdir(join(folder, '..'), { recursive: true });
-    await rm(folder, { recursive: true, force: true });
-    await rename(fresh, folder);
+    await writePeers(tempDir, [first, ...others], false);
+    await mkdir(join(directory, '..'), { recursive: true });
+    await rm(directory, { recursive: true, force: true });
+    await rename(tempDir, directory);
   } finally {
-    await rm(fresh, { recursive: true, force: true });
+    await rm(tempDir, { recursive: true, force: true });
   }
-  if ((await currentCluster()) === undefined) await useCluster(name);
+  if ((await defaultCluster()) === undefined) await useCluster(name);
 }
 
 /**
- * Whether a token may be kept under this name.
- * @throws CoveyError `conflict` where there is a certificate, and `invalid` for a bad name
+ * Checks that a token may be saved under this cluster name.
+ * @throws CoveyError `conflict` if a certificate is saved under it, and `invalid` for a bad name
  */
 export async function assertFree(name: string): Promise<void> {
   folderOf('clusters', name);
-  const present = (await listClusters()).find((each) => each.name === name);
-  if (present?.by !== 'certificate') return;
+  const existing = (await listClusters()).find((each) => each.name === name);
+  if (existing?.by !== 'certificate') return;
   throw new CoveyError('conflict', `A cluster named ${name} is already saved with a certificate.`, {
     hint: 'Save this login under another name with `--name`.',
   });
 }
 
 /**
- * Forgets a cluster that a token leads to.
+ * Deletes a cluster that was saved with a token.
  * @throws CoveyError `not-found`, and `refused` for a certificate, whose key may be the only copy
  */
 export async function forgetCluster(name: string): Promise<void> {
@@ -93,37 +93,36 @@ export async function forgetCluster(name: string): Promise<void> {
 }
 
 /**
- * From now on the command asks this cluster, where nothing else is said.
+ * Makes this the default cluster.
  * @throws CoveyError `not-found`
  */
 export async function useCluster(name: string): Promise<void> {
   await findCluster(name);
-  await writeNew(currentFile(ownDir()), `${name}\n`, { mode: 0o600, overwrite: true });
+  await writeNew(defaultClusterFile(coveyHomeDir()), `${name}\n`, { mode: 0o600, overwrite: true });
 }
 
-/** From now on this one of its peers is tried first: those before it may be off for long. */
+/** Moves a peer to the front of the saved list, because those before it may stay down for long. */
 export async function preferPeer({ peers, tlsDir }: Omit<KnownCluster, 'by'>, peer: string): Promise<void> {
-  // Somebody may have written them by hand, without the port.
+  // Compare normalized addresses: a user may have edited the file and omitted the port.
   const order = [peer, ...peers.filter((each) => formatTarget(parseTarget(each)) !== peer)];
   await writePeers(tlsDir, order, true);
 }
 
-const writePeers = (folder: string, peers: readonly string[], overwrite: boolean): Promise<void> =>
-  writeNew(join(folder, 'peers'), `${peers.join('\n')}\n`, { mode: 0o600, overwrite });
+const writePeers = (directory: string, peers: readonly string[], overwrite: boolean): Promise<void> =>
+  writeNew(join(directory, 'peers'), `${peers.join('\n')}\n`, { mode: 0o600, overwrite });
 
-/** The name of the cluster that is meant: by the option, the environment, or as it is in use. */
-export async function chosenCluster(given?: string): Promise<string | undefined> {
-  return given || loadCaller().cluster || (await currentCluster())?.name;
+/** Returns the cluster name from `--cluster`, else from the environment, else the default. */
+export async function chosenCluster(option?: string): Promise<string | undefined> {
+  return option || loadCaller().cluster || (await defaultCluster())?.name;
 }
 
-/** The cluster that is asked where nothing else is said. */
-async function currentCluster(): Promise<KnownCluster | undefined> {
+async function defaultCluster(): Promise<KnownCluster | undefined> {
   const { ownDir: dir } = loadCaller();
-  const name = dir === '' ? undefined : (await readIfThere(currentFile(dir)))?.trim();
+  const name = dir === '' ? undefined : (await readIfThere(defaultClusterFile(dir)))?.trim();
   return name === undefined ? undefined : (await listClusters()).find((each) => each.name === name);
 }
 
-/** @throws CoveyError `not-found`, which names those that there are */
+/** @throws CoveyError `not-found`, with a hint that lists the saved clusters */
 export async function findCluster(name: string): Promise<KnownCluster> {
   const all = await listClusters();
   const found = all.find((each) => each.name === name);
@@ -156,17 +155,20 @@ export async function listClusters(): Promise<KnownCluster[]> {
   return all.flat();
 }
 
-/** Where something of a cluster is kept. Errors: `invalid` without a home, or for a bad name. */
+/**
+ * Returns a cluster's directory under `~/.covey`. Errors: `invalid` without a home or for a bad
+ * name.
+ */
 export function folderOf(kind: 'clusters' | 'authorities', name: string): string {
-  if (NAME.test(name)) return join(ownDir(), kind, name);
+  if (CLUSTER_NAME.test(name)) return join(coveyHomeDir(), kind, name);
   throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid cluster name.`, {
     hint: 'Use at most 63 letters, digits, ".", "_" and "-", and start with a letter or digit.',
   });
 }
 
-const currentFile = (dir: string): string => join(dir, 'cluster');
+const defaultClusterFile = (dir: string): string => join(dir, 'cluster');
 
-function ownDir(): string {
+function coveyHomeDir(): string {
   const dir = loadCaller().ownDir;
   if (dir !== '') return dir;
   throw new CoveyError('invalid', 'Cannot locate the directory for saved clusters: `HOME` is not set.', {

@@ -2,12 +2,12 @@ import type { ErrorCode } from '../lib/errors.ts';
 
 export const usage = 64;
 
-/** Exit status of verbs that look, when something is wrong or differs. */
+/** The exit status of read-only commands that find problems or differences. */
 export const problems = 1;
 
 export const unchecked = 2;
 
-/** Of every kind of error the exit status, from sysexits.h where it has one, and what it means. */
+/** The exit status and meaning of each error code. The status is from sysexits.h if it has one. */
 const errors: Record<ErrorCode, readonly [status: number, meaning: string]> = {
   failed: [2, 'a step or an external command failed'],
   invalid: [65, 'the request, a file or a record is invalid'],
@@ -45,7 +45,9 @@ export const exitTable: readonly ExitStatus[] = [
   ...codes.map((code) => ({ status: exitCodes[code], code, meaning: errors[code][1] })),
 ].toSorted((a, b) => a.status - b.status);
 
-/** What a verb tells by its exit status apart from errors; 0 where it is more than "done". */
+/**
+ * The exit statuses of each command, apart from errors. 0 is listed if it means more than success.
+ */
 export const exitsOfVerbs: Readonly<Record<string, readonly ExitStatus[]>> = {
   app: [{ status: problems, meaning: 'the app has problems, or part of its state is unknown' }],
   check: [
@@ -77,7 +79,7 @@ export const exitsOfVerbs: Readonly<Record<string, readonly ExitStatus[]>> = {
   watch: [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
 };
 
-/** The table for `covey --help`, or what is special to a verb. */
+/** Formats the table for `covey --help`, or the statuses of one command. */
 export function exitHelp(statuses: readonly ExitStatus[] = exitTable): string {
   const lines = statuses.map(({ status, code, meaning }) => {
     const name = code === undefined ? '' : ` (${code})`;

@@ -6,26 +6,30 @@ import type { StepProgress__Output as StepProgress } from '../generated/covey/v1
 import { clock, isGoingOn, progressText, stepText } from './progress-text.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
-/** A step that runs, or is being undone, and when that began (in milliseconds of the operation). */
-interface Running {
+/**
+ * A step that is running or being undone. `since` is in milliseconds from the operation's start.
+ */
+interface RunningStep {
   readonly step: StepProgress;
   readonly since: number;
 }
 
-/** Colours of what stays on the screen; none where the terminal or NO_COLOR wants none. */
+/** The colours of finished steps. They are omitted if the terminal or NO_COLOR disables colours. */
 const colours = { DONE: 'green', FAILED: 'red', UNDONE: 'yellow' } as const;
 
 const spinner = ['-', '\\', '|', '/'];
-const beat = 120;
+const FRAME_INTERVAL_MS = 120;
 
-/** Shows an operation on a terminal: what has ended stays, and below it is what runs now. */
+/**
+ * Shows an operation on a terminal: finished steps stay, and running steps are redrawn below them.
+ */
 export function liveView(
   terminal: WriteStream,
   elapsed: () => number,
   warnings: WarningPrinter,
 ): { show(progress: Progress): void; close(): void } {
   const update = createLogUpdate(terminal);
-  const running = new Map<string, Running>();
+  const running = new Map<string, RunningStep>();
   const done = new Set<string>();
   let total = 0;
 
@@ -34,20 +38,20 @@ export function liveView(
     if (lines.length === 0) update.clear();
     else update(lines.join('\n'));
   };
-  const keep = (text: string) => {
-    // Its own `persist` cuts off what is higher than the terminal, such as a long plan.
+  const printPermanently = (text: string) => {
+    // log-update's `persist` truncates text that is taller than the terminal, such as a long plan.
     update.clear();
     terminal.write(`${text}\n`);
   };
-  const timer = setInterval(draw, beat);
+  const timer = setInterval(draw, FRAME_INTERVAL_MS);
 
   return {
     show(progress) {
       const { plan, step } = progress;
-      if (step) for (const line of warnings.flush()) keep(line);
+      if (step) for (const line of warnings.flush()) printPermanently(line);
       if (plan) {
         total = plan.steps.length;
-        done.clear(); // what was done to make the plan
+        done.clear(); // steps that ran to compute the plan are not part of it
       }
       if (step && isGoingOn(step)) {
         running.set(step.id, { step, since: running.get(step.id)?.since ?? elapsed() });
@@ -57,7 +61,8 @@ export function liveView(
           if (step.state === 'DONE') done.add(step.id);
           else done.delete(step.id);
         }
-        for (const text of progressText(progress, elapsed(), warnings)) keep(painted(text, step, terminal));
+        for (const text of progressText(progress, elapsed(), warnings))
+          printPermanently(colourize(text, step, terminal));
       }
       draw();
     },
@@ -69,22 +74,26 @@ export function liveView(
   };
 }
 
-/** What runs, a line each, no wider than the terminal; then how far the plan has come. */
+/**
+ * Returns a line for each running step and one for the overall progress, cut to the given width.
+ */
 export function frame(
-  running: readonly Running[],
+  running: readonly RunningStep[],
   done: number,
   total: number,
   elapsed: number,
   width: number,
 ): string[] {
   if (running.length === 0) return [];
-  const turn = spinner[Math.floor(elapsed / beat) % spinner.length] ?? '';
-  const lines = running.map(({ step, since }) => `${clock(elapsed - since)} ${turn} ${stepText(step)}`);
+  const spinnerChar = spinner[Math.floor(elapsed / FRAME_INTERVAL_MS) % spinner.length] ?? '';
+  const lines = running.map(
+    ({ step, since }) => `${clock(elapsed - since)} ${spinnerChar} ${stepText(step)}`,
+  );
   const count = total === 0 ? [] : [`${done} of ${total} steps done`];
   return [...lines, ...count].map((line) => line.slice(0, Math.max(1, width - 1)));
 }
 
-function painted(text: string, step: StepProgress | null, terminal: WriteStream): string {
+function colourize(text: string, step: StepProgress | null, terminal: WriteStream): string {
   const state = step?.state;
   if (state !== 'DONE' && state !== 'FAILED' && state !== 'UNDONE') return text;
   return styleText(colours[state], text, { stream: terminal });

@@ -27,18 +27,18 @@ export function login(): Command {
     .addHelpText('after', help)
     .action(async (nodes: string, { name }: { name?: string }, command: Command) => {
       const peers = nodes.split(',').map(parseTarget);
-      const cluster = name ?? nameOf(peers[0]?.host ?? '');
+      const cluster = name ?? clusterNameOf(peers[0]?.host ?? '');
       await assertFree(cluster);
       const { name: user, role } = await interruptible(async (signal) => {
-        const given =
+        const token =
           loadCaller().token ||
           (await (process.stdin.isTTY ? readUnseen('Token: ', signal) : text(process.stdin)));
-        if (given.trim() === '') {
+        if (token.trim() === '') {
           throw new CoveyError('invalid', 'No token was provided.', {
             hint: 'Paste it at the prompt, write it to standard input, or set `COVEY_TOKEN`.',
           });
         }
-        const keys = await keysByToken(given, { ca: undefined, peers: async () => peers });
+        const keys = await keysByToken(token, { ca: undefined, peers: async () => peers });
         const access = { peers, others: async () => [], tls: keys, prefer: async () => undefined };
         const connection = await firstServing(access, true, signal).catch((thrown: unknown) => {
           if (asCoveyError(thrown).code !== 'denied') throw thrown;
@@ -48,16 +48,16 @@ export function login(): Command {
           });
         });
         try {
-          const who = await connection.call(clusterMethods.WhoAmI, {}, { signal });
+          const identity = await connection.call(clusterMethods.WhoAmI, {}, { signal });
           await saveCluster({ name: cluster, peers: peers.map(formatTarget), keys });
-          return who;
+          return identity;
         } finally {
           connection.close();
         }
       });
-      const isAsked = (await chosenCluster()) === cluster;
-      if (isJson(command)) return printJson({ cluster, current: isAsked, user, role });
-      const next = isAsked
+      const isDefault = (await chosenCluster()) === cluster;
+      if (isJson(command)) return printJson({ cluster, current: isDefault, user, role });
+      const next = isDefault
         ? 'It is now the default cluster.'
         : `Run \`covey cluster use ${cluster}\` to make it the default cluster.`;
       print(`Logged in to the cluster ${cluster} as ${plain(`${user} (${role})`)}. ${next}`);
@@ -75,8 +75,9 @@ export function logout(): Command {
       'after',
       '\nThe token stays valid. To revoke it, run `covey token remove`.\n\nExample:\n  covey logout office',
     )
-    .action(async (given: string | undefined, _: object, command: Command) => {
-      const cluster = given ?? (await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster));
+    .action(async (explicitName: string | undefined, _: object, command: Command) => {
+      const cluster =
+        explicitName ?? (await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster));
       if (cluster === undefined) {
         throw new CoveyError('not-found', 'No cluster is selected.', {
           hint: 'Run `covey cluster list` to list the saved clusters, then `covey logout NAME`.',
@@ -88,5 +89,5 @@ export function logout(): Command {
     });
 }
 
-/** An IPv6 address has colons, which no name may have. */
-const nameOf = (host: string): string => host.replaceAll(':', '-').replace(/^-+/, '');
+/** Derives a cluster name from a host. An IPv6 address contains colons, which names may not. */
+const clusterNameOf = (host: string): string => host.replaceAll(':', '-').replace(/^-+/, '');

@@ -4,22 +4,22 @@ import { exitCodes, usage } from './exit.ts';
 import { printError, printUsageError } from './output.ts';
 import { loadProgram, selectedCommand } from './program.ts';
 
-// A reader that has seen enough (`| head`) ends the command quietly, as SIGPIPE would.
+// If the reader closes the pipe (`| head`), exit quietly, as SIGPIPE would.
 process.stdout.on('error', () => process.exit(exitCodes.failed));
 
-// Looked for by hand: a command line that is wrong is told as JSON too.
-const words = process.argv;
-const json = words.slice(0, words.includes('--') ? words.indexOf('--') : undefined).includes('--json');
+// Detect `--json` without the parser, so that usage errors are printed as JSON too.
+const args = process.argv;
+const json = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined).includes('--json');
 
 try {
-  const only = selectedCommand(words.slice(2), json);
+  const only = selectedCommand(args.slice(2), json);
   // The package also runs on Node 20, where the commands need polyfills.
   if (Number.parseInt(process.versions.node, 10) < 24) await import('./older-node.ts');
   const program = await loadProgram({ json, only });
   await program.parseAsync();
 } catch (thrown) {
   if (thrown instanceof CommanderError) {
-    // Commander has printed it, but as text: its status is 0 for help and for the version.
+    // Commander has already printed it, except with `--json`. Its status is 0 for help and version.
     if (json && thrown.exitCode !== 0) printUsageError(thrown.message);
     process.exitCode = thrown.exitCode === 0 ? 0 : usage;
   } else {
@@ -29,6 +29,6 @@ try {
   }
 }
 
-// grpc-js leaves a connection that nobody takes to the kernel, which tries for two minutes. So all
-// that was written goes out, and then the command ends by itself.
+// grpc-js leaves an unanswered connection attempt to the kernel, which retries for two minutes. So
+// flush all output, then exit explicitly.
 process.stdout.write('', () => process.stderr.write('', () => process.exit()));

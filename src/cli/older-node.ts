@@ -1,4 +1,3 @@
-// What the language has in the Node that the sources are written for, and the oldest that the
-// package runs on has not.
+// Polyfills for the features that the sources use and that the oldest supported Node does not have.
 import 'core-js/es/index.js';
 import 'core-js/actual/url/parse.js';

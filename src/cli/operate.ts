@@ -14,9 +14,9 @@ import { isGoingOn, progressText } from './progress-text.ts';
 import { type Session, withPeer } from './session.ts';
 import { createWarningPrinter, type WarningPrinter } from './warning-text.ts';
 
-/** An undo may take so long on each node, in milliseconds. */
-const PATIENCE = 10 * 60_000;
-const AGAIN = 500;
+/** An undo may take this long on each node. */
+const UNDO_TIMEOUT_MS = 10 * 60_000;
+const POLL_INTERVAL_MS = 500;
 
 export interface Asked {
   plan?: boolean;
@@ -26,42 +26,47 @@ export interface Asked {
 type OperationRequest = { requestId?: string; planOnly?: boolean };
 
 /**
- * What a verb does that changes an app: with `plan` it only shows the plan; where there is a
- * question, it shows the plan and asks, unless `yes`; then it does it, and shows it.
+ * Runs a command that changes an app. With `plan`, it only prints the plan. If there is a
+ * `question`, it prints the plan and asks for confirmation, unless `yes` is set. Then it runs the
+ * operation and shows its progress.
  */
 export async function operateBy<Request extends OperationRequest>(
   command: Command,
   method: Method<Request, Progress>,
   request: NoInfer<Request> | ((session: Session) => Promise<NoInfer<Request>>),
-  how: Asked & {
+  options: Asked & {
     question?: string | undefined;
-    /** What asks for just what was shown, whatever has happened while somebody was reading. */
+    /** Returns request fields that pin the confirmed plan, whatever changed during the prompt. */
     asShown?: (plan: Plan) => Partial<Request>;
   },
 ): Promise<void> {
-  const { plan = false, question, asShown } = how;
-  const yes = question === undefined || (how.yes ?? false);
+  const { plan = false, question, asShown: pinToPlan } = options;
+  const yes = question === undefined || (options.yes ?? false);
   assertAnswerable({ plan, yes });
   await withPeer(command, async (session) => {
-    const wanted = typeof request === 'function' ? await request(session) : await withApp(request, session);
-    const run = (more: Partial<Request>) => operate(session, method, { ...wanted, ...more });
-    const shown = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
+    const baseRequest =
+      typeof request === 'function' ? await request(session) : await withApp(request, session);
+    const run = (overrides: Partial<Request>) => operate(session, method, { ...baseRequest, ...overrides });
+    const shownPlan = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
     if (plan || (!yes && !(await confirmed(question ?? '', session)))) return;
-    const { outcome } = await run({ ...(shown && asShown?.(shown)), planOnly: false } as Partial<Request>);
+    const { outcome } = await run({
+      ...(shownPlan && pinToPlan?.(shownPlan)),
+      planOnly: false,
+    } as Partial<Request>);
     if (outcome && !session.json && method.path === clusterMethods.Deploy.path)
       await printSites(outcome, session);
   });
 }
 
-/** Where visitors find the app now. */
+/** Prints the URLs at which the app is now served. */
 async function printSites({ app }: Outcome, { connection, signal }: Session): Promise<void> {
   try {
     const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
     for (const url of apps.find(({ name }) => name === app)?.urls ?? []) print(plain(url));
-  } catch {} // the operation is done, and has been told of
+  } catch {} // the operation has succeeded, and that is already reported
 }
 
-/** @throws CoveyError `invalid` where an answer is needed and nobody can give one */
+/** @throws CoveyError `invalid` if a confirmation is required and there is no terminal */
 export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean }): void {
   if (plan || yes || process.stdin.isTTY) return;
   throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
@@ -69,7 +74,7 @@ export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean })
   });
 }
 
-/** Asks on the terminal; anything but yes is no. */
+/** Prompts on the terminal. Returns true only for "y" or "yes". */
 export async function confirmed(question: string, { signal, shorten }: Session): Promise<boolean> {
   const prompt = `${await shorten(question)} [y/N] `;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
@@ -81,52 +86,52 @@ export async function confirmed(question: string, { signal, shorten }: Session):
   }
 }
 
-interface Told {
+interface OperationResult {
   plan?: Plan;
   outcome?: Outcome;
 }
 
 /**
- * Has a peer do an operation, and shows it. After Ctrl-C the peer undoes it, or finishes it where
- * it has committed already: this waits for the end, and the error says which of them it was. A
- * second Ctrl-C ends the waiting.
+ * Runs an operation on a peer and shows its progress. After Ctrl-C, the peer undoes the operation,
+ * or finishes it if it has already committed. This function waits for that, and its error states
+ * which happened. A second Ctrl-C stops the wait.
  */
 export async function operate<Request extends OperationRequest>(
   session: Session,
   method: Method<Request, Progress>,
   request: Request,
-): Promise<Told> {
+): Promise<OperationResult> {
   const { connection, signal } = session;
-  const told: Told = {};
+  const result: OperationResult = {};
   try {
-    return await follow(connection.stream(method, request, { signal }), session, told);
+    return await follow(connection.stream(method, request, { signal }), session, result);
   } catch (thrown) {
-    const { plan } = told;
+    const { plan } = result;
     if (!signal.aborted || plan === undefined || request.planOnly) throw thrown;
-    const id = request.requestId || (await idOf(plan, session));
-    const end = id === undefined ? undefined : await endOf(session, plan.app, id);
-    throw end === undefined ? thrown : interrupted(end);
+    const id = request.requestId || (await findRequestId(plan, session));
+    const finished = id === undefined ? undefined : await waitForResult(session, plan.app, id);
+    throw finished === undefined ? thrown : interruptedError(finished);
   }
 }
 
 /**
- * Shows an operation as it goes: the plan, how each step ended, and how all of it did. On a
- * terminal what runs is shown below the lines that stay; with --verbose all that steps say stays.
+ * Prints an operation's plan, the result of each step and the outcome. On a terminal, running steps
+ * are shown below the finished ones. With `--verbose`, the full output of each step is printed.
  */
 export async function follow(
   stream: AsyncIterable<Progress>,
   { json, verbose, shownWarnings }: Pick<Session, 'json' | 'verbose' | 'shownWarnings'>,
-  told: Told = {},
-): Promise<Told> {
-  const begun = performance.now();
-  const elapsed = () => performance.now() - begun;
+  result: OperationResult = {},
+): Promise<OperationResult> {
+  const startedAt = performance.now();
+  const elapsed = () => performance.now() - startedAt;
   const warnings = createWarningPrinter(shownWarnings);
-  const live = json || verbose ? undefined : await liveOn(process.stdout, elapsed, warnings);
+  const live = json || verbose ? undefined : await openLiveView(process.stdout, elapsed, warnings);
   try {
     for await (const progress of stream) {
       const { plan, step, outcome } = progress;
-      if (plan) told.plan = plan;
-      if (outcome) told.outcome = outcome;
+      if (plan) result.plan = plan;
+      if (outcome) result.outcome = outcome;
       if (json) printJson(withoutEmpty(progress));
       else if (live) live.show(progress);
       else if (verbose || !isGoingOn(step))
@@ -136,69 +141,72 @@ export async function follow(
     live?.close();
     for (const line of warnings.flush()) print(line);
   }
-  return told;
+  return result;
 }
 
-/** The live view where the terminal can have one; its size is 0 where nobody knows it. */
-async function liveOn(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
+/** Returns the live view if the terminal supports it. A terminal of unknown size has 0 columns. */
+async function openLiveView(out: typeof process.stdout, elapsed: () => number, warnings: WarningPrinter) {
   if (!out.isTTY || out.columns === 0 || isPlainTerminal()) return undefined;
   const { liveView } = await import('./live.ts');
   return liveView(out, elapsed, warnings);
 }
 
-/** Only what a message says: every field is there by default, most of them empty. */
+/** Removes the empty fields, which every decoded message has by default. */
 function withoutEmpty(progress: Progress): Partial<Progress> {
   return Object.fromEntries(Object.entries(progress).filter(([, value]) => value !== null && value !== ''));
 }
 
-/** Of a request that the peer has named: it holds the app's lock until its end is written down. */
-async function idOf({ app, operation }: Plan, { connection }: Session): Promise<string | undefined> {
+/**
+ * Looks up the ID that the peer assigned to a request. The operation holds the app's lock until its
+ * result is recorded, so it is in the lock or in the history.
+ */
+async function findRequestId({ app, operation }: Plan, { connection }: Session): Promise<string | undefined> {
   try {
     const { lock, lastOperation } = await connection.call(clusterMethods.App, { app });
     if (lock?.operation === operation) return lock.requestId;
     return lastOperation?.operation === operation ? lastOperation.id : undefined;
   } catch {
-    return undefined; // then it is said that it was interrupted, and no more
+    return undefined; // the caller then reports only the interruption
   }
 }
 
-/** What the history says of it, once it has ended; undefined where that is not to be known. */
-async function endOf(
+/** Waits for the operation to appear in the history. Returns undefined on an error or a timeout. */
+async function waitForResult(
   { connection, json }: Session,
   app: string,
   id: string,
 ): Promise<PastOperation | undefined> {
-  const signal = AbortSignal.timeout(PATIENCE);
-  let told = json;
+  const signal = AbortSignal.timeout(UNDO_TIMEOUT_MS);
+  let isNoticePrinted = json;
   while (!signal.aborted) {
     try {
       const { operations } = await connection.call(clusterMethods.History, { app, limit: 20 }, { signal });
       const found = operations.find((operation) => operation.id === id);
       if (found) return found;
     } catch (thrown) {
-      // A new app has no history before its first operation has ended.
+      // A new app has no history until its first operation has finished.
       if (asCoveyError(thrown).code !== 'not-found') return undefined;
     }
-    if (!told)
+    if (!isNoticePrinted)
       process.stderr.write(
         'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.\n',
       );
-    told = true;
-    await pause(AGAIN, undefined, { signal }).catch(() => undefined); // the loop looks at the signal
+    isNoticePrinted = true;
+    await pause(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined); // the loop checks the signal
   }
   return undefined;
 }
 
-function interrupted({ app, operation, outcome, pending, toMaster }: PastOperation): CoveyError {
+function interruptedError({ app, operation, outcome, pending, toMaster }: PastOperation): CoveyError {
   const hint = `Run \`covey app ${app}\` to see the current state.`;
   if (outcome === 'done') {
-    const where = toMaster === '' ? '' : ` The app is on ${toMaster}.`;
+    const location = toMaster === '' ? '' : ` The app is on ${toMaster}.`;
     return new CoveyError(
       'cancelled',
-      `Interrupted too late: the ${operation} of ${app} was completed.${where}`,
+      `Interrupted too late: the ${operation} of ${app} was completed.${location}`,
       { hint },
     );
   }
-  const left = pending ? 'is not fully undone yet, and covey will retry the undo' : 'was undone';
-  return new CoveyError('cancelled', `Interrupted: the ${operation} of ${app} ${left}.`, { hint });
+  const undoState = pending ? 'is not fully undone yet, and covey will retry the undo' : 'was undone';
+  return new CoveyError('cancelled', `Interrupted: the ${operation} of ${app} ${undoState}.`, { hint });
 }

@@ -11,7 +11,7 @@ import { type Keys, loadTls } from '../rpc/tls.ts';
 import { keysByToken } from './by-token.ts';
 import { chosenCluster, findCluster, preferPeer } from './clusters.ts';
 
-interface Given {
+interface GlobalOptions {
   cluster?: string;
   peer?: string[];
   tlsDir?: string;
@@ -51,110 +51,123 @@ export function count(text: string): number {
   throw new InvalidArgumentError('Expected a positive integer.');
 }
 
-export const isJson = (command: Command): boolean => command.optsWithGlobals<Given>().json ?? false;
-export const isVerbose = (command: Command): boolean => command.optsWithGlobals<Given>().verbose ?? false;
+export const isJson = (command: Command): boolean => command.optsWithGlobals<GlobalOptions>().json ?? false;
+export const isVerbose = (command: Command): boolean =>
+  command.optsWithGlobals<GlobalOptions>().verbose ?? false;
 
-/** Whom a command asks, and as whom. */
+/** The peers that a command connects to, and its credentials. */
 export interface Access {
   peers: Target[];
-  /** Asked where none of them answers: on a node the others, unless somebody named peers. */
+  /** Returns the fallbacks for `peers`: on a node, the other nodes, unless peers were specified. */
   others: () => Promise<Target[]>;
   /** Undefined with --insecure. */
   tls: Keys | undefined;
-  /** Is told of a peer that answers where the ones before it did not. */
+  /** Called with the peer that responded, if the ones before it did not. */
   prefer: (target: Target) => Promise<void>;
 }
 
 /**
- * By the options, then the environment, then the cluster that is in use; without them the peer of
- * this node.
- * @throws CoveyError `not-found` or `invalid` for a cluster or certificates that are not to be had
+ * Resolves peers and credentials from the options, then the environment, then the default cluster.
+ * Without any of those, it selects this node's peer.
+ * @throws CoveyError `not-found` or `invalid` if the cluster or the certificates cannot be loaded
  */
 export async function accessOf(command: Command): Promise<Access> {
-  const given = command.optsWithGlobals<Given>();
+  const options = command.optsWithGlobals<GlobalOptions>();
   const caller = loadCaller();
-  const name = await chosenCluster(given.cluster);
+  const name = await chosenCluster(options.cluster);
   const cluster = name === undefined ? undefined : await findCluster(name);
-  // An option goes before whatever the environment says.
-  const said = given.cluster ? { peers: [], tlsDir: '', token: '' } : caller;
-  const peers = given.peer ?? (said.peers.length > 0 ? said.peers : cluster?.peers);
-  const tlsDir = given.tlsDir ?? (said.tlsDir || cluster?.tlsDir);
+  // `--cluster` takes precedence over all environment variables.
+  const environment = options.cluster ? { peers: [], tlsDir: '', token: '' } : caller;
+  const peers = options.peer ?? (environment.peers.length > 0 ? environment.peers : cluster?.peers);
+  const tlsDir = options.tlsDir ?? (environment.tlsDir || cluster?.tlsDir);
   const targets = (peers ?? [callerEnvironment.COVEY_PEERS.fallback]).map(parseTarget);
   const others = async () => (peers === undefined ? await knownPeers(caller.stateDir) : []);
-  const byToken = async () =>
-    await tokenKeys(given, {
-      token: given.tlsDir === undefined ? said.token : '',
+  const loadTokenKeys = async () =>
+    await tokenKeys(options, {
+      token: options.tlsDir === undefined ? environment.token : '',
       kept: cluster?.by === 'token' && tlsDir === cluster.tlsDir ? tlsDir : undefined,
       peers: async () => [...targets, ...(await others())],
     });
   return {
     peers: targets,
     others,
-    tls: given.insecure ? undefined : ((await byToken()) ?? (await ownTls(given, tlsDir, caller.stateDir))),
+    tls: options.insecure
+      ? undefined
+      : ((await loadTokenKeys()) ?? (await loadCertificateKeys(options, tlsDir, caller.stateDir))),
     prefer: async (target) => {
       if (cluster === undefined || peers !== cluster.peers) return;
-      await preferPeer(cluster, formatTarget(target)).catch(() => undefined); // it only saves time
+      await preferPeer(cluster, formatTarget(target)).catch(() => undefined); // only an optimization
     },
   };
 }
 
 /**
- * By the token that the environment has, or else the one that covey login has `kept` in a folder.
- * Undefined: there is none, or an option names a certificate.
+ * Returns the keys for the token from the environment, or else for the one that `covey login`
+ * stored in `savedDir`. Returns undefined if there is no token, or if `--cert` is set.
  */
 async function tokenKeys(
-  given: Given,
-  from: { token: string; kept: string | undefined; peers: () => Promise<Target[]> },
+  options: GlobalOptions,
+  sources: { token: string; kept: string | undefined; peers: () => Promise<Target[]> },
 ): Promise<Keys | undefined> {
-  const kept = from.token === '' ? from.kept : undefined;
-  const token = kept === undefined ? from.token : await readIfThere(join(kept, 'token'));
-  if (!token || given.cert !== undefined) return undefined;
-  const file = given.ca ?? (kept && join(kept, 'ca.pem'));
+  const savedDir = sources.token === '' ? sources.kept : undefined;
+  const token = savedDir === undefined ? sources.token : await readIfThere(join(savedDir, 'token'));
+  if (!token || options.cert !== undefined) return undefined;
+  const file = options.ca ?? (savedDir && join(savedDir, 'ca.pem'));
   const ca = file === undefined ? undefined : await readIfThere(file);
   if (file !== undefined && ca === undefined)
     throw new CoveyError('not-found', `The CA certificate ${file} does not exist.`, {
       hint: 'Correct `--ca`, or run `covey login` again.',
     });
-  return await keysByToken(token, { ca, peers: from.peers });
+  return await keysByToken(token, { ca, peers: sources.peers });
 }
 
-async function ownTls(given: Given, tlsDir: string | undefined, stateDir: string): Promise<Keys> {
+async function loadCertificateKeys(
+  options: GlobalOptions,
+  tlsDir: string | undefined,
+  stateDir: string,
+): Promise<Keys> {
   const dir = tlsDir ?? callerEnvironment.COVEY_TLS_DIR.fallback;
-  const isThere = async (file: string) => (await readIfThere(join(dir, file))) !== undefined;
-  if (tlsDir === undefined && given.ca === undefined && !(await isThere('ca.pem'))) {
+  const exists = async (file: string) => (await readIfThere(join(dir, file))) !== undefined;
+  if (tlsDir === undefined && options.ca === undefined && !(await exists('ca.pem'))) {
     throw new CoveyError('not-found', `No cluster is selected, and ${dir} contains no certificates.`, {
       hint: 'Select a cluster with `covey cluster use`, log in with `covey login`, or pass `--peer` and `--tls-dir`.',
     });
   }
-  const load = (base: string, more: { renewed?: string } = {}) =>
+  const load = (base: string, extra: { renewed?: string } = {}) =>
     loadTls({
-      ca: given.ca ?? join(dir, 'ca.pem'),
-      cert: given.cert ?? join(dir, `${base}.pem`),
-      key: given.key ?? join(dir, `${base}.key`),
-      ...more,
+      ca: options.ca ?? join(dir, 'ca.pem'),
+      cert: options.cert ?? join(dir, `${base}.pem`),
+      key: options.key ?? join(dir, `${base}.key`),
+      ...extra,
     });
-  const loadNodes = () => load('node', { renewed: renewedIn(stateDir) });
-  // On a node its own certificate serves as well, also where that of the operator has ended.
-  if (!(await isThere('operator.pem'))) return await loadNodes();
+  const loadNodeCertificate = () => load('node', { renewed: renewedIn(stateDir) });
+  // On a node, the node's own certificate works too, even if the operator certificate has expired.
+  if (!(await exists('operator.pem'))) return await loadNodeCertificate();
   return await load('operator').catch((thrown) =>
-    loadNodes().catch(() => {
-      throw thrown; // what is wrong with the one that was meant
+    loadNodeCertificate().catch(() => {
+      throw thrown; // report the error of the preferred certificate
     }),
   );
 }
 
-/** So many of a node's others are asked at most: each that is off costs some seconds. */
-const MOST = 4;
+/** The fallbacks are limited, because each node that is down costs several seconds. */
+const MAX_FALLBACK_PEERS = 4;
 
-/** What is needed of the file in which a node's peer keeps what it last knew of the cluster. */
-const known = z.object({ members: z.array(z.object({ name: z.string(), address: z.string() })) });
+/** The required part of the file in which a node's peer caches the cluster state. */
+const routesCacheSchema = z.object({ members: z.array(z.object({ name: z.string(), address: z.string() })) });
 
-/** The peers that this node's own one knew last; none on a machine that is no node. */
+/**
+ * Returns the peers that this node's peer has cached. Returns none on a machine that is not a node.
+ */
 export async function knownPeers(stateDir: string): Promise<Target[]> {
   try {
-    const { members } = known.parse(JSON.parse(await readFile(join(stateDir, 'routes.json'), 'utf8')));
-    return members.slice(0, MOST).map(({ name, address }) => ({ name, host: address, port: defaultPort }));
+    const { members } = routesCacheSchema.parse(
+      JSON.parse(await readFile(join(stateDir, 'routes.json'), 'utf8')),
+    );
+    return members
+      .slice(0, MAX_FALLBACK_PEERS)
+      .map(({ name, address }) => ({ name, host: address, port: defaultPort }));
   } catch {
-    return []; // whoever asks says why the node's own peer did not answer, which is the cause
+    return []; // the caller reports the real cause: the local peer is unreachable
   }
 }

@@ -11,13 +11,13 @@ export function printJson(value: unknown): void {
   print(JSON.stringify(value));
 }
 
-/** Writes an error, and what to do, to standard error: two lines, or `{"error": {…}}`. */
+/** Writes an error and its hint to standard error, as text or as `{"error": {…}}`. */
 export function printError({ code, message, hint }: CoveyError, json: boolean): void {
   if (json) printErrorJson(code, message, hint);
   else writeError(`covey: ${harmless(message)}\n${hint === undefined ? '' : `${harmless(hint)}\n`}`);
 }
 
-/** What somebody typed in the wrong place may be a token. */
+/** Redacts the text first: an error may quote a token that was typed as the wrong argument. */
 export const writeError = (text: string): unknown => process.stderr.write(redactText(text));
 
 export const USAGE_HINT = 'Run `covey --help` or `covey COMMAND --help` for usage.';
@@ -25,15 +25,15 @@ export const USAGE_HINT = 'Run `covey --help` or `covey COMMAND --help` for usag
 /** Writes a usage error as JSON. Without `--json`, the parser prints the error itself. */
 export function printUsageError(message: string): void {
   const isHelp = message === '(outputHelp)';
-  const what = isHelp ? 'No command was specified.' : message.replace(/^error: /, '');
-  printErrorJson('usage', what, USAGE_HINT);
+  const text = isHelp ? 'No command was specified.' : message.replace(/^error: /, '');
+  printErrorJson('usage', text, USAGE_HINT);
 }
 
 function printErrorJson(code: string, message: string, hint: string | undefined): void {
   writeError(`${JSON.stringify({ error: { code, message, hint } })}\n`);
 }
 
-/** Aligned columns under their titles; `empty` is said where there is no row. */
+/** Formats rows as aligned columns under their titles. Returns `empty` if there are no rows. */
 export function table(titles: string[], rows: string[][], empty: string): string {
   if (rows.length === 0) return empty;
   const cells = [titles, ...rows].map((row) => row.map(plain));
@@ -48,14 +48,14 @@ export function table(titles: string[], rows: string[][], empty: string): string
     .join('\n');
 }
 
-/** Text from elsewhere on one line, without what could steer the terminal. */
+/** Reduces untrusted text to one line without terminal control sequences. */
 export function plain(text: string): string {
   return singleLine(stripVTControlCharacters(text))
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
 }
 
-/** The same where lines and tabs are to stay. */
+/** Removes terminal control sequences from untrusted text, but keeps newlines and tabs. */
 export function harmless(text: string): string {
   return stripVTControlCharacters(text).replace(/[^\P{Cc}\t\n]/gu, '');
 }
@@ -69,12 +69,14 @@ export function listed(title: string, lines: readonly string[]): string {
   return [title, ...lines.map((line) => `  ${plain(line)}`)].join('\n');
 }
 
-/** Unix milliseconds as a time in UTC, to the second. */
+/** Formats Unix milliseconds as a UTC time, to the second. */
 export function time(at: number, unknown = '-'): string {
   return at === 0 ? unknown : `${new Date(at).toISOString().slice(0, 19)}Z`;
 }
 
-/** The same of the date of a deploy, as records have it: `2026-03-01T090000.000000`. */
+/**
+ * Formats a record's deploy date, such as `2026-03-01T090000.000000`, as a UTC time to the second.
+ */
 export function deployTime(date: string): string {
   return date.replace(/^(\S+T\d\d)(\d\d)(\d\d)\.\d+$/, '$1:$2:$3Z');
 }

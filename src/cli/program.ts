@@ -44,10 +44,10 @@ interface ProgramOptions {
 /** Returns the program with one command or with all; docs/reference/cli.md is generated from it. */
 export async function loadProgram({ json = false, only }: ProgramOptions = {}): Promise<Command> {
   const program = rootCommand(json);
-  for (const verb of await loadCommands(only === undefined ? commandNames : [only])) {
-    const exits = exitsOfVerbs[verb.name()];
-    if (exits) verb.addHelpText('after', `\n${exitHelp(exits)}`);
-    program.addCommand(verb);
+  for (const subcommand of await loadCommands(only === undefined ? commandNames : [only])) {
+    const exits = exitsOfVerbs[subcommand.name()];
+    if (exits) subcommand.addHelpText('after', `\n${exitHelp(exits)}`);
+    program.addCommand(subcommand);
   }
   if (only === undefined) {
     const { complete } = await import('./completion/complete.ts');

@@ -8,7 +8,7 @@ import { readProgressWarning, readWarnings } from '../lib/warnings.ts';
 import { plain } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
-/** All that one change of an operation says, as lines that stay; `elapsed` in milliseconds. */
+/** Returns the permanent lines for one progress message. `elapsed` is in milliseconds. */
 export function progressText(progress: Progress, elapsed: number, warnings: WarningPrinter): string[] {
   const { plan, step, outcome } = progress;
   const warning = readProgressWarning(progress);
@@ -37,7 +37,7 @@ export function planText(plan: Plan, width: number, warnings: WarningPrinter): s
   return [...lines, ...warnings.list(planWarnings)].join('\n');
 }
 
-/** What is known of what a move will take. */
+/** Returns the estimates for a move's transfer size and hold time, if there are any. */
 function expectedText({ bytes, holdMs }: Expected): string[] {
   const sent = bytes < 0 ? [] : [`about ${(bytes / 1_000_000).toFixed(1)} MB to transfer`];
   const held =
@@ -51,12 +51,12 @@ function expectedText({ bytes, holdMs }: Expected): string[] {
 export const isGoingOn = (step: StepProgress | null): boolean =>
   step?.state === 'RUNNING' || step?.state === 'UNDOING';
 
-/** `[  3.2s] node1  build  done`; `elapsed` in milliseconds. */
+/** Returns a line such as `[  3.2s] node1  build  done`. `elapsed` is in milliseconds. */
 export function stepLine(step: StepProgress, elapsed: number): string {
   return `${clock(elapsed)} ${stepText(step)}`;
 }
 
-/** `node1  build  running 40%: Step 1`. */
+/** Returns a text such as `node1  build  running 40%: Step 1`. */
 export function stepText(step: StepProgress): string {
   const state = step.state === 'STATE_UNSPECIFIED' ? '' : step.state.toLowerCase();
   const percent = step.state === 'RUNNING' && step.percent >= 0 ? ` ${step.percent}%` : '';

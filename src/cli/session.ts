@@ -9,34 +9,35 @@ import { type Access, accessOf, isJson, isVerbose } from './options.ts';
 
 /** With `--json`, the connection and `shorten` leave all names unchanged. */
 export interface Session extends NameDisplay {
-  /** Aborts at Ctrl-C: the running call is cancelled, on the peer too. */
+  /** Aborts on Ctrl-C, which cancels the running call on the peer too. */
   signal: AbortSignal;
   json: boolean;
-  /** All that the steps of an operation say is shown. */
+  /** True if the full output of an operation's steps is shown. */
   verbose: boolean;
   /** The warnings that this command has printed, so that it does not repeat them. */
   shownWarnings: Problem[];
 }
 
-// Long enough for a lost packet, short enough to try the next peer while somebody waits.
-const probeDeadline = 5_000;
+// Long enough for a lost packet, and short enough to try the next peer while the user waits.
+const PROBE_TIMEOUT_MS = 5_000;
 
 /**
- * Runs `work` with the first peer that is serving. A peer is left for the next one only before
- * anything was asked of it: no request is ever sent twice. `limit` aborts all of it. `ownOnly`: it
- * is about the node that is asked, of which no other node's peer can answer.
+ * Runs `work` with the first peer that is serving. It switches peers only before `work` starts, so
+ * no request is ever sent twice.
+ * - `timeoutSignal` aborts both the connection attempts and `work`.
+ * - `localPeerOnly` disables the fallback to other nodes, for requests about the connected node.
  */
 export async function withPeer<T>(
   command: Command,
   work: (session: Session) => Promise<T>,
-  { limit, ownOnly = false }: { limit?: AbortSignal; ownOnly?: boolean } = {},
+  { limit: timeoutSignal, ownOnly: localPeerOnly = false }: { limit?: AbortSignal; ownOnly?: boolean } = {},
 ): Promise<T> {
   const json = isJson(command);
   const access = await accessOf(command);
-  const asked = ownOnly ? { ...access, others: async () => [] } : access;
+  const candidates = localPeerOnly ? { ...access, others: async () => [] } : access;
   return await interruptible(async (interrupt) => {
-    const signal = limit === undefined ? interrupt : AbortSignal.any([interrupt, limit]);
-    const connection = await firstServing(asked, json, signal);
+    const signal = timeoutSignal === undefined ? interrupt : AbortSignal.any([interrupt, timeoutSignal]);
+    const connection = await firstServing(candidates, json, signal);
     const display: NameDisplay = json
       ? { connection, shorten: async (message) => message }
       : withShortNames(connection, signal);
@@ -57,7 +58,7 @@ async function shortenError(error: CoveyError, { shorten }: NameDisplay): Promis
   return new CoveyError(error.code, message, { cause: error, ...hint });
 }
 
-/** Runs `work` with a signal that SIGINT and SIGTERM abort; the second one ends the process. */
+/** Runs `work` with a signal that SIGINT and SIGTERM abort. A second one terminates the process. */
 export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
   const interrupt = () => controller.abort(new CoveyError('cancelled', 'Interrupted.'));
@@ -69,19 +70,19 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
   }
 }
 
-/** `grpc.health.v1` of one peer: "SERVING", "NOT_SERVING" and so on. */
+/** Returns a peer's `grpc.health.v1` status, such as "SERVING" or "NOT_SERVING". */
 export async function health(connection: Connection, signal: AbortSignal): Promise<string> {
   const reply = await connection.call(
     healthMethods.Check,
     { service: '' },
-    { signal, deadline: probeDeadline },
+    { signal, deadline: PROBE_TIMEOUT_MS },
   );
   return reply.status;
 }
 
 /**
- * The first peer that is serving, and takes what is shown to it.
- * @throws CoveyError `denied` from the first that does not, and `unavailable` where none serves
+ * Connects to the first peer that is serving and accepts the credentials.
+ * @throws CoveyError `denied` as soon as a peer rejects them, and `unavailable` if none is serving
  */
 export async function firstServing(
   { peers, others, tls, prefer }: Access,
@@ -90,17 +91,17 @@ export async function firstServing(
 ): Promise<Connection> {
   const failures: CoveyError[] = [];
   const tried: Target[] = [];
-  async function* all(): AsyncGenerator<Target> {
+  async function* allTargets(): AsyncGenerator<Target> {
     yield* peers;
     yield* await others();
   }
-  for await (const target of all()) {
+  for await (const target of allTargets()) {
     tried.push(target);
     const connection = connect(target, { tls });
     try {
       const state = await health(connection, signal);
       if (state === 'SERVING') {
-        // What is shown of "this node" is of that one.
+        // Name the fallback, because output about "this node" now refers to it.
         if (tried.length > peers.length && !json)
           process.stderr.write(
             `covey: The peer on this node is unreachable. Using ${target.name ?? formatTarget(target)} instead.\n`,
@@ -119,7 +120,7 @@ export async function firstServing(
   const [only] = failures;
   const hint = 'Check that the peer is running, or select another one with `--peer` or `COVEY_PEERS`.';
   if (only !== undefined && failures.length === 1) {
-    // What the one peer said, or the connection to it.
+    // With a single peer, report its own error or the connection error.
     throw new CoveyError(only.code, only.message, { cause: only, hint: only.hint ?? hint });
   }
   const reasons = failures.map((failure) => failure.message).join('\n  ');

@@ -15,7 +15,7 @@ import { type Access, accessOf, isJson } from './options.ts';
 import { print, printJson } from './output.ts';
 import { firstServing, interruptible } from './session.ts';
 
-const PAGES = new URL('../../dist/web/', import.meta.url);
+const WEB_UI_DIR = new URL('../../dist/web/', import.meta.url);
 
 const help = `
 Serves the web UI on this machine until you press Ctrl-C. The UI connects to the
@@ -29,69 +29,71 @@ Examples:
 export function ui(): Command {
   return new Command('ui')
     .description('open the web UI in a browser')
-    .option('--port <port>', 'listen on this local port (default: a free port)', portOf)
+    .option('--port <port>', 'listen on this local port (default: a free port)', parsePort)
     .option('--url', 'print the URL without opening a browser')
     .addHelpText('after', help)
     .action(async ({ port = 0, url }: { port?: number; url?: boolean }, command: Command) => {
       const access = await accessOf(command);
-      const ended = new AbortController();
-      const peers = createPeers(access, ended.signal);
+      const shutdown = new AbortController();
+      const peers = createPeers(access, shutdown.signal);
       try {
         await interruptible((signal) => serve(peers, { port, url, isJson: isJson(command) }, signal));
       } finally {
-        ended.abort();
+        shutdown.abort();
         peers.close();
       }
     });
 }
 
-/** Until it is interrupted, or its terminal closed; then until what is under way has ended. */
+/**
+ * Serves the web UI until Ctrl-C or until the terminal closes, then waits for running operations.
+ */
 async function serve(
-  peers: OwnPeers,
-  how: { port: number; url: boolean | undefined; isJson: boolean },
+  peers: ClosablePeers,
+  options: { port: number; url: boolean | undefined; isJson: boolean },
   interrupt: AbortSignal,
 ): Promise<void> {
   const hangup = new AbortController();
   process.on('SIGHUP', () => hangup.abort());
   const signal = AbortSignal.any([interrupt, hangup.signal]);
-  // Who asks for a certificate that is not good should not find it out in the browser.
+  // Connect first, so that a bad certificate is reported in the terminal and not in the browser.
   await unlessAborted(peers.connection(), signal);
-  const desk = createDesk(peers, () => {
-    // Else a page could keep this from ending, one after the other.
+  const uiSession = createDesk(peers, () => {
+    // Reject new operations during shutdown, or the web UI could delay it indefinitely.
     if (!signal.aborted) return;
     throw new CoveyError('cancelled', 'Cannot start the operation: `covey ui` is shutting down.', {
       hint: 'Run `covey ui` again.',
     });
   });
-  const { operations } = desk;
+  const { operations } = uiSession;
   const key = randomBytes(24).toString('base64url');
-  const server = await serveUi({ desk, key, folder: PAGES }, how.port);
-  // Behind the #, which browsers send to nobody.
+  const server = await serveUi({ desk: uiSession, key, folder: WEB_UI_DIR }, options.port);
+  // The key is in the fragment, which browsers never send to a server.
   const address = `http://127.0.0.1:${server.port}/#${key}`;
-  if (how.isJson) printJson({ url: address });
+  if (options.isJson) printJson({ url: address });
   else print(address);
-  const page = join(homedir(), `covey-ui-${server.port}.html`);
+  const redirectPage = join(homedir(), `covey-ui-${server.port}.html`);
   try {
-    if (!how.url) await openBy(page, address);
+    if (!options.url) await openInBrowser(redirectPage, address);
     if (!signal.aborted) await once(signal, 'abort');
-    // On a terminal that is closed nobody reads it.
+    // Skip the message if the terminal is closed.
     if (!hangup.signal.aborted && operations.all.get().some(({ ended }) => ended === undefined))
       process.stderr.write(
         'covey: Waiting for running operations to finish. Press Ctrl-C again to cancel them.\n',
       );
-    await interruptible(async (again) => {
-      again.addEventListener('abort', () => {
+    await interruptible(async (secondInterrupt) => {
+      secondInterrupt.addEventListener('abort', () => {
         for (const { id } of operations.all.get()) operations.cancel(id);
       });
       await operations.done();
     });
   } finally {
-    if (!how.url) await rm(page, { force: true });
+    if (!options.url) await rm(redirectPage, { force: true });
     await server.close();
   }
 }
 
-function portOf(text: string): number {
+function parsePort(text: string): number {
   const port = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
   if (port >= 1 && port <= 65_535) return port;
   throw new CoveyError('invalid', `"${text}" is not a valid port.`, {
@@ -100,41 +102,41 @@ function portOf(text: string): number {
 }
 
 /**
- * With the browser of this machine, if it has one, by a page that leads to the address: what a
- * program is started with each account of the machine sees. The page lies where browsers that are
- * shut in may read, which is neither /tmp nor a hidden folder.
+ * Opens the address in the local browser, if there is one, through a redirect page: the address
+ * contains the key, and every account on the machine can see a program's arguments. The page has to
+ * be readable by sandboxed browsers, which excludes /tmp and hidden directories.
  */
-async function openBy(page: string, address: string): Promise<void> {
+async function openInBrowser(redirectPage: string, address: string): Promise<void> {
   const html = `<!doctype html><meta http-equiv="refresh" content="0;url=${address}"><a href="${address}">covey</a>\n`;
   const openers: Partial<Record<NodeJS.Platform, readonly [string, string[]]>> = {
-    darwin: ['open', [page]],
-    win32: ['rundll32', ['url.dll,FileProtocolHandler', page]],
+    darwin: ['open', [redirectPage]],
+    win32: ['rundll32', ['url.dll,FileProtocolHandler', redirectPage]],
   };
-  const [program, args] = openers[process.platform] ?? ['xdg-open', [page]];
+  const [program, args] = openers[process.platform] ?? ['xdg-open', [redirectPage]];
   try {
-    await writeNew(page, html, { mode: 0o600, overwrite: true });
-    // In a session of its own, and with the environment that finds the screen: neither Ctrl-C nor a
-    // deadline may end somebody's browser.
+    await writeNew(redirectPage, html, { mode: 0o600, overwrite: true });
+    // The browser gets its own session, and the full environment so that it finds the display.
+    // Neither Ctrl-C nor a deadline may stop the user's browser.
     const browser = spawn(program, args, { detached: true, stdio: 'ignore' });
-    browser.on('error', () => undefined); // there is none, and the address is printed
+    browser.on('error', () => undefined); // there is no browser, and the address is printed
     browser.unref();
   } catch {} // the address is printed
 }
 
-interface OwnPeers extends Peers {
+interface ClosablePeers extends Peers {
   close(): void;
 }
 
-/** One peer for all pages; where it does not answer any more another one takes its place. */
-function createPeers(access: Access, signal: AbortSignal): OwnPeers {
+/** Shares one connection among all browser tabs, and switches peers if it stops responding. */
+function createPeers(access: Access, signal: AbortSignal): ClosablePeers {
   let current: Promise<Connection> | undefined;
   const leave = (connection: Connection) => {
-    current = current?.then((now) => {
-      if (now !== connection) return now;
+    current = current?.then((active) => {
+      if (active !== connection) return active;
       connection.close();
       return firstServing(access, true, signal);
     });
-    // Who asks next is told, and the one behind him tries again.
+    // The waiting caller receives the error, and the next call connects again.
     current?.catch(() => {
       current = undefined;
     });
@@ -148,6 +150,6 @@ function createPeers(access: Access, signal: AbortSignal): OwnPeers {
       return current;
     },
     leave,
-    close: () => void current?.then((now) => now.close()).catch(() => undefined), // there is none
+    close: () => void current?.then((active) => active.close()).catch(() => undefined), // nothing to close
   };
 }

@@ -2,13 +2,13 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { CoveyError } from '../lib/errors.ts';
 
-/** A line that the terminal does not show while it is typed. Errors: `cancelled`. */
-export async function readUnseen(question: string, signal: AbortSignal): Promise<string> {
-  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  // With `terminal` it shows by itself what is typed, and that goes nowhere.
-  const lines = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
-  // Only now: until then the terminal itself shows what is typed.
-  process.stderr.write(question);
+/** Prompts for a line without echoing it on the terminal. Errors: `cancelled`. */
+export async function readUnseen(prompt: string, signal: AbortSignal): Promise<string> {
+  const discard = new Writable({ write: (_chunk, _encoding, done) => done() });
+  // With `terminal`, readline echoes the input itself, and that echo is discarded.
+  const lines = createInterface({ input: process.stdin, output: discard, terminal: true, historySize: 0 });
+  // Prompt only now, because until this point the terminal itself echoes the input.
+  process.stderr.write(prompt);
   try {
     return await new Promise((resolve, reject) => {
       const cancel = () => reject(new CoveyError('cancelled', 'Interrupted.'));

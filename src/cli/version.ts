@@ -1,23 +1,23 @@
 import { Command } from 'commander';
 import { programCommit } from '../lib/commit.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { version as own } from '../lib/version.ts';
+import { version as cliVersion } from '../lib/version.ts';
 import { clusterMethods } from '../rpc/proto.ts';
 import { isJson } from './options.ts';
 import { plain, print, printJson } from './output.ts';
 import { type Session, withPeer } from './session.ts';
 
-// Longer than a peer waits for the others.
-const patience = 5_000;
+// Longer than a peer waits for the other peers.
+const PEERS_TIMEOUT_MS = 5_000;
 
-/** What `covey version` tells; with `--json` as it is. */
+/** The result of `covey version`. With `--json`, it is printed unchanged. */
 interface Versions {
   version: string;
   /** Empty if unknown. */
   commit: string;
   /** Sorted by name. Version and commit are empty if the peer is unreachable. */
   nodes: { name: string; version: string; commit: string }[];
-  /** Why nothing is known of the nodes; absent where they are known. */
+  /** The reason why the nodes could not be queried. Absent on success. */
   problem?: string;
 }
 
@@ -26,25 +26,29 @@ export function version(): Command {
     .description('print the versions of the CLI and of each reachable peer')
     .addHelpText('after', '\nExample:\n  covey version')
     .action(async (_: object, command: Command) => {
-      const versions: Versions = { version: own, commit: programCommit(), ...(await ofPeers(command)) };
+      const versions: Versions = {
+        version: cliVersion,
+        commit: programCommit(),
+        ...(await fetchPeerVersions(command)),
+      };
       if (isJson(command)) printJson(versions);
       else print(versionsText(versions));
     });
 }
 
-async function ofPeers(command: Command): Promise<Pick<Versions, 'nodes' | 'problem'>> {
-  const ask = ({ connection, signal }: Session) => connection.call(clusterMethods.Nodes, {}, { signal });
+async function fetchPeerVersions(command: Command): Promise<Pick<Versions, 'nodes' | 'problem'>> {
+  const request = ({ connection, signal }: Session) => connection.call(clusterMethods.Nodes, {}, { signal });
   try {
-    const { nodes } = await withPeer(command, ask, { limit: AbortSignal.timeout(patience) });
+    const { nodes } = await withPeer(command, request, { limit: AbortSignal.timeout(PEERS_TIMEOUT_MS) });
     return {
-      nodes: nodes.map(({ name, version, commit, silent }) =>
-        silent ? { name, version: '', commit: '' } : { name, version, commit },
+      nodes: nodes.map(({ name, version, commit, silent: isUnreachable }) =>
+        isUnreachable ? { name, version: '', commit: '' } : { name, version, commit },
       ),
     };
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (error.code === 'cancelled') throw error;
-    // The command has a version where there is no cluster, too.
+    // The CLI's own version is printed even without a cluster.
     return { nodes: [], problem: error.message };
   }
 }

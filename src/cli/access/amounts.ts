@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from 'commander';
 import { parseSize } from '../../access/sizes.ts';
 
-/** Bytes of `4G`, for an option. */
+/** Parses a size such as `4G` into bytes. */
 export function size(text: string): number {
   try {
     return parseSize(text);
@@ -15,7 +15,7 @@ export function processors(text: string): number {
   throw new InvalidArgumentError('Expected a positive number, such as 2 or 0.5.');
 }
 
-/** The first and the last of `20000-20099`, or of one port. */
+/** Parses a range such as `20000-20099`, or a single port, into the first and the last port. */
 export function ports(text: string): [number, number] {
   const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(text) ?? [];
   const [first, last] = [Number(from), Number(to)];

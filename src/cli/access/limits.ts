@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import { formatSize } from '../../access/sizes.ts';
-import type { Limits__Output as GivenLimits, Limits } from '../../generated/covey/v1/Limits.ts';
+import type { Limits, Limits__Output as ReportedLimits } from '../../generated/covey/v1/Limits.ts';
 import type { TenantUse__Output as TenantUse } from '../../generated/covey/v1/TenantUse.ts';
 import { collect, count } from '../options.ts';
 import { ports, processors, size } from './amounts.ts';
 
-/** A limit for each flag; 0 and the empty list are `none`. */
+/** The flags that set a tenant's limits. The value `none` is stored as 0 or as an empty list. */
 export interface LimitOptions {
   repo?: string[];
   domain?: string[];
@@ -44,62 +44,62 @@ export function addLimitOptions(command: Command): Command {
 }
 
 const orNone =
-  (read: (text: string) => number) =>
+  (parse: (text: string) => number) =>
   (text: string): number =>
-    text === 'none' ? 0 : read(text);
+    text === 'none' ? 0 : parse(text);
 
-/** What is not given stays as it was. */
-export function changedLimits(options: LimitOptions, before: GivenLimits | null | undefined): Limits {
+/** Returns the current limits with the options applied. Limits without an option do not change. */
+export function changedLimits(options: LimitOptions, current: ReportedLimits | null | undefined): Limits {
   const { repo, domain, node, apps, cpus, memory, disk, images, ports: range, runtime } = options;
-  const list = (given: string[] | undefined, nothing: string, was: string[] = []) =>
-    given === undefined ? was : given.filter((each) => each !== nothing);
+  const list = (values: string[] | undefined, emptyKeyword: string, previous: string[] = []) =>
+    values === undefined ? previous : values.filter((each) => each !== emptyKeyword);
   return {
-    repositories: list(repo, 'none', before?.repositories),
-    domains: list(domain, 'none', before?.domains),
-    nodes: list(node, 'all', before?.nodes),
-    apps: apps ?? before?.apps ?? 0,
-    cpus: cpus ?? before?.cpus ?? 0,
-    memoryBytes: memory ?? before?.memoryBytes ?? 0,
-    diskBytes: disk ?? before?.diskBytes ?? 0,
-    imageBytes: images ?? before?.imageBytes ?? 0,
-    firstPort: range?.[0] ?? before?.firstPort ?? 0,
-    lastPort: range?.[1] ?? before?.lastPort ?? 0,
-    runtime: runtime === 'none' ? '' : (runtime ?? before?.runtime ?? ''),
+    repositories: list(repo, 'none', current?.repositories),
+    domains: list(domain, 'none', current?.domains),
+    nodes: list(node, 'all', current?.nodes),
+    apps: apps ?? current?.apps ?? 0,
+    cpus: cpus ?? current?.cpus ?? 0,
+    memoryBytes: memory ?? current?.memoryBytes ?? 0,
+    diskBytes: disk ?? current?.diskBytes ?? 0,
+    imageBytes: images ?? current?.imageBytes ?? 0,
+    firstPort: range?.[0] ?? current?.firstPort ?? 0,
+    lastPort: range?.[1] ?? current?.lastPort ?? 0,
+    runtime: runtime === 'none' ? '' : (runtime ?? current?.runtime ?? ''),
   };
 }
 
 export const aligned = (rows: readonly (readonly [string, string])[]): string[] =>
-  rows.map(([what, value]) => `${what.padEnd(14)}${value}`);
+  rows.map(([label, value]) => `${label.padEnd(14)}${value}`);
 
 /**
- * One line for each, with how much of it is used.
- * @param use null: an older peer does not tell it
+ * Returns a label and a value for each limit, including the current usage.
+ * @param usage null if the peer is too old to report usage
  */
 export function limitRows(
-  limits: GivenLimits,
+  limits: ReportedLimits,
   apps: readonly string[],
-  use: TenantUse | null,
+  usage: TenantUse | null,
 ): [string, string][] {
   const { firstPort, lastPort } = limits;
-  const together = (limit: number, used: number | undefined, text: (amount: number) => string) => {
-    if (used === undefined) return limit === 0 ? 'no limit' : text(limit);
-    return limit === 0 ? `${text(used)}, no limit` : `${text(used)} of ${text(limit)}`;
+  const totalText = (limit: number, used: number | undefined, format: (amount: number) => string) => {
+    if (used === undefined) return limit === 0 ? 'no limit' : format(limit);
+    return limit === 0 ? `${format(used)}, no limit` : `${format(used)} of ${format(limit)}`;
   };
-  const onEach = (limit: number, kind: 'diskBytes' | 'imageBytes') => {
-    const disks = use?.disks.filter((disk) => disk[kind] > 0) ?? [];
+  const perNodeText = (limit: number, kind: 'diskBytes' | 'imageBytes') => {
+    const disks = usage?.disks.filter((disk) => disk[kind] > 0) ?? [];
     const used = disks.map((disk) => `${disk.node} ${formatSize(disk[kind])}`).join(', ');
-    const most = limit === 0 ? 'no limit' : `${formatSize(limit)} on each node`;
-    return used === '' ? most : `${most}, used: ${used}`;
+    const limitText = limit === 0 ? 'no limit' : `${formatSize(limit)} on each node`;
+    return used === '' ? limitText : `${limitText}, used: ${used}`;
   };
   return [
     ['repositories', limits.repositories.join(', ') || 'none'],
     ['domains', limits.domains.join(', ') || 'none'],
     ['nodes', limits.nodes.join(', ') || 'all'],
-    ['apps', together(limits.apps, apps.length, String)],
-    ['cpus', together(limits.cpus, use?.cpus, String)],
-    ['memory', together(limits.memoryBytes, use?.memoryBytes, formatSize)],
-    ['disk', onEach(limits.diskBytes, 'diskBytes')],
-    ['images', onEach(limits.imageBytes, 'imageBytes')],
+    ['apps', totalText(limits.apps, apps.length, String)],
+    ['cpus', totalText(limits.cpus, usage?.cpus, String)],
+    ['memory', totalText(limits.memoryBytes, usage?.memoryBytes, formatSize)],
+    ['disk', perNodeText(limits.diskBytes, 'diskBytes')],
+    ['images', perNodeText(limits.imageBytes, 'imageBytes')],
     ['ports', firstPort === 0 ? 'none' : `${firstPort}-${lastPort}`],
     ['runtime', limits.runtime || 'node default'],
   ];

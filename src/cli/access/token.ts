@@ -22,37 +22,42 @@ export function token(): Command {
     .argument('<user>', 'user that the token authenticates as')
     .option('--note <text>', "describe the token's purpose")
     .option('--for <time>', 'expire the token after this time, such as 12h or 90d (default: never)')
-    .action(async (user: string, options: { note?: string; for?: string }, own: Command) => {
+    .action(async (user: string, options: { note?: string; for?: string }, subcommand: Command) => {
       const seconds = options.for === undefined ? 0 : parseInterval(options.for) / 1_000;
-      await ask(own, clusterMethods.MakeToken, { user, note: options.note ?? '', seconds }, (made) => {
-        // Beside what may be piped.
-        if (made.token) process.stderr.write(`${plain(madeText(made.token))}\n`);
-        return made.text;
-      });
+      await ask(
+        subcommand,
+        clusterMethods.MakeToken,
+        { user, note: options.note ?? '', seconds },
+        (reply) => {
+          // The notice goes to standard error, so that the token alone can be piped.
+          if (reply.token) process.stderr.write(`${plain(createdText(reply.token))}\n`);
+          return reply.text;
+        },
+      );
     });
   command
     .command('list')
     .description('list tokens, without their secret values')
     .addHelpText('after', '\nExample:\n  covey token list agency')
     .argument('[user]', 'user whose tokens to list (default: all users)')
-    .action(async (user = '', _: object, own: Command) => {
-      await ask(own, clusterMethods.Tokens, { user }, tokensText);
+    .action(async (user = '', _: object, subcommand: Command) => {
+      await ask(subcommand, clusterMethods.Tokens, { user }, tokensText);
     });
   command
     .command('remove')
     .description('revoke a token on all nodes immediately')
     .addHelpText('after', '\nExample:\n  covey token remove 3f2a90c1d477')
     .argument('<id>', 'ID of the token, as listed by `covey token list`')
-    .action(async (id: string, _: object, own: Command) => {
+    .action(async (id: string, _: object, subcommand: Command) => {
       const text = `Revoked token ${id}.`;
-      await ask(own, clusterMethods.RemoveToken, { id }, () => text);
+      await ask(subcommand, clusterMethods.RemoveToken, { id }, () => text);
     });
   return command;
 }
 
-function madeText({ id, user, until }: Token): string {
-  const end = until === 0 ? 'valid until it is revoked' : `valid until ${time(until)}`;
-  return `covey: Created token ${id} for ${user}, ${end}. It will not be shown again.`;
+function createdText({ id, user, until }: Token): string {
+  const validity = until === 0 ? 'valid until it is revoked' : `valid until ${time(until)}`;
+  return `covey: Created token ${id} for ${user}, ${validity}. It will not be shown again.`;
 }
 
 function tokensText({ tokens }: TokensReply): string {

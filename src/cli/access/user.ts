@@ -14,7 +14,7 @@ import { addLimitOptions, aligned, changedLimits, type LimitOptions, limitRows }
 
 type Options = LimitOptions & { role?: string };
 
-const role = () =>
+const roleOption = () =>
   new Option('--role <role>', "set the user's role; see docs/guides/access.md").choices(ROLES);
 
 const help = `
@@ -46,10 +46,10 @@ export function user(): Command {
           "\n  covey user add agency --role tenant --repo 'git.example.com/agency/*' --domain '*.agency.example' --apps 5 --memory 4G",
       )
       .argument('<name>', 'name of the user; must match the name in their certificate, if they have one')
-      .addOption(role().makeOptionMandatory()),
-  ).action(async (name: string, options: Options, own: Command) => {
-    await change(own, name, (before) => {
-      if (before === undefined) return wanted(options, undefined);
+      .addOption(roleOption().makeOptionMandatory()),
+  ).action(async (name: string, options: Options, subcommand: Command) => {
+    await updateUser(subcommand, name, (current) => {
+      if (current === undefined) return toUserSpec(options, undefined);
       throw new CoveyError('conflict', `User ${name} already exists.`, {
         hint: `Run \`covey user set ${name}\` to change the user.`,
       });
@@ -61,49 +61,54 @@ export function user(): Command {
       .description("change a user's role or limits")
       .addHelpText('after', setHelp)
       .argument('<name>', 'name of the user')
-      .addOption(role()),
-  ).action(async (name: string, options: Options, own: Command) => {
-    await change(own, name, (before) => wanted(options, before ?? missing(name)));
+      .addOption(roleOption()),
+  ).action(async (name: string, options: Options, subcommand: Command) => {
+    await updateUser(subcommand, name, (current) => toUserSpec(options, current ?? throwUnknownUser(name)));
   });
   command
     .command('list')
     .description('list the users')
     .addHelpText('after', '\nExample:\n  covey user list')
-    .action(async (_: object, own: Command) => {
-      await ask(own, clusterMethods.Users, {}, usersText);
+    .action(async (_: object, subcommand: Command) => {
+      await ask(subcommand, clusterMethods.Users, {}, usersText);
     });
   command
     .command('show')
     .description("show a user's role, limits and usage")
     .addHelpText('after', '\nExample:\n  covey user show agency')
     .argument('<name>', 'name of the user')
-    .action(async (name: string, _: object, own: Command) => {
-      await withPeer(own, async (session) => show((await find(name, session)) ?? missing(name), session));
+    .action(async (name: string, _: object, subcommand: Command) => {
+      await withPeer(subcommand, async (session) =>
+        printUser((await findUser(name, session)) ?? throwUnknownUser(name), session),
+      );
     });
   command
     .command('remove')
     .description('remove a user and their tokens; their apps keep running')
     .addHelpText('after', '\nExample:\n  covey user remove agency')
     .argument('<name>', 'name of the user')
-    .action(async (name: string, _: object, own: Command) => {
-      await ask(own, clusterMethods.RemoveUser, { name }, removedText);
+    .action(async (name: string, _: object, subcommand: Command) => {
+      await ask(subcommand, clusterMethods.RemoveUser, { name }, removedText);
     });
   command
     .command('block')
     .description("block a user's certificate and tokens on all nodes, and cancel their calls")
     .addHelpText('after', '\nExample:\n  covey user block anna')
     .argument('<name>', 'name of the user, or the name in a lost certificate')
-    .action(async (name: string, _: object, own: Command) => {
-      // Who is no user yet is an admin by his certificate, and is one again when he is unblocked.
-      await change(own, name, (before) => ({ ...(before ?? { role: 'admin' }), blocked: true }));
+    .action(async (name: string, _: object, subcommand: Command) => {
+      // A certificate without a user grants the admin role, which applies again after an unblock.
+      await updateUser(subcommand, name, (current) => ({ ...(current ?? { role: 'admin' }), blocked: true }));
     });
   command
     .command('unblock')
     .description('unblock a user')
     .addHelpText('after', '\nExample:\n  covey user unblock anna')
     .argument('<name>', 'name of the user')
-    .action(async (name: string, _: object, own: Command) => {
-      await change(own, name, (before) => ({ ...(before ?? missing(name)), blocked: false }));
+    .action(async (name: string, _: object, subcommand: Command) => {
+      await updateUser(subcommand, name, (current) => ({
+        ...(current ?? throwUnknownUser(name)),
+        blocked: false,
+      }));
     });
   command
     .command('bind')
@@ -114,72 +119,79 @@ export function user(): Command {
     .option('--next', 'bind the next account that signs in under the name')
     .option('--disable', 'allow no account to sign in under the name; tokens and certificates stay valid')
     .action(
-      async (name: string, options: { subject?: string; next?: true; disable?: true }, own: Command) => {
-        await ask(own, clusterMethods.BindUser, { name, ...options }, boundText);
+      async (
+        name: string,
+        options: { subject?: string; next?: true; disable?: true },
+        subcommand: Command,
+      ) => {
+        await ask(subcommand, clusterMethods.BindUser, { name, ...options }, boundText);
       },
     );
   return command;
 }
 
-function missing(name: string): never {
+function throwUnknownUser(name: string): never {
   throw new CoveyError('not-found', `There is no user ${name}.`, {
     hint: 'Run `covey user list` to list the users.',
   });
 }
 
-async function find(name: string, { connection, signal }: Session): Promise<User | undefined> {
+async function findUser(name: string, { connection, signal }: Session): Promise<User | undefined> {
   const { users } = await connection.call(clusterMethods.Users, {}, { signal });
   return users.find((each) => each.name === name);
 }
 
-type Wanted = Pick<User, 'role'> & Partial<Pick<User, 'limits' | 'blocked'>>;
+type UserSpec = Pick<User, 'role'> & Partial<Pick<User, 'limits' | 'blocked'>>;
 
-function wanted(options: Options, before: User | undefined): Wanted {
-  const { role: given = before?.role ?? '' } = options;
+function toUserSpec(options: Options, current: User | undefined): UserSpec {
+  const { role: roleName = current?.role ?? '' } = options;
   const { role: _, ...limits } = options;
-  const isTenant = given === 'tenant' || Object.keys(limits).length > 0;
+  const isTenant = roleName === 'tenant' || Object.keys(limits).length > 0;
   return {
-    role: given,
-    blocked: before?.blocked ?? false,
-    // The peer says that others than tenants have none.
-    limits: isTenant ? (changedLimits(limits, before?.limits) as User['limits']) : null,
+    role: roleName,
+    blocked: current?.blocked ?? false,
+    // The peer rejects limits for roles other than tenant, so they are sent if the user set any.
+    limits: isTenant ? (changedLimits(limits, current?.limits) as User['limits']) : null,
   };
 }
 
-/** Refused by the peer where somebody else has changed him since. */
-async function change(
+/**
+ * Reads the user, applies `update` and saves the result. The peer rejects the write if the user has
+ * changed in between.
+ */
+async function updateUser(
   command: Command,
   name: string,
-  to: (before: User | undefined) => Wanted,
+  update: (current: User | undefined) => UserSpec,
 ): Promise<void> {
   await withPeer(command, async (session) => {
-    const before = await find(name, session);
-    const { role: next, limits = null, blocked = false } = to(before);
-    const asked = { name, role: next, limits, blocked, generation: before?.generation ?? 0 };
+    const current = await findUser(name, session);
+    const { role: roleName, limits = null, blocked = false } = update(current);
+    const updated = { name, role: roleName, limits, blocked, generation: current?.generation ?? 0 };
     const { connection, signal } = session;
-    const { user: now } = await connection.call(clusterMethods.SetUser, { user: asked }, { signal });
-    if (now)
-      show(
-        { ...now, apps: before?.apps ?? [], tokens: before?.tokens ?? 0, login: before?.login ?? null },
+    const { user: saved } = await connection.call(clusterMethods.SetUser, { user: updated }, { signal });
+    if (saved)
+      printUser(
+        { ...saved, apps: current?.apps ?? [], tokens: current?.tokens ?? 0, login: current?.login ?? null },
         session,
       );
   });
 }
 
-function show(found: User, { json }: Session): void {
-  if (json) printJson(found);
-  else print(userText(found));
+function printUser(account: User, { json }: Session): void {
+  if (json) printJson(account);
+  else print(userText(account));
 }
 
-function userText(found: User): string {
-  const { name, role: its, blocked, limits, apps, use, tokens, error } = found;
+function userText(account: User): string {
+  const { name, role: roleName, blocked, limits, apps, use, tokens, error } = account;
   if (error !== '') return plain(`User ${name} is denied access: ${error}`);
-  const title = `${plain(name)}: ${plain(its)}${blocked ? ', blocked' : ''}`;
+  const title = `${plain(name)}: ${plain(roleName)}${blocked ? ', blocked' : ''}`;
   const rows = limits ? limitRows(limits, apps, use) : [];
-  const after: [string, string][] = [['tokens', String(tokens)]];
-  if (found.login) after.push(['login', loginText(found.login)]);
-  if (apps.length > 0) after.push(['owns', apps.join(', ')]);
-  return listed(title, aligned([...rows, ...after]));
+  const extraRows: [string, string][] = [['tokens', String(tokens)]];
+  if (account.login) extraRows.push(['login', loginText(account.login)]);
+  if (apps.length > 0) extraRows.push(['owns', apps.join(', ')]);
+  return listed(title, aligned([...rows, ...extraRows]));
 }
 
 function loginText({ issuer, subject, disabled }: LoginBinding): string {
@@ -201,8 +213,8 @@ function usersText({ users }: UsersReply): string {
     each.by || '-',
     time(each.since),
   ]);
-  const nobody = 'No users. Anyone with an operator certificate is an admin.';
-  return table(['USER', 'ROLE', 'STATE', 'APPS', 'TOKENS', 'BY', 'SINCE'], rows, nobody);
+  const emptyText = 'No users. Anyone with an operator certificate is an admin.';
+  return table(['USER', 'ROLE', 'STATE', 'APPS', 'TOKENS', 'BY', 'SINCE'], rows, emptyText);
 }
 
 function removedText({ name, apps, tokens }: RemoveUserReply): string {

@@ -10,13 +10,13 @@ export function whoami(): Command {
     .description('show your user name, role and limits')
     .addHelpText('after', '\nExample:\n  covey whoami')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.WhoAmI, {}, whoText);
+      await ask(command, clusterMethods.WhoAmI, {}, whoAmIText);
     });
 }
 
-function whoText({ name, role, token, limits, apps, use }: WhoAmIReply): string {
-  const by = token === '' ? '' : `, authenticated with token ${token}`;
-  const title = plain(role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${by}`);
+function whoAmIText({ name, role, token, limits, apps, use }: WhoAmIReply): string {
+  const tokenNote = token === '' ? '' : `, authenticated with token ${token}`;
+  const title = plain(role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${tokenNote}`);
   const rows = limits ? limitRows(limits, apps, use) : [];
   return listed(title, aligned(rows));
 }

@@ -3,7 +3,9 @@ import type { Limits } from '../../access/people.ts';
 import { ports, processors, size } from '../access/amounts.ts';
 import { collect } from '../options.ts';
 
-/** Whose repository it is taken for, and what he may have; what is not said he may. */
+/**
+ * The role that `covey check` assumes, and its limits. Limits that are not set are not enforced.
+ */
 export interface AsOptions {
   as?: 'tenant';
   domain?: string[];
@@ -13,11 +15,11 @@ export interface AsOptions {
   memory?: number;
 }
 
-const LIMITS = ['domain', 'submodules', 'ports', 'cpus', 'memory'] as const;
+const LIMIT_OPTIONS = ['domain', 'submodules', 'ports', 'cpus', 'memory'] as const;
 
 export function addAsOptions(command: Command): Command {
   return command
-    .option('--as <role>', 'also apply the restrictions of this role; must be `tenant`', role)
+    .option('--as <role>', 'also apply the restrictions of this role; must be `tenant`', parseRole)
     .option(
       '--domain <domain>',
       'allow this domain, such as "*.agency.example" (repeatable; requires `--as`)',
@@ -37,11 +39,11 @@ export function addAsOptions(command: Command): Command {
     .option('--memory <size>', 'limit the total memory of all services, such as 4G (requires `--as`)', size);
 }
 
-/** The first limit that is said of nobody. */
+/** Returns the name of the first limit option that was passed without `--as`, if any. */
 export const limitAlone = (options: AsOptions): string | undefined =>
-  options.as ? undefined : LIMITS.find((name) => options[name] !== undefined);
+  options.as ? undefined : LIMIT_OPTIONS.find((name) => options[name] !== undefined);
 
-function role(text: string): 'tenant' {
+function parseRole(text: string): 'tenant' {
   if (text === 'tenant') return text;
   throw new InvalidArgumentError('The only supported role is `tenant`.');
 }

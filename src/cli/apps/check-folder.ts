@@ -31,27 +31,27 @@ export interface CheckOptions extends AsOptions {
   driver: string;
 }
 
-/** What `covey check` tells; with `--json` as it is. */
-interface Checked extends Omit<Examined, 'warnings'>, WarningFields {
+/** The result of `covey check`. With `--json`, it is printed unchanged. */
+interface CheckResult extends Omit<Examined, 'warnings'>, WarningFields {
   dir: string;
-  /** Name of the app and its compose project, where repository and branch are given. */
+  /** The app's name. Present only if the repository and the branch were specified. */
   name?: string;
   project: string;
   /** Each service's CADDYFILE in the syntax of Caddy 2. */
   caddyfiles: { service: string; caddyfile: string }[];
-  /** The repository says by a `service.json` how Consul checks it. */
+  /** True if the repository defines its Consul checks in a `service.json`. */
   serviceJson: boolean;
-  /** What Consul will check, as far as there is a release. */
+  /** The checks that Consul will run. Empty if the directory does not yield a release. */
   checks: string[];
 }
 
-/** Judges a checkout, by what `docker compose` makes of it. */
+/** Validates a checkout, using the model that `docker compose` loads from it. */
 export async function checkFolder(
   dir: string,
   { repo, branch, driver, ...options }: CheckOptions,
   signal: AbortSignal,
-): Promise<Checked> {
-  if (!(await isFolder(dir))) {
+): Promise<CheckResult> {
+  if (!(await isDirectory(dir))) {
     const hint =
       'Check the path. On a node, run the command inside the repository: it cannot read other directories.';
     throw new CoveyError('not-found', `The directory ${dir} does not exist.`, { hint });
@@ -59,18 +59,21 @@ export async function checkFolder(
   const problems: string[] = [];
   let identity: Identity | undefined;
   if (repo !== undefined && branch !== undefined) {
-    identity = await found(problems, async () => identify(repo, branch));
+    identity = await collectProblem(problems, async () => identify(repo, branch));
   }
   const project = identity?.project ?? (projectOf(basename(dir).toLowerCase()) || 'app');
   const ignored = await ignoredComposeInputs(dir, signal);
   const warnings = ignored.length > 0 ? [ignoredFilesWarning(ignored)] : [];
   const local = { dir, project, ignored, signal };
-  const judged = options.as && (await judgedAs(local, { driver, options, problems }));
-  problems.push(...(judged?.refusals.map(formatRefusal) ?? []));
-  // What would be read from outside of the repository may be anything.
+  const tenantCheck = options.as && (await checkAsTenant(local, { driver, options, problems }));
+  problems.push(...(tenantCheck?.refusals.map(formatRefusal) ?? []));
+  // Skip the model if the tenant check could not read it: it may include any file from outside the
+  // repository.
   const onWarning = (warning: Problem) => void warnings.push(warning);
   const config =
-    judged?.isRead === false ? undefined : await found(problems, () => composeConfig(local, { onWarning }));
+    tenantCheck?.isRead === false
+      ? undefined
+      : await collectProblem(problems, () => composeConfig(local, { onWarning }));
   for (const { message } of engineRequirements(config))
     warnings.push(
       createWarning('engine-too-old', {
@@ -78,13 +81,13 @@ export async function checkFolder(
         message: `The nodes must meet this requirement: ${message}.`,
       }),
     );
-  const tooMuch = judged && config !== undefined && excess(judged.tenant, takesOf(config), []);
-  if (tooMuch) problems.push(`${tooMuch.message} ${tooMuch.hint}`);
+  const quotaError = tenantCheck && config !== undefined && excess(tenantCheck.tenant, takesOf(config), []);
+  if (quotaError) problems.push(`${quotaError.message} ${quotaError.hint}`);
   const hasUpdateScript = await access(join(dir, 'update.sh')).then(
     () => true,
     () => false,
   );
-  const serviceJson = await found(problems, () => serviceJsonIn(dir));
+  const serviceJson = await collectProblem(problems, () => loadServiceJson(dir));
   const examined =
     config === undefined
       ? { problems: [], warnings: [] }
@@ -114,29 +117,29 @@ export async function checkFolder(
   };
 }
 
-/** The text, as a deploy would take it; undefined where there is none. */
-async function serviceJsonIn(dir: string): Promise<{ text: string } | undefined> {
+/** Reads and validates `service.json` as a deploy does. Returns undefined if there is none. */
+async function loadServiceJson(dir: string): Promise<{ text: string } | undefined> {
   const text = await readServiceJson(dir);
   if (text === undefined) return undefined;
   assertServiceJson(text);
   return { text };
 }
 
-function checkLines({ urls, checkUrls, serviceJson }: NonNullable<Checked['release']>): string[] {
+function checkLines({ urls, checkUrls, serviceJson }: NonNullable<CheckResult['release']>): string[] {
   const record = { urls: urls.join(','), check_urls: checkUrls, service_json: serviceJson };
-  const { urls: asked, definition } = checksOf(record);
-  return definition === '' ? asked.map((url) => `GET ${url}`) : checkTitles(fromServiceJson(definition));
+  const { urls: httpUrls, definition } = checksOf(record);
+  return definition === '' ? httpUrls.map((url) => `GET ${url}`) : checkTitles(fromServiceJson(definition));
 }
 
-/** What a tenant's repository may not have, as a node would find it. */
-async function judgedAs(
+/** Applies the restrictions on a tenant's repository, as a node does. */
+async function checkAsTenant(
   local: LocalProject,
   { driver, options, problems }: { driver: string; options: AsOptions; problems: string[] },
 ) {
   const { dir, project } = local;
   const tenant = { name: 'tenant', limits: limitsOf(options) };
   const checkout = openCheckout(dir, () => composeConfig(local, { whole: true }));
-  const reading = {
+  const nodeCheckout = {
     ...checkout,
     read: async (file: string) => {
       const text = local.ignored.includes(file) ? undefined : await checkout.read(file);
@@ -146,15 +149,15 @@ async function judgedAs(
       return text;
     },
   };
-  const examined = await found(problems, () =>
-    examineOwned(reading, { limits: tenant.limits, project, folder: dir, driver, taken: [] }),
+  const examined = await collectProblem(problems, () =>
+    examineOwned(nodeCheckout, { limits: tenant.limits, project, folder: dir, driver, taken: [] }),
   );
-  const modules = refusedSubmodules((await reading.read('.gitmodules')) ?? '', tenant.limits);
+  const submoduleRefusals = refusedSubmodules((await nodeCheckout.read('.gitmodules')) ?? '', tenant.limits);
   return {
     tenant,
-    isRead: false, // where compose refuses it
+    isRead: false, // stays false if compose rejects the project
     ...examined,
-    refusals: [...(examined?.refusals ?? []), ...modules],
+    refusals: [...(examined?.refusals ?? []), ...submoduleRefusals],
   };
 }
 
@@ -170,7 +173,7 @@ interface LocalProject {
 const DROPPED_BY_OLD_COMPOSE =
   /^[^#\n]*\b(gpus|recursive|(?:post_start|pre_stop)(?=[\s\S]*privileged))["']?\s*:/m;
 
-/** None of the caller's own variables get into it, as on a node. */
+/** As on a node, the caller's environment variables do not reach compose. */
 const localCompose = () => makeCompose({ env: loadToolEnvironment() });
 
 /** @throws CoveyError `unavailable` if the local compose is older than that of the nodes */
@@ -221,8 +224,11 @@ async function composeConfig(
   }
 }
 
-/** What the work gives; undefined where the folder is at fault, which is then a problem. */
-async function found<T>(problems: string[], work: () => Promise<T>): Promise<T | undefined> {
+/**
+ * Returns the result of `work`. If it fails with `invalid`, adds the error to `problems` and
+ * returns undefined.
+ */
+async function collectProblem<T>(problems: string[], work: () => Promise<T>): Promise<T | undefined> {
   try {
     return await work();
   } catch (thrown) {
@@ -233,23 +239,26 @@ async function found<T>(problems: string[], work: () => Promise<T>): Promise<T |
   }
 }
 
-function isFolder(dir: string): Promise<boolean> {
+function isDirectory(dir: string): Promise<boolean> {
   return stat(dir).then(
-    (found) => found.isDirectory(),
+    (stats) => stats.isDirectory(),
     () => false,
   );
 }
 
-/** Problems, or what a deploy would make of the folder; then the CADDYFILEs, if asked for. */
-export function checkedText(checked: Checked, showCaddyfile: boolean): string {
-  const { problems, warningDetails, caddyfiles } = checked;
+/**
+ * Returns the problems, or a summary of the release that a deploy would create. Appends the
+ * CADDYFILEs if `showCaddyfile` is set.
+ */
+export function checkedText(result: CheckResult, showCaddyfile: boolean): string {
+  const { problems, warningDetails, caddyfiles } = result;
   const lines =
     problems.length > 0
-      ? [`${problems.length === 1 ? '1 problem' : `${problems.length} problems`} in ${checked.dir}:`]
+      ? [`${problems.length === 1 ? '1 problem' : `${problems.length} problems`} in ${result.dir}:`]
       : [];
   lines.push(...problems.map(indented));
-  if (problems.length === 0 && checked.release !== undefined)
-    lines.push(...releaseLines(checked, checked.release));
+  if (problems.length === 0 && result.release !== undefined)
+    lines.push(...releaseLines(result, result.release));
   lines.push(...createWarningPrinter().list(warningDetails));
   if (showCaddyfile) {
     for (const { service, caddyfile } of caddyfiles) lines.push('', `== ${service}`, caddyfile.trimEnd());
@@ -258,8 +267,8 @@ export function checkedText(checked: Checked, showCaddyfile: boolean): string {
 }
 
 function releaseLines(
-  { name, project, serviceJson, checks }: Checked,
-  release: NonNullable<Checked['release']>,
+  { name, project, serviceJson, checks }: CheckResult,
+  release: NonNullable<CheckResult['release']>,
 ): string[] {
   const schedules = schedulesOf(release.volumes);
   const volumes = release.volumes.map(({ full, driver, replicated, ofEach }) => {
@@ -267,32 +276,32 @@ function releaseLines(
     const every = replicateEvery({ slave: 'any', schedules }, full);
     const snapshots = snapshotEvery({ slave: ofEach ? null : 'any', schedules }, full);
     const retention = schedules.find(({ volume }) => volume === full)?.retention;
-    const sent = `replicated ${every === 0 ? 'only when the app moves' : `every ${formatDuration(every)}`}`;
+    const replication = `replicated ${every === 0 ? 'only when the app moves' : `every ${formatDuration(every)}`}`;
     return [
-      `${full}  ${ofEach ? 'one on each node' : sent}`,
+      `${full}  ${ofEach ? 'one on each node' : replication}`,
       ...(snapshots === 0 ? [] : [`snapshots every ${formatDuration(snapshots)}`]),
       ...(retention === undefined ? [] : [`retention ${retention}`]),
     ].join(', ');
   });
   return [
     `${name ?? project}: no problems found`,
-    ...listed(
+    ...section(
       'containers',
       Object.entries(release.containers).map(([service, ct]) => `${service}  ${ct}`),
     ),
-    ...listed('sites', release.urls),
-    ...listed('services on several nodes', balancedLines(release)),
-    ...listed(
+    ...section('sites', release.urls),
+    ...section('services on several nodes', balancedLines(release)),
+    ...section(
       'app ports',
       appPorts(release).map(({ frontend, bind }) => `${frontend}  ${bind}`),
     ),
-    ...listed('volumes', volumes),
-    ...listed('secrets to set with `covey secret set`', secretLines(release)),
-    ...listed(serviceJson ? 'checks from service.json' : 'checks', checks),
+    ...section('volumes', volumes),
+    ...section('secrets to set with `covey secret set`', secretLines(release)),
+    ...section(serviceJson ? 'checks from service.json' : 'checks', checks),
   ];
 }
 
-function secretLines({ host, variables = [] }: NonNullable<Checked['release']>): string[] {
+function secretLines({ host, variables = [] }: NonNullable<CheckResult['release']>): string[] {
   const files = (host?.external ?? []).filter(({ kind }) => kind === 'secret');
   return [
     ...files.map(({ name, services }) => `${name}  file for ${services.join(', ')}`),
@@ -302,13 +311,13 @@ function secretLines({ host, variables = [] }: NonNullable<Checked['release']>):
   ];
 }
 
-function balancedLines({ balanced }: NonNullable<Checked['release']>): string[] {
+function balancedLines({ balanced }: NonNullable<CheckResult['release']>): string[] {
   if (!balanced) return [];
   const { nodes, services } = balanced;
-  const where = nodes === 'all' ? 'all nodes' : `${nodes.join(', ')}, and the master`;
-  return services.map((service) => `${service}  ${where}`);
+  const nodeList = nodes === 'all' ? 'all nodes' : `${nodes.join(', ')}, and the master`;
+  return services.map((service) => `${service}  ${nodeList}`);
 }
 
-function listed(title: string, items: readonly string[]): string[] {
+function section(title: string, items: readonly string[]): string[] {
   return items.length === 0 ? [] : [`${title}:`, ...items.map((item) => `  ${plain(item)}`)];
 }

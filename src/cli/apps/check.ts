@@ -38,17 +38,19 @@ export function check(): Command {
       if ((options.repo === undefined) !== (options.branch === undefined)) {
         command.error('error: `--repo` and `--branch` must be used together');
       }
-      const alone = limitAlone(options);
-      if (alone !== undefined) command.error(`error: \`--${alone}\` requires \`--as tenant\``);
+      const limitWithoutRole = limitAlone(options);
+      if (limitWithoutRole !== undefined)
+        command.error(`error: \`--${limitWithoutRole}\` requires \`--as tenant\``);
       const json = isJson(command);
-      // What reads an app is as much as all the rest of the command, and no other verb needs it.
+      // Imported on demand: the app validator is as large as the rest of the CLI, and no other
+      // command needs it.
       const { checkFolder, checkedText } = await import('./check-folder.ts');
       try {
         await interruptible(async (signal) => {
-          const checked = await checkFolder(resolve(dir), options, signal);
-          if (json) printJson(checked);
-          else print(checkedText(checked, options.showCaddyfile ?? false));
-          if (checked.problems.length > 0) process.exitCode = problemsFound;
+          const result = await checkFolder(resolve(dir), options, signal);
+          if (json) printJson(result);
+          else print(checkedText(result, options.showCaddyfile ?? false));
+          if (result.problems.length > 0) process.exitCode = problemsFound;
         });
       } catch (thrown) {
         const error = asCoveyError(thrown);

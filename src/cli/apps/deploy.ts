@@ -18,7 +18,9 @@ Examples:
   covey deploy https://git.example.com/shop master
   covey deploy https://git.example.com/shop master --master node2 --from-replica`;
 
-/** `covey deploy`. A takeover from the replica shows the age of the data, and asks first. */
+/**
+ * `covey deploy`. A failover from the replicas shows the age of the data and asks for confirmation.
+ */
 export function deploy(): Command {
   return new Command('deploy')
     .description('deploy or redeploy an app from a git server')

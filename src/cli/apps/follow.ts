@@ -33,7 +33,7 @@ interface Options {
 }
 
 export function follow(): Command {
-  const follow = new Command('follow')
+  const definition = new Command('follow')
     .description("deploy new commits of an app's branch automatically")
     .argument('<app>', APP)
     .option(
@@ -62,15 +62,17 @@ export function follow(): Command {
       const { preview: trials = '', reportOtherHost = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       const request = { app, off, notBetween, zone, webhook, report, reportOtherHost, asDeclared, trials };
-      await ask(command, clusterMethods.Follow, request, off ? endText : beginText, { isMessage: true });
+      await ask(command, clusterMethods.Follow, request, off ? disabledText : enabledText, {
+        isMessage: true,
+      });
     });
-  return addFormerOption(follow, '--try', '--preview');
+  return addFormerOption(definition, '--try', '--preview');
 }
 
-const endText = ({ app, branch }: FollowReply): string =>
+const disabledText = ({ app, branch }: FollowReply): string =>
   `${app} no longer deploys new commits of branch ${branch} automatically.`;
 
-function beginText(reply: FollowReply): string {
+function enabledText(reply: FollowReply): string {
   const { app, branch, notBetween, url, secret, report, trials } = reply;
   const hours = notBetween === '' ? '' : `, except during ${notBetween}`;
   const lines = [`${app} deploys new commits of branch ${branch} automatically${hours}.`];

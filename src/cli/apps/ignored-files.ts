@@ -18,7 +18,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
-/** The names of the compose files and override files that compose finds without being told. */
+/** Matches the compose files and override files that compose loads by default. */
 export const COMPOSE_FILE = /^(docker-)?compose(\.override)?\.ya?ml$/;
 
 /** Limits the search in YAML files that are data, not compose files. */
@@ -34,10 +34,10 @@ export async function ignoredComposeInputs(dir: string, signal: AbortSignal): Pr
   if (inputs.length === 0) return [];
   const args = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
   const options = { cwd: dir, env: loadWholeEnvironment(), signal, accept: [0, 128] };
-  const listed = await run('git', [...args, '--', ...inputs], options).catch((thrown) => {
+  const result = await run('git', [...args, '--', ...inputs], options).catch((thrown) => {
     if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
   });
-  const ignored = (listed?.stdout ?? '').split('\0');
+  const ignored = (result?.stdout ?? '').split('\0');
   return inputs.filter((file) => ignored.includes(file)).sort();
 }
 
@@ -60,14 +60,14 @@ async function composeInputs(dir: string): Promise<string[]> {
   // The loop also visits the candidates that it adds.
   for (const file of candidates) {
     // Most words of a compose file are not paths, for any number of reasons.
-    const found = await stat(path.join(dir, file)).catch(() => undefined);
-    if (!found?.isFile()) continue;
+    const stats = await stat(path.join(dir, file)).catch(() => undefined);
+    if (!stats?.isFile()) continue;
     if (inputs.push(file) >= MAX_FILES) break;
-    if (found.size > MAX_BYTES || (file !== '.env' && !/\.ya?ml$/.test(file))) continue;
+    if (stats.size > MAX_BYTES || (file !== '.env' && !/\.ya?ml$/.test(file))) continue;
     const text = await readFile(path.join(dir, file), 'utf8');
     for (const word of file === '.env' ? composeFileSetting(text) : possiblePaths(text)) {
-      const named = path.posix.join(path.posix.dirname(file), word);
-      if (!word.startsWith('/') && !named.startsWith('../')) candidates.add(named);
+      const referenced = path.posix.join(path.posix.dirname(file), word);
+      if (!word.startsWith('/') && !referenced.startsWith('../')) candidates.add(referenced);
     }
   }
   return inputs;
@@ -82,7 +82,7 @@ function composeFileSetting(text: string): string[] {
 /** The values of these keys are paths inside the container, if they are paths at all. */
 const CONTAINER_KEY = /^(command|entrypoint|test|environment|[A-Z\d_]+):$/;
 
-/** Returns the values of a YAML text that may be paths. Of a mount, that is its source. */
+/** Returns the values of a YAML text that may be paths. For a mount, it returns the source. */
 function possiblePaths(yaml: string): string[] {
   const tokens = yaml.replace(/(^|\s)#.*/g, '').matchAll(/"([^"\n]*)"|'([^'\n]*)'|[^\s,[\]{}]+/g);
   const paths: string[] = [];
@@ -108,10 +108,10 @@ export async function withNodeView<T>(
   const root = await realpath(await mkdtemp(path.join(tmpdir(), 'covey-check-')));
   // Below its full path, so that `../data` maps back too.
   const view = path.join(root, dir);
-  const link = async (below: string): Promise<void> => {
-    await mkdir(path.join(view, below), { recursive: true });
-    for (const name of await readdir(path.join(dir, below))) {
-      const file = path.join(below, name);
+  const link = async (subdirectory: string): Promise<void> => {
+    await mkdir(path.join(view, subdirectory), { recursive: true });
+    for (const name of await readdir(path.join(dir, subdirectory))) {
+      const file = path.join(subdirectory, name);
       if (omitted.includes(file)) continue;
       if (omitted.some((each) => each.startsWith(`${file}/`))) await link(file);
       // covey reads `.env` itself, and rejects a link that leaves the project.

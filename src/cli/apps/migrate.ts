@@ -39,8 +39,8 @@ export function migrate(): Command {
       ) => {
         const request = async (session: Session) => ({
           ...options,
-          source: await appRef(source, session),
-          target: await appRef(target, session),
+          source: await parseAppRef(source, session),
+          target: await parseAppRef(target, session),
           noUpdate: !options.update,
         });
         await operateBy(command, clusterMethods.Migrate, request, {
@@ -51,9 +51,9 @@ export function migrate(): Command {
     );
 }
 
-/** No name of an app has a "#": it is made of the letters that a slug leaves. */
-async function appRef(text: string, session: Session): Promise<AppRef> {
-  const at = text.indexOf('#');
-  if (at < 0) return { name: await resolveAppName(text, session) };
-  return { repo: text.slice(0, at), branch: text.slice(at + 1) };
+/** Parses an app name or REPO#BRANCH. App names are slugs, so they never contain a "#". */
+async function parseAppRef(text: string, session: Session): Promise<AppRef> {
+  const hashIndex = text.indexOf('#');
+  if (hashIndex < 0) return { name: await resolveAppName(text, session) };
+  return { repo: text.slice(0, hashIndex), branch: text.slice(hashIndex + 1) };
 }

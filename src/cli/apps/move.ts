@@ -47,25 +47,25 @@ export function move(): Command {
       const request = async (session: Session) => {
         const app = await findDeployedApp(name, session);
         assertMovable(app, to, requestId);
-        const place = { master: to, slave: slaveOf(app, to, options.slave) };
+        const placement = { master: to, slave: slaveAfterMove(app, to, options.slave) };
         const { repo, branch } = app;
-        return { ...options, repo, branch, ...place, requestId: requestId || randomUUID() };
+        return { ...options, repo, branch, ...placement, requestId: requestId || randomUUID() };
       };
       await operateBy(command, clusterMethods.Deploy, request, options);
     });
 }
 
 function assertMovable(app: App, to: string, requestId: string): void {
-  // The same request once more is answered by the peer, which has done it.
+  // A retry of the request that moved the app is allowed. The peer recognizes it by its ID.
   if (app.master !== to || (requestId !== '' && app.deployId === requestId)) return;
   throw new CoveyError('invalid', `${app.name} is already on ${to}.`, {
     hint: 'Choose another node with `--to`. To redeploy the app or change its slave, run `covey deploy`.',
   });
 }
 
-/** Who keeps the replica after the move; empty: nobody. */
-function slaveOf({ master, slave }: App, to: string, wanted: string | boolean | undefined): string {
-  if (typeof wanted === 'string') return wanted;
-  if (wanted === false) return '';
+/** Returns the app's slave after the move, or an empty string for none. */
+function slaveAfterMove({ master, slave }: App, to: string, requested: string | boolean | undefined): string {
+  if (typeof requested === 'string') return requested;
+  if (requested === false) return '';
   return slave === to ? master : slave;
 }

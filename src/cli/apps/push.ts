@@ -23,8 +23,8 @@ interface Options {
   wait?: boolean;
 }
 
-/** So many files are named at most that are not deployed. */
-const NAMED = 5;
+/** The maximum number of uncommitted files that the warning lists. */
+const MAX_LISTED_FILES = 5;
 
 const help = `
 Sends the branch's commits to the cluster, which stores them, and deploys the
@@ -35,7 +35,7 @@ Examples:
   covey push --master node1 --slave node2
   covey push`;
 
-/** `covey push`: the commits go to the cluster, and are deployed from there. */
+/** `covey push`: sends the commits to the cluster, then deploys from the cluster's copy. */
 export function push(): Command {
   return new Command('push')
     .description('deploy the local git repository, without a git server')
@@ -60,44 +60,45 @@ export function push(): Command {
           const checkout = await checkoutAt(process.cwd(), { name, branch }, session.signal);
           if (checkout.subdirectory !== '') warn(subdirectoryWarning(checkout), session);
           if (checkout.ignored.length > 0) warn(problemText(ignoredFilesWarning(checkout.ignored)), session);
-          tellUncommitted(checkout, session);
-          const about = { repo: `covey:${checkout.name}`, branch: checkout.branch };
+          warnAboutUncommitted(checkout, session);
+          const source = { repo: `covey:${checkout.name}`, branch: checkout.branch };
           const { master, slave } = options;
-          const start = { ...about, commit: checkout.commit, force, master, slave };
-          tellPushed(await send(checkout, start, session), session);
+          const start = { ...source, commit: checkout.commit, force, master, slave };
+          printPushResult(await sendCommits(checkout, start, session), session);
           await checkout.keepName();
-          return { ...about, ...options, requestId: randomUUID() };
+          return { ...source, ...options, requestId: randomUUID() };
         },
         {},
       );
     });
 }
 
-/** Sends what the cluster lacks of the branch. */
-async function send(
+/** Sends the commits of the branch that the cluster does not have yet. */
+async function sendCommits(
   checkout: Checkout,
   start: PushStart,
   { connection, signal }: Session,
 ): Promise<PushEnd & { bytes: number }> {
-  const answered = Promise.withResolvers<PushThere | undefined>();
+  const remoteState = Promise.withResolvers<PushThere | undefined>();
   let bytes = 0;
-  async function* inputs(ended: AbortSignal): AsyncGenerator<PushInput, void> {
-    ended.addEventListener('abort', () => answered.resolve(undefined), { once: true });
+  async function* inputs(callEnded: AbortSignal): AsyncGenerator<PushInput, void> {
+    callEnded.addEventListener('abort', () => remoteState.resolve(undefined), { once: true });
     yield { start };
-    const there = await answered.promise;
-    if (!there) return;
-    const { commit, known } = there;
-    if (commit !== '' && !start.force && !(await checkout.contains(commit))) throw notHere(commit, checkout);
-    if (known && commit === checkout.commit) return;
-    for await (const pack of checkout.pack(known && (await checkout.contains(commit)) ? commit : '')) {
+    const remote = await remoteState.promise;
+    if (!remote) return;
+    const { commit, known: hasHistory } = remote;
+    if (commit !== '' && !start.force && !(await checkout.contains(commit)))
+      throw divergedError(commit, checkout);
+    if (hasHistory && commit === checkout.commit) return;
+    for await (const pack of checkout.pack(hasHistory && (await checkout.contains(commit)) ? commit : '')) {
       bytes += pack.length;
       yield { pack };
     }
   }
   let end: PushEnd | undefined;
-  for await (const answer of connection.exchange(clusterMethods.Push, inputs, { signal })) {
-    if (answer.there) answered.resolve(answer.there);
-    if (answer.end) end = answer.end;
+  for await (const reply of connection.exchange(clusterMethods.Push, inputs, { signal })) {
+    if (reply.there) remoteState.resolve(reply.there);
+    if (reply.end) end = reply.end;
   }
   if (end) return { ...end, bytes };
   throw new CoveyError('unavailable', 'The peer did not confirm that it received the commits.', {
@@ -105,7 +106,7 @@ async function send(
   });
 }
 
-const notHere = (commit: string, { name, branch }: Checkout) =>
+const divergedError = (commit: string, { name, branch }: Checkout) =>
   new CoveyError(
     'refused',
     `Cannot push ${name}: the cluster has commit ${commit}, which the local branch ${branch} does not contain.`,
@@ -119,13 +120,20 @@ function subdirectoryWarning({ top, subdirectory, composeFiles }: Checkout): str
   return `covey deploys the root of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
 }
 
-function tellUncommitted({ uncommitted }: Checkout, session: Session): void {
+function warnAboutUncommitted({ uncommitted }: Checkout, session: Session): void {
   if (uncommitted.length === 0) return;
-  const more = uncommitted.length > NAMED ? ` and ${uncommitted.length - NAMED} more` : '';
-  warn(`Uncommitted changes are not deployed: ${uncommitted.slice(0, NAMED).join(', ')}${more}`, session);
+  const more =
+    uncommitted.length > MAX_LISTED_FILES ? ` and ${uncommitted.length - MAX_LISTED_FILES} more` : '';
+  warn(
+    `Uncommitted changes are not deployed: ${uncommitted.slice(0, MAX_LISTED_FILES).join(', ')}${more}`,
+    session,
+  );
 }
 
-function tellPushed({ app, nodes, lacking, bytes }: PushEnd & { bytes: number }, session: Session): void {
+function printPushResult(
+  { app, nodes, lacking, bytes }: PushEnd & { bytes: number },
+  session: Session,
+): void {
   if (session.json) printJson({ pushed: { app, nodes, lacking, bytes } });
   else print(`Pushed ${(bytes / 1_000).toFixed(0)} kB. The commits are stored on ${nodes.join(', ')}.`);
   if (lacking.length > 0) warn(`${lacking.join(', ')} will fetch the commits later.`, session);

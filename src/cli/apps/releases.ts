@@ -23,37 +23,39 @@ export function releases(): Command {
     });
 }
 
-/** The table, then why it is not known what is there. */
+/** Returns the table, followed by the reason if the images and data could not be checked. */
 export function releasesText(rows: readonly PastRelease[], problem: string): string {
   const text = releasesTable(rows, problem === '');
   return problem === '' ? text : `${text}\nCannot check the images and data: ${plain(problem)}`;
 }
 
-/** Times are UTC, to the second; `isKnown` is whether the master has said what is there. */
-export function releasesTable(rows: readonly PastRelease[], isKnown: boolean): string {
+/**
+ * Times are in UTC, to the second. `isChecked` is true if the master reported its images and data.
+ */
+export function releasesTable(rows: readonly PastRelease[], isChecked: boolean): string {
   const cells = rows.map((row) => [
     row.deployId,
     time(row.deployedAt),
     row.commit.slice(0, 10),
-    endOf(row),
-    isKnown ? imagesOf(row) : '?',
-    isKnown ? dataOf(row) : '?',
+    endedCell(row),
+    isChecked ? imagesCell(row) : '?',
+    isChecked ? dataCell(row) : '?',
   ]);
   return table(['DEPLOY', 'DEPLOYED', 'COMMIT', 'ENDED', 'IMAGES', 'DATA'], cells, 'No releases yet.');
 }
 
-/** One that was moved has not ended: `covey rollback` passes over it. */
-function endOf({ endedAt, movedTo }: PastRelease): string {
+/** A release that was moved has not ended, so `covey rollback` skips it. */
+function endedCell({ endedAt, movedTo }: PastRelease): string {
   if (endedAt === 0) return 'runs';
   return movedTo ? `${time(endedAt)}, moved to ${plain(movedTo)}` : time(endedAt);
 }
 
-function imagesOf({ hasImages, imagesFrom }: PastRelease): string {
+function imagesCell({ hasImages, imagesFrom }: PastRelease): string {
   if (hasImages) return 'there';
   return imagesFrom ? `on ${plain(imagesFrom)}` : 'needs build';
 }
 
-function dataOf({ snapshots, missing, endedAt }: PastRelease): string {
+function dataCell({ snapshots, missing, endedAt }: PastRelease): string {
   if (endedAt === 0) return 'live';
   if (snapshots.length === 0) return 'none';
   return missing.length === 0 ? 'there' : `missing ${missing.join(', ')}`;

@@ -27,8 +27,8 @@ export function update(): Command {
     .action(async (name: string, options: DeployRequest & Asked, command: Command) => {
       const request = async (session: Session) => {
         const { repo, branch } = await findDeployedApp(name, session);
-        const what = { repo, branch, sameCommit: true, newestImages: true };
-        return { ...options, ...what, requestId: options.requestId || randomUUID() };
+        const source = { repo, branch, sameCommit: true, newestImages: true };
+        return { ...options, ...source, requestId: options.requestId || randomUUID() };
       };
       await operateBy(command, clusterMethods.Deploy, request, options);
     });

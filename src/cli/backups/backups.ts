@@ -34,7 +34,7 @@ function backupsText({ backups: all, proofs }: BackupsReply): string {
   const rows = all.map(({ app, at, bytes, node, id }) => [
     ...[app, time(at), bytes === 0 ? '-' : formatSize(bytes), node, id.slice(0, 8)],
   ]);
-  const listed = table(['APP', 'TIME', 'SIZE', 'NODE', 'ID'], rows, 'No backups.');
-  if (proofs.length === 0) return listed;
-  return `${listed}\n\n${proofsText(proofs)}`;
+  const backupTable = table(['APP', 'TIME', 'SIZE', 'NODE', 'ID'], rows, 'No backups.');
+  if (proofs.length === 0) return backupTable;
+  return `${backupTable}\n\n${proofsText(proofs)}`;
 }

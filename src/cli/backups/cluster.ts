@@ -27,7 +27,7 @@ interface Options {
   yes?: boolean;
 }
 
-/** Shows what would come, asks, and has just that backup come back. */
+/** Shows the plan, asks for confirmation, and restores exactly the backup that was shown. */
 export async function restoreCluster(command: Command, options: Options): Promise<void> {
   const { at = '', overwrite = false, plan = false, yes = false } = options;
   assertAnswerable({ plan, yes });
@@ -39,41 +39,45 @@ export async function restoreCluster(command: Command, options: Options): Promis
         { ...request, overwrite },
         { signal, deadline: BACKUP_STORE_TIMEOUT_MS },
       );
-    const shown = await call({ at, id: '', planOnly: true });
-    if (json && plan) return printJson(shown);
-    if (!json) print(planText(shown, overwrite));
-    const isNothing = !shown.parts.some((part) => comes(part, overwrite));
-    if (plan || (!json && isNothing) || (!yes && !(await confirmed('Restore the cluster data?', session))))
+    const planned = await call({ at, id: '', planOnly: true });
+    if (json && plan) return printJson(planned);
+    if (!json) print(planText(planned, overwrite));
+    const hasNothingToRestore = !planned.parts.some((part) => willBeRestored(part, overwrite));
+    if (
+      plan ||
+      (!json && hasNothingToRestore) ||
+      (!yes && !(await confirmed('Restore the cluster data?', session)))
+    )
       return;
-    const done = await call({ at: '', id: shown.id, planOnly: false });
-    if (json) printJson(done);
-    else print(['Restored the cluster data.', ...done.warnings].join('\n'));
+    const result = await call({ at: '', id: planned.id, planOnly: false });
+    if (json) printJson(result);
+    else print(['Restored the cluster data.', ...result.warnings].join('\n'));
   });
 }
 
 type Part = RestoreClusterReply['parts'][number];
 
-const comes = ({ kind, differs }: Part, overwrite: boolean): boolean =>
+const willBeRestored = ({ kind, differs }: Part, overwrite: boolean): boolean =>
   kind !== 'app' && (!differs || overwrite);
 
 function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean): string {
-  const stays = (part: Part) => part.kind !== 'app' && !comes(part, overwrite);
+  const isSkipped = (part: Part) => part.kind !== 'app' && !willBeRestored(part, overwrite);
   const rows = parts
     .filter(({ kind }) => kind !== 'app')
     .map((part) => {
-      const { kind, name, differs, about } = part;
+      const { kind, name, differs, about: description } = part;
       return [
         kind,
         name,
-        stays(part) ? 'stays' : differs ? 'will be overwritten' : 'will be restored',
-        about,
+        isSkipped(part) ? 'stays' : differs ? 'will be overwritten' : 'will be restored',
+        description,
       ];
     });
   const apps = parts.filter(({ kind }) => kind === 'app').map(({ name }) => name);
   return [
     `Backup from ${time(at)}, uploaded by ${node}`,
     table(['WHAT', 'NAME', '', ''], rows, 'Nothing to restore: the cluster already has this data.'),
-    ...(parts.some(stays)
+    ...(parts.some(isSkipped)
       ? ['Entries that differ from the backup are not changed. Pass `--overwrite` to replace them.']
       : []),
     ...(apps.length > 0

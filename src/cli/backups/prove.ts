@@ -2,17 +2,17 @@ import type { BackupProof__Output as BackupProof } from '../../generated/covey/v
 import { formatDuration, formatTook } from '../../lib/durations.ts';
 import { plain, table } from '../output.ts';
 
-/** How it went to prove the backups of apps, a line each. */
-export function proofsText(proofs: readonly BackupProof[], now = Date.now()): string {
-  const rows = proofs.map((proof) => [proof.app, proofText(proof, now)]);
+/** Returns a table with the result of the backup verification of each app. */
+export function proofsText(verifications: readonly BackupProof[], now = Date.now()): string {
+  const rows = verifications.map((verification) => [verification.app, verificationText(verification, now)]);
   return table(['APP', 'NEWEST PROVEN BACKUP'], rows, '');
 }
 
-function proofText({ at, when, tookMs, found, error, failed }: BackupProof, now: number): string {
-  const good =
+function verificationText({ at, when, tookMs, found, error, failed }: BackupProof, now: number): string {
+  const lastSuccess =
     at === 0
       ? 'none yet'
       : `verified ${formatDuration(now - when)} ago in ${formatTook(tookMs)}: ${plain(found)}`;
-  if (error === '') return good;
-  return `${good.replace(/\.$/, '')}; verification failed ${formatDuration(now - failed)} ago: ${plain(error)}`;
+  if (error === '') return lastSuccess;
+  return `${lastSuccess.replace(/\.$/, '')}; verification failed ${formatDuration(now - failed)} ago: ${plain(error)}`;
 }

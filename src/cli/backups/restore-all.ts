@@ -20,40 +20,44 @@ interface Options {
   yes?: boolean;
 }
 
-/** An app that is to come back; with `--json` as it is. */
-interface Coming {
+/** An app to restore. With `--json`, it is printed unchanged. */
+interface PlannedRestore {
   app: string;
-  /** Of the backup that it takes, in unix milliseconds. */
+  /** The time of the backup to restore, in Unix milliseconds. */
   at: number;
   bytes: number;
-  /** Where it is to run. */
+  /** The node that will run the app. */
   node: string;
 }
 
 /**
- * The apps that have a backup and that the cluster lacks: each where its backup came from, if that
- * node is there, else where the fewest are. Errors: `refused` where no node is.
+ * Returns the apps that have a backup but are missing from the cluster. Unless `master` is set,
+ * each is placed on the node that uploaded its backup if that node is alive, and otherwise on the
+ * node with the fewest apps.
+ * Errors: `refused` if no node is alive.
  */
-function comingOf(
+function planRestores(
   { backups, apps, nodes }: { backups: readonly Backup[]; apps: readonly App[]; nodes: readonly Node[] },
   master = '',
-): Coming[] {
-  const live = nodes.filter(({ state }) => state === 'alive').map(({ name }) => name);
-  const load = new Map(live.map((name) => [name, apps.filter((each) => each.master === name).length]));
+): PlannedRestore[] {
+  const aliveNodes = nodes.filter(({ state }) => state === 'alive').map(({ name }) => name);
+  const appCounts = new Map(
+    aliveNodes.map((name) => [name, apps.filter((each) => each.master === name).length]),
+  );
   const missing = backups.filter(({ app }) => !apps.some(({ name }) => name === app));
-  return missing.map(({ app, at, bytes, node: sender }) => {
-    const [least] = [...load].toSorted(([, a], [, b]) => a - b)[0] ?? [];
-    const node = master || (load.has(sender) ? sender : least);
+  return missing.map(({ app, at, bytes, node: uploader }) => {
+    const [leastLoaded] = [...appCounts].toSorted(([, a], [, b]) => a - b)[0] ?? [];
+    const node = master || (appCounts.has(uploader) ? uploader : leastLoaded);
     if (node === undefined)
       throw new CoveyError('refused', 'Cannot restore the apps: no node is alive.', {
         hint: 'Run `covey nodes` to see the state of the nodes.',
       });
-    load.set(node, (load.get(node) ?? 0) + 1);
+    appCounts.set(node, (appCounts.get(node) ?? 0) + 1);
     return { app, at, bytes, node };
   });
 }
 
-/** Brings them back one after the other. Where one fails, the others come all the same. */
+/** Restores the missing apps one at a time. If one fails, the others are still restored. */
 export async function restoreAll(command: Command, options: Options): Promise<void> {
   const { at = '', master, wait = false, plan = false, yes = false } = options;
   assertAnswerable({ plan, yes });
@@ -64,26 +68,26 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
       connection.call(clusterMethods.Apps, {}, { signal }),
       connection.call(clusterMethods.Nodes, {}, { signal }),
     ]);
-    const coming = comingOf({ backups, apps, nodes }, master);
-    if (json) printJson({ coming });
+    const restores = planRestores({ backups, apps, nodes }, master);
+    if (json) printJson({ coming: restores });
     else
       print(
-        `${textOf(coming)}\nTo restore users, tokens and secrets, run \`covey restore --consul --from-backup\`.`,
+        `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey restore --consul --from-backup\`.`,
       );
-    if (plan || coming.length === 0 || (!yes && !(await confirmed('Restore these apps?', session)))) return;
+    if (plan || restores.length === 0 || (!yes && !(await confirmed('Restore these apps?', session)))) return;
     const failed: { app: string; code: string; message: string }[] = [];
-    for (const { app, node } of coming) {
+    for (const { app, node } of restores) {
       const request = { app, at, master: node, wait, fromBackup: true, requestId: randomUUID() };
-      const failure = await bringBack(request, session);
+      const failure = await restoreApp(request, session);
       if (failure) failed.push({ app, ...failure });
     }
     if (failed.length > 0) process.exitCode = problems;
     if (json) printJson({ failed });
-    else print(`\nRestored ${coming.length - failed.length} of ${coming.length} apps.`);
+    else print(`\nRestored ${restores.length - failed.length} of ${restores.length} apps.`);
   });
 }
 
-async function bringBack(
+async function restoreApp(
   request: { app: string; requestId: string },
   session: Session,
 ): Promise<{ code: string; message: string } | undefined> {
@@ -93,7 +97,7 @@ async function bringBack(
     await operate(session, clusterMethods.Restore, request);
     return undefined;
   } catch (thrown) {
-    // It says what became of the one that was under way.
+    // After Ctrl-C, the error reports the outcome of the restore that was in progress.
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
     if (!json) print(harmless(await shorten(`${request.app}: ${message}`)));
@@ -102,8 +106,8 @@ async function bringBack(
   }
 }
 
-function textOf(coming: readonly Coming[]): string {
-  const rows = coming.map(({ app, at, bytes, node }) => [
+function restoresText(restores: readonly PlannedRestore[]): string {
+  const rows = restores.map(({ app, at, bytes, node }) => [
     ...[app, time(at), bytes === 0 ? '-' : formatSize(bytes), node],
   ]);
   return table(

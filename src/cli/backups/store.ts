@@ -9,8 +9,8 @@ import { readValue } from '../secrets/value.ts';
 import { interruptible } from '../session.ts';
 import { readUnseen } from '../unseen.ts';
 
-/** To try the place, in milliseconds. */
-const DEADLINE = 5 * 60_000;
+/** The peer tests the store before it responds. */
+const STORE_TEST_TIMEOUT_MS = 5 * 60_000;
 
 interface Options {
   every?: string;
@@ -59,7 +59,11 @@ export function backupStore(): Command {
       "verify each app's newest backup at this interval, such as 7d; `off` disables scheduled verification",
     )
     .option('--keep <pattern>', 'retain backups by this pattern, such as 1d:1w:4w:1y; `off` retains all')
-    .option('--limit-upload <KiB/s>', 'limit the upload rate of each node; 0 removes the limit', limitIn)
+    .option(
+      '--limit-upload <KiB/s>',
+      'limit the upload rate of each node; 0 removes the limit',
+      parseUploadLimit,
+    )
     .option(
       '--between <hours>',
       'start scheduled backups only during these hours, such as 22:00-06:00; `none` removes the restriction',
@@ -76,19 +80,21 @@ export function backupStore(): Command {
       if (url === undefined && Object.keys(options).length === 0)
         return ask(command, clusterMethods.BackupStore, {}, storeText);
       const limit = limitUpload === undefined ? {} : { limit: limitUpload };
-      const secrets = url === undefined ? {} : await interruptible((signal) => secretsFor(url, signal));
+      const secrets = url === undefined ? {} : await interruptible((signal) => readSecrets(url, signal));
       const request = { url: url ?? '', ...secrets, every, prove, keep, ...limit, between, zone, adopt };
-      await ask(command, clusterMethods.SetBackupStore, request, storeText, { deadline: DEADLINE });
+      await ask(command, clusterMethods.SetBackupStore, request, storeText, {
+        deadline: STORE_TEST_TIMEOUT_MS,
+      });
     });
   return addFormerOption(store, '--prove', '--verify');
 }
 
-const limitIn = (text: string): number => (text === '0' ? 0 : count(text));
+const parseUploadLimit = (text: string): number => (text === '0' ? 0 : count(text));
 
 type Secrets = { password: string; credentials: Record<string, string> };
 
-/** What a store asks for, by how its URL begins. */
-const QUESTIONS: Record<string, readonly [name: string, question: string][]> = {
+/** The credentials to prompt for, by the prefix of the store's URL. */
+const CREDENTIAL_PROMPTS: Record<string, readonly [name: string, question: string][]> = {
   's3:': [
     ['AWS_ACCESS_KEY_ID', 'Access key: '],
     ['AWS_SECRET_ACCESS_KEY', 'Secret key: '],
@@ -99,21 +105,21 @@ const QUESTIONS: Record<string, readonly [name: string, question: string][]> = {
   ],
 };
 
-async function secretsFor(url: string, signal: AbortSignal): Promise<Secrets> {
+async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
   if (!process.stdin.isTTY) return secretsIn((await readValue('', false, signal)).toString());
   const password = await readUnseen('Backup encryption password: ', signal);
   const credentials: Record<string, string> = {};
-  const [, questions = []] = Object.entries(QUESTIONS).find(([kind]) => url.startsWith(kind)) ?? [];
-  for (const [name, question] of questions) {
-    const value = await readUnseen(question, signal);
+  const [, prompts = []] = Object.entries(CREDENTIAL_PROMPTS).find(([kind]) => url.startsWith(kind)) ?? [];
+  for (const [name, prompt] of prompts) {
+    const value = await readUnseen(prompt, signal);
     if (value !== '') credentials[name] = value;
   }
   return { password, credentials };
 }
 
 /**
- * Lines NAME=VALUE, as an env file has them. Exported for its test.
- * @throws CoveyError `invalid`, which quotes nothing
+ * Parses NAME=VALUE lines in env file syntax. Exported for its test.
+ * @throws CoveyError `invalid`, with a message that does not quote the input
  */
 export function secretsIn(text: string): Secrets {
   const lines = text.split(/\r?\n/).filter((line) => line !== '' && !line.startsWith('#'));
@@ -134,12 +140,12 @@ function storeText(reply: BackupStoreReply): string {
 
 function settingsText({ url, every, prove, keep, limit, between, changed, by }: BackupStoreReply): string {
   if (url === '') return 'No backup store is configured. Run `covey backup-store URL` to set one.';
-  const often =
+  const schedule =
     every === 'off'
       ? 'only when you run `covey backup APP`'
       : `every ${every}${between && ` during ${between}`}`;
   const speed = limit === 0 ? '' : `, at up to ${limit} KiB/s per node`;
-  const proof =
+  const verification =
     prove === 'off' || prove === '' ? '' : ` Each app's newest backup is verified every ${prove}.`;
-  return `Apps are backed up to ${url} ${often}${speed}.${proof} Retention: ${keep}.\nSet by ${by} at ${time(changed)}.`;
+  return `Apps are backed up to ${url} ${schedule}${speed}.${verification} Retention: ${keep}.\nSet by ${by} at ${time(changed)}.`;
 }

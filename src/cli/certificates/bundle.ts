@@ -8,9 +8,9 @@ import { readIfThere, writeNew } from '../../lib/files.ts';
 export interface BundleOptions {
   name: string;
   address: string;
-  /** Other addresses at which its certificate is good. */
+  /** Additional addresses for which the node's certificate is valid. */
   san?: string[];
-  /** `/etc/covey/node.env` of a node of the cluster. */
+  /** The path of a copy of `/etc/covey/node.env` from any node of the cluster. */
   like: string;
   dir: string;
   /** Default: NAME.join. */
@@ -28,20 +28,23 @@ const nodeEnv = z.object({
     .pipe(z.array(address)),
   EXPECT: z.coerce.number().int().default(1),
   ENCRYPT: z.base64().default(''),
-  /** Of a node of an earlier version, which lets in whoever comes. */
+  /**
+   * Defaults to `open`, because nodes of earlier versions have no such setting and accept anyone.
+   */
   CONSUL: z
     .enum(['open', 'closed'], 'must be "open" or "closed", so let `covey cluster secure` finish first')
     .default('open'),
   CERTIFICATES: z.enum(['', 'acme', 'internal']).default(''),
 });
 
-/** Which files of `covey ca issue` a node has in `/etc/covey/tls`. */
-const FILES = ['ca.pem', 'node.pem', 'node.key'];
+/** The files from `covey ca issue` that a node stores in `/etc/covey/tls`. */
+const TLS_FILES = ['ca.pem', 'node.pem', 'node.key'];
 
 /**
- * One file, of mode 0600, with all that a new node joins with: whom, the key of Consul's gossip,
- * and a certificate that is made for it. `node/install.sh --bundle` reads it.
- * @throws CoveyError `invalid`, `not-found`, `conflict`, and those of `issue`
+ * Writes one file, with mode 0600, that contains everything a new node needs to join: the addresses
+ * of other nodes, Consul's gossip key and a new certificate. `node/install.sh --bundle` reads it.
+ * Returns its path.
+ * @throws CoveyError `invalid`, `not-found`, `conflict`, and the errors of `issue`
  */
 export async function makeBundle(options: BundleOptions): Promise<string> {
   const { name, dir, out = `${name}.join`, san = [], force = false } = options;
@@ -51,10 +54,10 @@ export async function makeBundle(options: BundleOptions): Promise<string> {
     });
   const settings = settingsOf(options, await readSettings(options.like));
   const { issue } = await import('../../rpc/ca.ts');
-  const folder = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
+  const tempDir = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
   try {
-    await issue({ name, dir, out: folder, san: [options.address, ...san], role: 'peer' });
-    const texts = FILES.map(async (file) => `== ${file}\n${await readIfThere(join(folder, file))}`);
+    await issue({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });
+    const texts = TLS_FILES.map(async (file) => `== ${file}\n${await readIfThere(join(tempDir, file))}`);
     const text = [
       `# Join bundle for ${name}. It contains the node's private key, so keep it secret.`,
       ...settings,
@@ -64,24 +67,24 @@ export async function makeBundle(options: BundleOptions): Promise<string> {
       overwrite: force,
     });
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(tempDir, { recursive: true });
   }
   return out;
 }
 
 type NodeEnv = z.output<typeof nodeEnv>;
 
-function settingsOf({ name, address: own }: BundleOptions, like: NodeEnv): string[] {
-  const others = [like.ADDRESS, ...like.JOIN].filter((each) => each !== own);
+function settingsOf({ name, address: ownAddress }: BundleOptions, template: NodeEnv): string[] {
+  const others = [template.ADDRESS, ...template.JOIN].filter((each) => each !== ownAddress);
   return [
     `NAME=${name}`,
-    `ADDRESS=${own}`,
+    `ADDRESS=${ownAddress}`,
     `JOIN=${[...new Set(others)].join(',')}`,
-    // Who joins must not elect itself.
-    `EXPECT=${Math.max(2, like.EXPECT)}`,
-    `ENCRYPT=${like.ENCRYPT}`,
-    `CONSUL=${like.CONSUL}`,
-    `CERTIFICATES=${like.CERTIFICATES}`,
+    // With EXPECT=1, the new node would elect itself leader instead of joining.
+    `EXPECT=${Math.max(2, template.EXPECT)}`,
+    `ENCRYPT=${template.ENCRYPT}`,
+    `CONSUL=${template.CONSUL}`,
+    `CERTIFICATES=${template.CERTIFICATES}`,
   ];
 }
 
@@ -93,14 +96,14 @@ async function readSettings(file: string): Promise<NodeEnv> {
     });
   const pairs = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^([A-Z_]+)=(.*)$/.exec(line) ?? [];
-    // An option that was never given stands there empty.
+    // An option that was never set appears with an empty value.
     return value === '' ? [] : [[key, value]];
   });
   const parsed = nodeEnv.safeParse(Object.fromEntries(pairs));
   if (parsed.success) return parsed.data;
-  const wrong = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
-  // The value itself may be the key.
-  throw new CoveyError('invalid', `${file} is not a valid node.env file: ${wrong}.`, {
+  const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ');
+  // The message omits the values, because one of them is the gossip key.
+  throw new CoveyError('invalid', `${file} is not a valid node.env file: ${issues}.`, {
     hint: 'Copy /etc/covey/node.env from any node of the cluster, and pass the copy with `--like`.',
   });
 }

@@ -7,8 +7,8 @@ import { print, printJson } from '../output.ts';
 import type { BundleOptions } from './bundle.ts';
 import { caRenew } from './ca-renew.ts';
 
-// Loaded when needed: X.509 takes as long to load as all the rest.
-const authority = () => import('../../rpc/ca.ts');
+// Imported on demand: the X.509 library takes as long to load as the rest of the CLI.
+const importCaModule = () => import('../../rpc/ca.ts');
 
 export function ca(): Command {
   const command = new Command('ca')
@@ -23,9 +23,9 @@ export function ca(): Command {
     .option('--dir <dir>', 'write the files to this directory', '.')
     .option('--force', 'overwrite existing files')
     .addHelpText('after', '\nExample:\n  covey ca init --dir ~/covey-ca')
-    .action(async ({ dir, force }: { dir: string; force?: boolean }, own: Command) => {
-      const json = isJson(own);
-      const { initCa } = await authority();
+    .action(async ({ dir, force }: { dir: string; force?: boolean }, subcommand: Command) => {
+      const json = isJson(subcommand);
+      const { initCa } = await importCaModule();
       const { cert, key } = await initCa({ dir, force: force ?? false });
       if (json) printJson({ cert, key });
       else
@@ -51,9 +51,9 @@ export function ca(): Command {
       '\nExamples:\n  covey ca issue node1 --dir ~/covey-ca --out node1-tls --san 10.0.0.1' +
         '\n  covey ca issue alice --role operator --dir ~/covey-ca --out ~/.covey',
     )
-    .action(async (name: string, options: Omit<IssueOptions, 'name' | 'now'>, own: Command) => {
-      const json = isJson(own);
-      const { issue } = await authority();
+    .action(async (name: string, options: Omit<IssueOptions, 'name' | 'now'>, subcommand: Command) => {
+      const json = isJson(subcommand);
+      const { issue } = await importCaModule();
       const { cert, key } = await issue({ name, ...options });
       if (json) printJson({ cert, key });
       else print(`Wrote ${cert} and ${key}.`);
@@ -74,8 +74,8 @@ export function ca(): Command {
       'after',
       '\nExample:\n  covey ca bundle node4 --address 10.0.0.4 --like node1.env --dir ~/covey-ca',
     )
-    .action(async (name: string, options: Omit<BundleOptions, 'name'>, own: Command) => {
-      const json = isJson(own);
+    .action(async (name: string, options: Omit<BundleOptions, 'name'>, subcommand: Command) => {
+      const json = isJson(subcommand);
       const { makeBundle } = await import('./bundle.ts');
       const bundle = await makeBundle({ ...options, name });
       if (json) printJson({ bundle });
@@ -84,10 +84,10 @@ export function ca(): Command {
           `Wrote ${bundle}. Anyone who has this file can join the cluster. Copy it to ${name} and run \`node/install.sh --bundle FILE --start\` there.`,
         );
     });
-  return command.addCommand(caRenew()).addCommand(caRoot());
+  return command.addCommand(caRenew()).addCommand(rootCommand());
 }
 
-function caRoot(): Command {
+function rootCommand(): Command {
   return new Command('root')
     .description("print the root certificate of the sites' internal certificates")
     .addHelpText('after', '\nExample:\n  covey ca root > cluster-root.pem')

@@ -5,23 +5,26 @@ import { print, printJson, table } from '../output.ts';
 import { interruptible } from '../session.ts';
 import type { NodeOptions, Verb } from './set-up.ts';
 
-/** Makes nodes of machines, over SSH, and keeps several clusters apart. */
+/** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function cluster(): Command {
   return new Command('cluster')
     .description('set up and upgrade nodes over SSH, and switch clusters')
     .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')
-    .addCommand(init())
-    .addCommand(add())
-    .addCommand(upgrade())
-    .addCommand(closing())
-    .addCommand(use())
-    .addCommand(list());
+    .addCommand(initCommand())
+    .addCommand(addNodeCommand())
+    .addCommand(upgradeCommand())
+    .addCommand(secureCommand())
+    .addCommand(useCommand())
+    .addCommand(listCommand());
 }
 
-function init(): Command {
-  const kinds = new Option('--certificates <kind>', 'choose the issuer of site certificates (default: acme)');
-  return newNode(machineCommand('init', 'create a cluster with this machine as its first node'))
-    .addOption(kinds.choices(['acme', 'internal']))
+function initCommand(): Command {
+  const certificatesOption = new Option(
+    '--certificates <kind>',
+    'choose the issuer of site certificates (default: acme)',
+  );
+  return addNewNodeOptions(machineCommand('init', 'create a cluster with this machine as its first node'))
+    .addOption(certificatesOption.choices(['acme', 'internal']))
     .addHelpText(
       'after',
       '\nExamples:\n  covey cluster init root@server1' +
@@ -29,14 +32,14 @@ function init(): Command {
     );
 }
 
-function add(): Command {
-  return newNode(machineCommand('add', 'add a machine to the cluster as a node')).addHelpText(
+function addNodeCommand(): Command {
+  return addNewNodeOptions(machineCommand('add', 'add a machine to the cluster as a node')).addHelpText(
     'after',
     '\nExample:\n  covey cluster add root@server2',
   );
 }
 
-function upgrade(): Command {
+function upgradeCommand(): Command {
   return machineCommand('upgrade', 'upgrade a node to the version of this CLI').addHelpText(
     'after',
     '\nExample:\n  covey cluster upgrade root@server2',
@@ -51,7 +54,7 @@ earlier version need this command. Apps keep running.
 Example:
   covey cluster secure root@server1 root@server2 root@server3`;
 
-function closing(): Command {
+function secureCommand(): Command {
   return new Command('secure')
     .description("restrict Consul access to the cluster's nodes")
     .argument('<machines...>', 'SSH destinations of all nodes, such as root@server1')
@@ -62,7 +65,7 @@ function closing(): Command {
     });
 }
 
-function newNode(command: Command): Command {
+function addNewNodeOptions(command: Command): Command {
   return command
     .option('--name <name>', "set the node's name (default: the machine's host name)")
     .option(
@@ -75,19 +78,19 @@ function newNode(command: Command): Command {
     );
 }
 
-function machineCommand(verb: Verb, description: string): Command {
-  return new Command(verb)
+function machineCommand(action: Verb, description: string): Command {
+  return new Command(action)
     .description(description)
     .argument('<machine>', 'SSH destination, such as root@server1 or ssh://root@server1:2222')
     .option('--dry-run', 'inspect the machine and print the steps without changing anything')
     .action(async (target: string, _: object, command: Command) => {
       const options = command.optsWithGlobals<NodeOptions>();
       const { setUp } = await import('./set-up.ts');
-      await interruptible((signal) => setUp(verb, target, { ...options, json: isJson(command) }, signal));
+      await interruptible((signal) => setUp(action, target, { ...options, json: isJson(command) }, signal));
     });
 }
 
-function use(): Command {
+function useCommand(): Command {
   return new Command('use')
     .description('set the default cluster')
     .argument('<name>', 'name of the cluster, as listed by `covey cluster list`')
@@ -99,15 +102,15 @@ function use(): Command {
       await useCluster(name);
       if (isJson(command)) printJson({ cluster: name });
       else {
-        const asked = await chosenCluster();
-        const but =
-          asked === name ? '' : ` However, \`COVEY_CLUSTER\` is set to ${asked} and takes precedence.`;
-        print(`The default cluster is now ${name}.${but}`);
+        const selected = await chosenCluster();
+        const overrideNote =
+          selected === name ? '' : ` However, \`COVEY_CLUSTER\` is set to ${selected} and takes precedence.`;
+        print(`The default cluster is now ${name}.${overrideNote}`);
       }
     });
 }
 
-function list(): Command {
+function listCommand(): Command {
   return new Command('list')
     .description('list the saved clusters and their authentication methods')
     .addHelpText(
@@ -115,11 +118,11 @@ function list(): Command {
       '\nEach cluster is a directory in `~/.covey/clusters`. To forget a cluster, delete\nits directory.\n\nExample:\n  covey cluster list',
     )
     .action(async (_: object, command: Command) => {
-      const chosen = await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster);
+      const selected = await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster);
       const clusters = (await listClusters()).map(({ name, peers, by }) => ({
         name,
         peers,
-        current: name === chosen,
+        current: name === selected,
         by,
       }));
       if (isJson(command)) return printJson({ clusters });

@@ -2,47 +2,56 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 
-/** Whom the Consul of a node lets in, from whoever comes to nodes alone: see `node/consul.sh`. */
+/**
+ * The access states of a node's Consul, from open to anyone to nodes only. See `node/consul.sh`.
+ */
 export const CONSUL_STATES = ['open', 'ready', 'eager', 'closed'] as const;
 export type ConsulState = (typeof CONSUL_STATES)[number];
 
-/** What a machine tells of itself before anything changes on it (`node/look.sh`). */
+/** The state of a machine before any change, as `node/look.sh` reports it. */
 export interface Facts {
-  /** Seconds since 1970. */
+  /** The machine's time, in Unix seconds. */
   clock: number;
   isRoot: boolean;
-  /** `debian`, `ubuntu`, …, and what it is derived from. */
+  /** The distribution, such as `debian` or `ubuntu`, and those that it is derived from. */
   systems: string[];
   title: string;
   arch: string;
   host: string;
-  /** By which SSH came. */
+  /** The address that SSH connected to. */
   asked: string;
   addresses: string[];
-  /** Bytes of the disk with Docker's data and the store. */
+  /** Free bytes on the disk that has Docker's data and the volume store. */
   free: number;
   hasBtrfs: boolean;
   hasStore: boolean;
-  /** By the settings of the node that it is, or was to become; empty: of none. */
+  /**
+   * The name and address in the machine's node settings, even from an unfinished setup, or empty.
+   */
   node: { name: string; address: string };
-  /** Digest of the certificate of the node's authority; empty: it has none. */
+  /** The digest of the node's CA certificate. Empty if it has none. */
   authority: string;
-  /** Digest of the package in /opt/covey; `other`: something else is there; empty: nothing. */
+  /**
+   * The digest of the package in /opt/covey. `other` if it has other contents, empty if it is
+   * missing.
+   */
   files: string;
   docker: string;
   /** `snap` or `userns-remap` if covey cannot run on this Docker; otherwise empty. */
   dockerVariant: string;
   containers: string[];
-  /** What its Consul does by now, where its settings may already say the next. */
+  /**
+   * The state that Consul is running with. The node's settings may already specify the next one.
+   */
   consul: ConsulState;
-  /** Whether its files can close it. */
+  /** True if the installed version of covey can secure Consul. */
   closes: boolean;
   listening: { port: number; program: string }[];
-  /** `address:port` of other nodes. */
+  /** The `address:port` of each port of another node that the machine cannot reach. */
   unreached: string[];
 }
 
-const ONE = [
+const SINGLE_VALUE_KEYS = [
   'clock',
   'user',
   'system',
@@ -65,20 +74,20 @@ const ONE = [
   'closes',
 ] as const;
 
-const number = z.coerce.number().int().min(0);
+const nonNegativeInteger = z.coerce.number().int().min(0);
 
-/** Reads what `look.sh` printed. Errors: `failed` where that is no answer of it. */
+/** Parses the output of `look.sh`. Errors: `failed` if the text is not such output. */
 export function parseFacts(target: string, text: string): Facts {
   const pairs = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
     return key === '' ? [] : [[key, value.trim()] as const];
   });
-  const all = (wanted: string) => pairs.flatMap(([key, value]) => (key === wanted ? [value] : []));
-  const one = Object.fromEntries(ONE.map((key) => [key, all(key)[0] ?? ''])) as Record<
-    (typeof ONE)[number],
+  const valuesOf = (name: string) => pairs.flatMap(([key, value]) => (key === name ? [value] : []));
+  const values = Object.fromEntries(SINGLE_VALUE_KEYS.map((key) => [key, valuesOf(key)[0] ?? ''])) as Record<
+    (typeof SINGLE_VALUE_KEYS)[number],
     string
   >;
-  const numbers = z.object({ clock: number.min(1), free: number }).safeParse(one);
+  const numbers = z.object({ clock: nonNegativeInteger.min(1), free: nonNegativeInteger }).safeParse(values);
   if (!numbers.success) {
     const message = `Cannot inspect ${target}: it did not return the expected system information.`;
     throw new CoveyError('failed', withOutput(message, text.trim().slice(0, 200)), {
@@ -87,34 +96,34 @@ export function parseFacts(target: string, text: string): Facts {
   }
   return {
     clock: numbers.data.clock,
-    isRoot: one.user === '0',
-    systems: [one.system, ...one.like.split(' ')].filter(Boolean),
-    title: one.title || one.system || 'an unknown system',
-    arch: one.arch,
-    host: one.host.split('.')[0] ?? '',
-    asked: one.asked,
-    addresses: all('address').filter((address) => !address.startsWith('127.')),
+    isRoot: values.user === '0',
+    systems: [values.system, ...values.like.split(' ')].filter(Boolean),
+    title: values.title || values.system || 'an unknown system',
+    arch: values.arch,
+    host: values.host.split('.')[0] ?? '',
+    asked: values.asked,
+    addresses: valuesOf('address').filter((address) => !address.startsWith('127.')),
     free: numbers.data.free * 1024,
-    hasBtrfs: one.btrfs === 'yes',
-    hasStore: one.store === 'yes',
-    node: { name: one.node, address: one.nodeAddress },
-    authority: one.authority,
-    files: one.files,
-    docker: one.docker,
-    dockerVariant: one.dockerVariant,
-    containers: all('container'),
-    consul: stateOf(one),
-    closes: one.closes === 'yes',
-    listening: all('listens').map((words) => {
+    hasBtrfs: values.btrfs === 'yes',
+    hasStore: values.store === 'yes',
+    node: { name: values.node, address: values.nodeAddress },
+    authority: values.authority,
+    files: values.files,
+    docker: values.docker,
+    dockerVariant: values.dockerVariant,
+    containers: valuesOf('container'),
+    consul: consulStateOf(values),
+    closes: values.closes === 'yes',
+    listening: valuesOf('listens').map((words) => {
       const [port, ...program] = words.split(' ');
       return { port: Number(port), program: program.join(' ') };
     }),
-    unreached: all('unreached'),
+    unreached: valuesOf('unreached'),
   };
 }
 
-function stateOf({ consul, settled }: { consul: string; settled: string }): ConsulState {
-  const at = (CONSUL_STATES as readonly string[]).indexOf(consul);
-  // A node of an earlier version says nothing.
-  return CONSUL_STATES[settled === 'yes' ? at : at - 1] ?? 'open';
+function consulStateOf({ consul, settled }: { consul: string; settled: string }): ConsulState {
+  const index = (CONSUL_STATES as readonly string[]).indexOf(consul);
+  // A node of an earlier version has no such setting, and is open.
+  return CONSUL_STATES[settled === 'yes' ? index : index - 1] ?? 'open';
 }

@@ -7,34 +7,36 @@ import { createGzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** The folder of the package, or of a checkout. */
-const own = fileURLToPath(new URL('../../..', import.meta.url));
+/** The root directory of the installed package, or of a checkout. */
+const packageRoot = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** The files of this covey that a node needs, as `tar -xz` takes them. */
+/** The files of this version of covey that a node needs, as an archive for `tar -xz`. */
 export interface NodeFiles {
   archive: Uint8Array;
-  /** The same for the same files. */
+  /** Depends only on the names and contents of the files. */
   digest: string;
 }
 
-/** Errors: `refused` in a checkout of which no package was made. */
-export async function nodeFiles(root = own): Promise<NodeFiles> {
+/** Archives the package. Errors: `refused` in a checkout in which no package was built. */
+export async function nodeFiles(root = packageRoot): Promise<NodeFiles> {
   const hasPackage = await stat(join(root, 'dist/peer.js')).then(
     () => true,
-    () => false, // whatever keeps it from being looked at, it can't be sent
+    () => false, // a file that cannot be read cannot be sent, whatever the reason
   );
   if (!hasPackage) {
     throw new CoveyError('refused', `Cannot install covey on a node: ${root} contains no built package.`, {
       hint: 'Build the package and install the CLI from it with `npm pack && npm install -g ./covey-*.tgz`.',
     });
   }
-  const paths = (await Promise.all((await partsOf(root)).map((part) => filesBelow(join(root, part))))).flat();
+  const paths = (
+    await Promise.all((await packagePaths(root)).map((part) => listFiles(join(root, part))))
+  ).flat();
   const hash = createHash('sha256');
   const tar = pack();
   const archive = buffer(tar.pipe(createGzip()));
   for (const path of paths.sort()) {
     const name = relative(root, path).replaceAll('\\', '/');
-    // A checkout has sources there, which the package has not.
+    // A checkout has sources in these directories, which are not part of the package.
     if (/[.]ts$/.test(name)) continue;
     const content = await readFile(path);
     hash.update(`${name}\0${content.length}\0`).update(content);
@@ -49,14 +51,16 @@ export async function nodeFiles(root = own): Promise<NodeFiles> {
   return { archive: await archive, digest: hash.digest('hex') };
 }
 
-/** Files and folders of the package: a node's image is made of the same as what users install. */
-async function partsOf(root: string): Promise<string[]> {
+/**
+ * Returns the package's files and directories, so that nodes get the same files that users install.
+ */
+async function packagePaths(root: string): Promise<string[]> {
   const { files }: { files: string[] } = JSON.parse(await readFile(join(root, 'package.json'), 'utf8'));
-  // Of a pattern the folder that it begins with.
+  // A glob pattern is reduced to the directory that it starts with.
   return ['package.json', 'LICENSE', ...files.map((each) => each.replace(/[/][^/]*[*].*$/, ''))];
 }
 
-async function filesBelow(path: string): Promise<string[]> {
+async function listFiles(path: string): Promise<string[]> {
   if (!(await stat(path)).isDirectory()) return [path];
   const entries = await readdir(path, { recursive: true, withFileTypes: true });
   return entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));

@@ -7,19 +7,19 @@ import { defaultPort, parseTarget } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 
-const PAUSE = 2_000;
-/** A VPN may have to be dialled first, in milliseconds. */
-const PATIENCE = 5_000;
+const POLL_INTERVAL_MS = 2_000;
+/** Long enough for a VPN to connect on demand. */
+const CONNECT_TIMEOUT_MS = 5_000;
 
-/** A node, or what becomes one. */
+/** A node, or a machine that is becoming one. */
 export interface Member {
   name: string;
   address: string;
 }
 
 /**
- * The nodes that have not left, by the first that answers.
- * @throws CoveyError `unavailable` where none does
+ * Returns the nodes that have not left the cluster, according to the first peer that responds.
+ * @throws CoveyError `unavailable` if none responds
  */
 export async function membersOf(
   peers: readonly string[],
@@ -47,45 +47,47 @@ export async function membersOf(
 }
 
 /**
- * The first of a machine's addresses by which the command here can ask it once it is a node.
- * Undefined: by none. Whether its peer runs already makes no difference.
+ * Returns the first of a machine's addresses at which the CLI can reach the API port, or undefined
+ * if there is none. The peer does not have to be running yet.
  */
 export async function reachedBy(
   addresses: readonly string[],
-  { port = defaultPort, patience = PATIENCE } = {},
+  { port = defaultPort, patience: timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; patience?: number } = {},
 ): Promise<string | undefined> {
-  for (const address of addresses) if (await answers(address, port, patience)) return address;
+  for (const address of addresses) if (await answers(address, port, timeoutMs)) return address;
   return undefined;
 }
 
 /**
- * Waits until each check of a node's doctor has passed, which mostly takes some seconds. One that
- * has passed counts, since on a machine that is busy starting there is always one that is late.
- * @throws CoveyError `timeout` with what it found last, or why it does not answer
+ * Waits until each check of `covey doctor` has passed on a node, which usually takes a few seconds.
+ * A check only has to pass once, because on a machine that is busy starting, some check is always
+ * late.
+ * @throws CoveyError `timeout` with the last findings, or with the reason why the node is
+ * unreachable
  */
 export async function untilWell(
   node: Member,
   tls: TlsMaterial,
   signal: AbortSignal,
-  { port = defaultPort, patience = 180_000 } = {},
+  { port = defaultPort, patience: timeoutMs = 180_000 }: { port?: number; patience?: number } = {},
 ): Promise<void> {
-  const end = performance.now() + patience;
+  const deadline = performance.now() + timeoutMs;
   const passed = new Set<string>();
   const connection = connect({ host: node.address, port }, { tls });
   try {
     for (;;) {
-      const found = await examine();
-      if (typeof found !== 'string' && found.length === 0) return;
-      if (performance.now() > end) throw notWell(node, port, found);
-      // It is asked again: nothing tells when a node has all it needs.
-      await new Promise((resolve) => setTimeout(resolve, PAUSE));
+      const result = await pendingFindings();
+      if (typeof result !== 'string' && result.length === 0) return;
+      if (performance.now() > deadline) throw unhealthyError(node, port, result);
+      // Poll, because no event signals that a node is ready.
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
       signal.throwIfAborted();
     }
   } finally {
     connection.close();
   }
 
-  async function examine(): Promise<Finding[] | string> {
+  async function pendingFindings(): Promise<Finding[] | string> {
     try {
       const { findings } = await connection.call(
         clusterMethods.Doctor,
@@ -101,13 +103,17 @@ export async function untilWell(
   }
 }
 
-function notWell({ name, address }: Member, port: number, found: readonly Finding[] | string): CoveyError {
-  if (typeof found === 'string') {
-    return new CoveyError('timeout', `Cannot reach ${name} at ${address}:${port}: ${found}`, {
+function unhealthyError(
+  { name, address }: Member,
+  port: number,
+  result: readonly Finding[] | string,
+): CoveyError {
+  if (typeof result === 'string') {
+    return new CoveyError('timeout', `Cannot reach ${name} at ${address}:${port}: ${result}`, {
       hint: `Check that the firewall lets this machine reach that port. If it does, run \`covey doctor\` and \`docker logs covey-peer\` on ${name}.`,
     });
   }
-  const errors = found.map(
+  const errors = result.map(
     (each) => `${each.check}: ${joinSentences([singleLine(each.found)])} Fix: ${each.hint}`,
   );
   return new CoveyError('timeout', `${name} is running but unhealthy:\n  ${errors.join('\n  ')}`, {

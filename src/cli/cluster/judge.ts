@@ -1,67 +1,70 @@
 import { nodePorts } from '../../lib/node-ports.ts';
 import type { Facts } from './facts.ts';
 
-/** What somebody wants of a machine, and what is known of the cluster. */
+/** The requested settings for a machine, and the state of the cluster. */
 export interface Wanted {
-  /** As they were given; undefined: what suits. */
+  /** The name and address from the command line. Undefined selects the machine's default. */
   name: string | undefined;
   address: string | undefined;
-  /** Bytes; undefined: what the disk allows. */
+  /** In bytes. If undefined, the size depends on the free disk space. */
   storeSize: number | undefined;
-  /** Nodes that are in the cluster. */
+  /** The current nodes of the cluster. */
   nodes: readonly { name: string; address: string }[];
-  /** As look.sh makes it of the certificate of its authority; undefined: there is none yet. */
+  /**
+   * The digest of the cluster's CA certificate, as look.sh computes it. Undefined if there is no CA
+   * yet.
+   */
   authority: string | undefined;
-  /** When the machine was asked and when it had answered, by the clock here, in seconds. */
+  /** The local time before and after the inspection of the machine, in Unix seconds. */
   asked: number;
   answered: number;
 }
 
-/** What the machine becomes, and what is in the way. */
+/** The name and address that the machine will have, and the problems that prevent its setup. */
 export interface Judgement {
   name: string;
   address: string;
-  /** It has been set up for this cluster before, whole or in part. */
+  /** True if the machine was already set up for this cluster, completely or in part. */
   isNode: boolean;
-  /** A sentence each, with what to do. */
+  /** One message per problem, including its fix. */
   problems: string[];
 }
 
 const GIB = 1024 ** 3;
-/** For images and Docker's own data beside the store. */
-const ROOM = 4 * GIB;
-/** The store then gets 7 GiB. */
-const LEAST = 10 * GIB;
-/** As far apart as the doctor lets the clocks of nodes be. */
-const APART = 30;
-const NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+/** The space for images and Docker's own data, in addition to the volume store. */
+const DOCKER_SPACE_BYTES = 4 * GIB;
+/** With this much free space, the volume store gets 7 GiB. */
+const MIN_FREE_BYTES = 10 * GIB;
+/** The same limit that `covey doctor` applies to the clocks of nodes. */
+const MAX_CLOCK_SKEW_SECONDS = 30;
+const NODE_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
-/** Whether a machine can become what is wanted. */
-export function judge(facts: Facts, wanted: Wanted): Judgement {
-  const isNode = facts.authority !== '' && facts.authority === wanted.authority;
-  const name = wanted.name ?? (isNode ? facts.node.name : facts.host);
-  const address = wanted.address ?? (isNode ? facts.node.address : facts.asked);
-  const belonging = belongingProblem(facts, { isNode, name, address });
-  // What it runs already is what takes its disk and its ports.
-  const isFree = !isNode && belonging === undefined;
+/** Checks whether a machine can become a node with the requested settings. */
+export function judge(facts: Facts, options: Wanted): Judgement {
+  const isNode = facts.authority !== '' && facts.authority === options.authority;
+  const name = options.name ?? (isNode ? facts.node.name : facts.host);
+  const address = options.address ?? (isNode ? facts.node.address : facts.asked);
+  const membership = membershipProblem(facts, { isNode, name, address });
+  // On an existing node, covey itself uses the disk space and the ports.
+  const isUnused = !isNode && membership === undefined;
   const problems = [
     systemProblem(facts),
     dockerProblem(facts),
-    belonging,
-    nameProblem(name, address, wanted),
-    addressProblem(name, address, facts, wanted),
-    clockProblem(facts, wanted),
-    isFree ? diskProblem(facts, wanted) : undefined,
+    membership,
+    nameProblem(name, address, options),
+    addressProblem(name, address, facts, options),
+    clockProblem(facts, options),
+    isUnused ? diskProblem(facts, options) : undefined,
     facts.hasBtrfs
       ? undefined
       : 'The kernel does not support BTRFS. Install one that does, such as linux-image-amd64.',
-    ...(isFree ? portProblems(facts) : []),
-    // What is to be a node again may be the one that does not answer.
+    ...(isUnused ? portProblems(facts) : []),
+    // A machine that rejoins the cluster may itself be the unreachable node.
     ...facts.unreached
-      .filter((at) => !at.startsWith(`${address}:`))
+      .filter((endpoint) => !endpoint.startsWith(`${address}:`))
       .map(
-        (at) =>
-          `The machine cannot reach the node at ${at}. Open that port in the firewalls (docs/guides/network.md).`,
+        (endpoint) =>
+          `The machine cannot reach the node at ${endpoint}. Open that port in the firewalls (docs/guides/network.md).`,
       ),
   ];
   return { name, address, isNode, problems: problems.filter((each) => each !== undefined) };
@@ -85,8 +88,8 @@ function dockerProblem({ dockerVariant }: Facts): Problem {
   return undefined;
 }
 
-function belongingProblem(
-  { authority, node, files }: Facts,
+function membershipProblem(
+  { authority: caDigest, node, files }: Facts,
   { isNode, name, address }: { isNode: boolean; name: string; address: string },
 ): Problem {
   if (isNode) {
@@ -95,19 +98,20 @@ function belongingProblem(
       ? undefined
       : `The machine is already node ${node.name} (${node.address}) of this cluster, and a node's name and address cannot change. Omit \`--name\` and \`--address\`.`;
   }
-  const mend =
+  const fix =
     'Remove it from its cluster first (docs/guides/nodes.md, "Remove a node"), then move its /etc/covey to another path.';
-  if (authority !== '') return `The machine belongs to another cluster as ${node.name || 'a node'}. ${mend}`;
-  // What was begun here and broke off has these settings, and no certificate yet.
+  if (caDigest !== '') return `The machine belongs to another cluster as ${node.name || 'a node'}. ${fix}`;
+  // An interrupted setup leaves the same name and address without a certificate, and can be
+  // resumed.
   if (node.name !== '' && (node.name !== name || node.address !== address))
-    return `The machine was set up manually as ${node.name} (${node.address}). ${mend}`;
+    return `The machine was set up manually as ${node.name} (${node.address}). ${fix}`;
   if (files === 'other')
     return '/opt/covey contains files that this command did not install. Continue manually with `node/install.sh` there, or move the directory to another path.';
   return undefined;
 }
 
 function nameProblem(name: string, address: string, { nodes }: Wanted): Problem {
-  if (!NAME.test(name))
+  if (!NODE_NAME.test(name))
     return `"${name}" is not a valid node name. Set \`--name\` to a name of letters, digits, ".", "_" and "-".`;
   const other = nodes.find((node) => node.name === name && node.address !== address);
   return (
@@ -116,35 +120,42 @@ function nameProblem(name: string, address: string, { nodes }: Wanted): Problem 
 }
 
 function addressProblem(name: string, address: string, { addresses }: Facts, { nodes }: Wanted): Problem {
-  const has = `The machine's addresses: ${addresses.join(', ') || 'none'}.`;
+  const addressList = `The machine's addresses: ${addresses.join(', ') || 'none'}.`;
   if (address === '' || address.includes(':') || address.startsWith('127.'))
-    return `Cannot determine the IPv4 address at which the other nodes reach the machine. Set it with \`--address\`. ${has}`;
+    return `Cannot determine the IPv4 address at which the other nodes reach the machine. Set it with \`--address\`. ${addressList}`;
   if (!addresses.includes(address))
-    return `${address} is not an address of the machine. Choose one with \`--address\`. ${has}`;
+    return `${address} is not an address of the machine. Choose one with \`--address\`. ${addressList}`;
   const other = nodes.find((node) => node.address === address && node.name !== name);
   return other && `Node ${other.name} already has the address ${address}. Choose another with \`--address\`.`;
 }
 
-function clockProblem({ clock }: Facts, { asked, answered }: Wanted): Problem {
-  // It looked at its clock at some moment between the two, which are whole seconds there.
-  const ahead = Math.max(0, clock - answered) - Math.max(0, asked - clock - 1);
-  if (Math.abs(ahead) <= APART) return undefined;
-  const where = ahead > 0 ? 'ahead of' : 'behind';
-  return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${where} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
+function clockProblem(
+  { clock }: Facts,
+  { asked: inspectionStartedAt, answered: inspectionFinishedAt }: Wanted,
+): Problem {
+  // The machine read its clock between the two local times, and rounded down to a second.
+  const ahead = Math.max(0, clock - inspectionFinishedAt) - Math.max(0, inspectionStartedAt - clock - 1);
+  if (Math.abs(ahead) <= MAX_CLOCK_SKEW_SECONDS) return undefined;
+  const direction = ahead > 0 ? 'ahead of' : 'behind';
+  return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${direction} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
 }
 
 function diskProblem({ free, hasStore }: Facts, { storeSize }: Wanted): Problem {
-  const needed = hasStore ? ROOM : storeSize === undefined ? LEAST : storeSize + ROOM;
+  const needed = hasStore
+    ? DOCKER_SPACE_BYTES
+    : storeSize === undefined
+      ? MIN_FREE_BYTES
+      : storeSize + DOCKER_SPACE_BYTES;
   if (free >= needed) return undefined;
-  const [has, needs] = [free, needed].map((bytes) => (bytes / GIB).toFixed(1));
-  return `/var/lib has ${has} GiB free, but the node needs ${needs} GiB. Free up disk space, or set a smaller \`--store-size\`.`;
+  const [freeGib, neededGib] = [free, needed].map((bytes) => (bytes / GIB).toFixed(1));
+  return `/var/lib has ${freeGib} GiB free, but the node needs ${neededGib} GiB. Free up disk space, or set a smaller \`--store-size\`.`;
 }
 
 function portProblems({ listening }: Facts): string[] {
-  const taken = new Map(
+  const portsInUse = new Map(
     listening.flatMap(({ port, program }) => (nodePorts.has(port) ? [[port, program]] : [])),
   );
-  return [...taken]
+  return [...portsInUse]
     .toSorted(([a], [b]) => a - b)
     .map(
       ([port, program]) =>

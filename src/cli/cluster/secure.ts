@@ -15,9 +15,9 @@ interface Node {
   facts: Facts;
 }
 
-const COVEY = '/usr/local/bin/covey';
-const PAUSE = 1_000;
-const PATIENCE = 120_000;
+const COVEY_PATH = '/usr/local/bin/covey';
+const POLL_INTERVAL_MS = 1_000;
+const RESTART_TIMEOUT_MS = 120_000;
 
 const membersSchema = z.object({
   nodes: z.array(z.object({ name: z.string(), address: z.string(), state: z.string() })),
@@ -27,93 +27,94 @@ const doctorSchema = z.object({
 });
 
 /**
- * Has Consul let in nobody but nodes, and who has the token. All machines get from one state to the
- * next before the first one goes further, one after the other, since each one's Consul restarts for
- * it; apps go on. Called again it goes on where it was.
+ * Restricts Consul to the cluster's nodes and to clients that have the token. All nodes reach each
+ * state before any node moves to the next. They change one at a time, because each change restarts
+ * the node's Consul. Apps keep running. An interrupted run resumes when it is repeated.
  */
 export async function secure(
   targets: readonly string[],
-  { json, patience = PATIENCE }: { json: boolean; patience?: number },
+  { json, patience: timeoutMs = RESTART_TIMEOUT_MS }: { json: boolean; patience?: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const report = reportTo(json);
+  const reporter = reportTo(json);
   const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
       const machine = machineAt(target);
-      const said = await machine.run(['sh', '-s'], { what: 'The inspection script', signal, input });
-      return { machine, facts: parseFacts(target, said) };
+      const output = await machine.run(['sh', '-s'], { what: 'The inspection script', signal, input });
+      return { machine, facts: parseFacts(target, output) };
     }),
   );
-  const problems = await inTheWay(nodes, signal);
+  const problems = await findProblems(nodes, signal);
   if (problems.length > 0) {
     throw new CoveyError('refused', `Cannot secure the cluster:\n  ${problems.join('\n  ')}`, {
       hint: 'Nothing was changed. Fix these problems, then run the command again.',
     });
   }
-  const key = await keyOf(nodes, signal);
+  const key = await loadGossipKey(nodes, signal);
   let leader: string | undefined;
   for (const state of CONSUL_STATES.slice(1)) {
-    const left = new Set(nodes);
-    while (left.size > 0) {
-      // Those that are ready know nobody's token, not even that of who has none, until one leads.
-      const next = [...left].find(({ facts }) => facts.node.address === leader) ?? [...left][0];
+    const remaining = new Set(nodes);
+    while (remaining.size > 0) {
+      // Restart the leader first. Agents in the `ready` state cannot resolve any token, not even
+      // the anonymous one, until one of them is the leader.
+      const next = [...remaining].find(({ facts }) => facts.node.address === leader) ?? [...remaining][0];
       if (!next) break;
-      left.delete(next);
+      remaining.delete(next);
       const { machine, facts } = next;
       const isDone = CONSUL_STATES.indexOf(facts.consul) >= CONSUL_STATES.indexOf(state);
-      const step = { name: `${facts.node.name} ${state}`, about: ABOUT[state], isDone };
+      const step = { name: `${facts.node.name} ${state}`, about: STATE_DESCRIPTIONS[state], isDone };
       if (isDone) {
-        report.there(step);
+        reporter.there(step);
         continue;
       }
-      leader = await report.step(step, async () => {
-        const argv = ['sh', '-c', WITH_KEY, 'sh', `${FOLDER}/node/join.sh`, state];
+      leader = await reporter.step(step, async () => {
+        const argv = ['sh', '-c', CHANGE_STATE_SCRIPT, 'sh', `${FOLDER}/node/join.sh`, state];
         await machine.run(argv, { what: '`node/install.sh`', signal, input: key });
-        return await untilWell(machine, state, { signal, patience });
+        return await waitUntilConsulHealthy(machine, state, { signal, patience: timeoutMs });
       });
     }
   }
-  await remember(nodes, key);
-  report.closed(nodes.map(({ facts }) => facts.node.name));
+  await saveSecuredSettings(nodes, key);
+  reporter.closed(nodes.map(({ facts }) => facts.node.name));
 }
 
-const ABOUT: Record<ConsulState, string> = {
+const STATE_DESCRIPTIONS: Record<ConsulState, string> = {
   open: 'accept connections from anyone',
   ready: 'also accept encrypted connections',
   eager: 'encrypt outgoing connections',
   closed: "accept connections only from the cluster's nodes",
 };
 
-/** Not as an argument, which all accounts of the machine could read. */
-const WITH_KEY = 'COVEY_ENCRYPT=$(cat) exec sh "$1" --same --consul "$2" --start';
+/** Reads the key from standard input, because every account on the machine can see arguments. */
+const CHANGE_STATE_SCRIPT = 'COVEY_ENCRYPT=$(cat) exec sh "$1" --same --consul "$2" --start';
 
-async function inTheWay(nodes: readonly Node[], signal: AbortSignal): Promise<string[]> {
-  const strangers = nodes.filter(({ facts }) => !facts.containers.includes('covey-consul'));
-  if (strangers.length > 0)
-    return strangers.map(
+async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promise<string[]> {
+  const notRunning = nodes.filter(({ facts }) => !facts.containers.includes('covey-consul'));
+  if (notRunning.length > 0)
+    return notRunning.map(
       ({ machine }) =>
         `${machine.target} is not a running node. Run \`docker compose up -d\` in ${FOLDER} on it.`,
     );
-  const old = nodes.filter(({ facts }) => !facts.closes);
-  if (old.length > 0)
-    return old.map(
+  const outdated = nodes.filter(({ facts }) => !facts.closes);
+  if (outdated.length > 0)
+    return outdated.map(
       ({ machine }) =>
         `${machine.target} has an older version of covey. Upgrade it first (docs/guides/nodes.md, "Upgrade").`,
     );
-  // Where an earlier call broke off, one that is ready may know nobody yet.
-  const asked = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
-  if (!asked) return ['No machine was specified.'];
-  const argv = [COVEY, 'nodes', '--json'];
-  const said = await asked.machine.run(argv, { what: '`covey nodes`', signal });
-  const members = membersSchema.parse(JSON.parse(said)).nodes.filter(({ state }) => state !== 'left');
-  const named = nodes.map(({ facts }) => facts.node.name);
+  // After an interrupted run, a node in the `ready` state may not be able to list the nodes yet.
+  const queried = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
+  if (!queried) return ['No machine was specified.'];
+  const argv = [COVEY_PATH, 'nodes', '--json'];
+  const output = await queried.machine.run(argv, { what: '`covey nodes`', signal });
+  const members = membersSchema.parse(JSON.parse(output)).nodes.filter(({ state }) => state !== 'left');
+  const names = nodes.map(({ facts }) => facts.node.name);
   const problems = [
-    ...named
-      .filter((name, at) => !members.some((each) => each.name === name) || named.indexOf(name) !== at)
+    ...names
+      .filter((name, index) => !members.some((each) => each.name === name) || names.indexOf(name) !== index)
       .map((name) => `${name} is listed twice, or belongs to another cluster.`),
     ...members
-      .filter(({ name }) => !named.includes(name))
+      .filter(({ name }) => !names.includes(name))
       .map(
         ({ name, address }) => `${name} (${address}) is also a node of the cluster. Add it to the command.`,
       ),
@@ -122,69 +123,74 @@ async function inTheWay(nodes: readonly Node[], signal: AbortSignal): Promise<st
       .map(({ name }) => `${name} is not alive. Start it, or remove it with \`covey remove ${name}\`.`),
   ];
   if (problems.length > 0) return problems;
-  // Their peers have to know the token when it is asked for.
-  const seen = await Promise.all(nodes.map(({ machine }) => examine(machine, signal)));
-  return nodes.flatMap(({ facts }, at) => {
+  // The running peers must be recent enough to send the token once Consul requires it.
+  const findingsByNode = await Promise.all(nodes.map(({ machine }) => runDoctor(machine, signal)));
+  return nodes.flatMap(({ facts }, index) => {
     const { name } = facts.node;
-    const findings = seen[at] ?? [];
+    const findings = findingsByNode[index] ?? [];
     if (!findings.some(({ check }) => check === 'consul doors'))
       return [
         `The peer on ${name} is older than the installed files. Run \`docker compose build && docker compose up -d\` in ${FOLDER} on that node.`,
       ];
-    return troubles(findings, facts.consul).map((each) => `${name}: ${each}`);
+    return consulErrors(findings, facts.consul).map((each) => `${name}: ${each}`);
   });
 }
 
-async function examine(machine: Machine, signal: AbortSignal) {
-  // It ends with 1 where it finds an error.
-  const argv = ['sh', '-c', `${COVEY} doctor --json || [ $? = 1 ]`];
-  const said = await machine.run(argv, { what: '`covey doctor`', signal });
-  return doctorSchema.parse(JSON.parse(said)).findings;
+async function runDoctor(machine: Machine, signal: AbortSignal) {
+  // `covey doctor` exits with 1 if it finds an error.
+  const argv = ['sh', '-c', `${COVEY_PATH} doctor --json || [ $? = 1 ]`];
+  const output = await machine.run(argv, { what: '`covey doctor`', signal });
+  return doctorSchema.parse(JSON.parse(output)).findings;
 }
 
-/** What is wrong with Consul. Who is ready may know but the leader, until all are. */
-const troubles = (findings: Awaited<ReturnType<typeof examine>>, of: ConsulState): string[] =>
+/**
+ * Returns the failed Consul checks. Until all nodes are `ready`, a node in that state may only be
+ * able to look up the leader, so its other checks are ignored.
+ */
+const consulErrors = (findings: Awaited<ReturnType<typeof runDoctor>>, consulState: ConsulState): string[] =>
   findings
-    .filter(({ check }) => (of === 'ready' ? check === 'consul' : check.startsWith('consul')))
+    .filter(({ check }) => (consulState === 'ready' ? check === 'consul' : check.startsWith('consul')))
     .filter(({ state }) => state === 'error')
     .map(({ check, found }) => `${check}: ${singleLine(found)}`);
 
 /**
- * The next one's Consul may restart once this one's is back: a majority has to run. Gives the
- * leader's address.
+ * Waits until a node's Consul is healthy again, and returns the leader's address. Only then may the
+ * next node's Consul restart, because a majority has to keep running.
  */
-async function untilWell(
+async function waitUntilConsulHealthy(
   machine: Machine,
   state: ConsulState,
-  { signal, patience }: { signal: AbortSignal; patience: number },
+  { signal, patience: timeoutMs }: { signal: AbortSignal; patience: number },
 ): Promise<string | undefined> {
-  const end = performance.now() + patience;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
-    // The peer, which is asked, has been started again too.
-    const findings = await examine(machine, signal).catch((thrown: unknown) => {
+    // The call may fail at first, because the peer was restarted too.
+    const findings = await runDoctor(machine, signal).catch((thrown: unknown) => {
       signal.throwIfAborted();
       return [{ check: 'consul', state: 'error', found: asCoveyError(thrown).message }];
     });
     const leader = findings.find(({ check }) => check === 'consul');
-    const wrong = troubles(findings, state);
-    if (wrong.length === 0) return /leader is ([\d.]+):/.exec(leader?.found ?? '')?.[1];
-    if (performance.now() > end) {
+    const errors = consulErrors(findings, state);
+    if (errors.length === 0) return /leader is ([\d.]+):/.exec(leader?.found ?? '')?.[1];
+    if (performance.now() > deadline) {
       throw new CoveyError(
         'timeout',
-        `Consul is still unhealthy after its restart:\n  ${wrong.join('\n  ')}`,
+        `Consul is still unhealthy after its restart:\n  ${errors.join('\n  ')}`,
         {
           hint: `Run \`docker logs covey-consul\` on ${machine.target} to find the cause.`,
         },
       );
     }
-    // It is asked again: nothing tells when Consul is back.
-    await new Promise((resolve) => setTimeout(resolve, PAUSE));
+    // Poll, because no event signals that Consul is back.
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
     signal.throwIfAborted();
   }
 }
 
-/** What encrypts the gossip, and makes token and keys; a new one for a cluster that has none. */
-async function keyOf(nodes: readonly Node[], signal: AbortSignal): Promise<string> {
+/**
+ * Returns the gossip key, from which the token and TLS keys derive. Generates one if there is none.
+ */
+async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promise<string> {
   const argv = ['sed', '-n', 's/^ENCRYPT=//p', '/etc/covey/node.env'];
   const keys = await Promise.all(
     nodes.map(({ machine }) => machine.run(argv, { what: 'Reading /etc/covey/node.env', signal })),
@@ -198,11 +204,10 @@ async function keyOf(nodes: readonly Node[], signal: AbortSignal): Promise<strin
   return key ?? randomBytes(32).toString('base64');
 }
 
-/** Where the cluster was begun here, the next node has to join it as it is now. */
-async function remember(nodes: readonly Node[], key: string): Promise<void> {
+/** If the cluster was created on this machine, updates the settings that new nodes receive. */
+async function saveSecuredSettings(nodes: readonly Node[], key: string): Promise<void> {
   for (const { name } of await listClusters()) {
-    const authority = await openAuthority(authorityDir(name));
-    if (authority && authority.digest === nodes[0]?.facts.authority)
-      await authority.keep({ ENCRYPT: key, CONSUL: 'closed' });
+    const ca = await openAuthority(authorityDir(name));
+    if (ca && ca.digest === nodes[0]?.facts.authority) await ca.keep({ ENCRYPT: key, CONSUL: 'closed' });
   }
 }

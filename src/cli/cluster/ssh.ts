@@ -4,14 +4,16 @@ import { lastLines, quoted, run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 
-/** A machine as its operator reaches it: by the `ssh` of this one, with its settings and keys. */
+/**
+ * A machine that the CLI reaches through the local `ssh`, with the user's configuration and keys.
+ */
 export interface Machine {
-  /** As it was named: `root@server1`, or `ssh://root@server1:2222`. */
+  /** The destination as the user typed it: `root@server1` or `ssh://root@server1:2222`. */
   readonly target: string;
   /**
-   * Runs a command there, which is an argument list; returns its standard output.
-   * @throws CoveyError `unavailable` where SSH has no way in, or lost it; `failed` where the
-   * command did not end well
+   * Runs a command, given as an argument list, on the machine and returns its standard output.
+   * @throws CoveyError `unavailable` if SSH cannot connect or loses the connection, and `failed` if
+   * the command exits with an error
    */
   run(argv: readonly string[], options: CallOptions): Promise<string>;
 }
@@ -21,36 +23,36 @@ interface CallOptions {
   what: string;
   signal: AbortSignal;
   input?: string | Uint8Array;
-  /** Gets what the command prints, line by line; then nothing is returned. */
+  /** Receives the command's output line by line. If it is set, `run` returns no output. */
   onLine?: (line: string) => void;
 }
 
-/** Of `ssh` itself, not of the command that it runs. */
+/** The exit status with which `ssh` reports its own failure, as opposed to the command's. */
 const SSH_FAILED = 255;
-const LONGEST = 60 * 60_000;
+const COMMAND_TIMEOUT_MS = 60 * 60_000;
 
 const TARGET = /^(?:ssh:\/\/)?(?:[A-Za-z0-9_][\w.-]*@)?[A-Za-z0-9_][\w.-]*(?::\d+)?$/;
 const USER = /^[A-Za-z0-9_][\w.-]*@/;
 
-/** @throws CoveyError `invalid` for what names no machine */
+/** @throws CoveyError `invalid` if `target` is not a valid SSH destination */
 export function machineAt(target: string): Machine {
   const hasPort = /:\d+$/.test(target);
-  // ssh takes an address of IPv6 only as it is, without brackets and port.
+  // ssh accepts an IPv6 address only without brackets and without a port.
   const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
   if (!isMachine && !isIPv6(target.replace(USER, ''))) {
     throw new CoveyError('invalid', `${JSON.stringify(target)} is not a valid SSH destination.`, {
       hint: 'Use the form `root@server1`, or `ssh://root@server1:2222` for another port.',
     });
   }
-  // Nobody is asked: who calls may be a script, and each of several calls would ask again.
+  // Never prompt: the caller may be a script, and each of the several calls would prompt again.
   const settings = ['BatchMode=yes', 'ConnectTimeout=15', 'ServerAliveInterval=10', 'ServerAliveCountMax=6'];
   const options = ['-T', ...settings.flatMap((setting) => ['-o', setting])];
   return {
     target,
-    run: async (argv, { what, signal, input = '', onLine }) => {
-      const said: string[] = [];
-      const listen = (line: string) => {
-        said.push(line);
+    run: async (argv, { what: label, signal, input = '', onLine }) => {
+      const outputLines: string[] = [];
+      const recordLine = (line: string) => {
+        outputLines.push(line);
         onLine?.(line);
       };
       const command = argv.map(quoted).join(' ');
@@ -58,35 +60,35 @@ export function machineAt(target: string): Machine {
         env: loadWholeEnvironment(),
         signal,
         input,
-        timeoutMs: LONGEST,
+        timeoutMs: COMMAND_TIMEOUT_MS,
         label: `ssh ${target}`,
         accept: Array.from({ length: 256 }, (_, status) => status),
-        ...(onLine && { onLine: listen }),
+        ...(onLine && { onLine: recordLine }),
       });
       if (exitCode === 0) return stdout;
-      // What the command has said before the connection broke is not the reason.
-      if (exitCode === SSH_FAILED) throw noWayIn(target, onLine ? (said.at(-1) ?? '') : stderr.trim());
-      const words = lastLines(onLine ? said.join('\n') : stderr || stdout);
+      // Earlier lines are the command's own output, and do not explain the lost connection.
+      if (exitCode === SSH_FAILED) throw noWayIn(target, onLine ? (outputLines.at(-1) ?? '') : stderr.trim());
+      const outputTail = lastLines(onLine ? outputLines.join('\n') : stderr || stdout);
       throw new CoveyError(
         'failed',
-        withOutput(`${what} failed on ${target} with exit status ${exitCode}.`, words),
+        withOutput(`${label} failed on ${target} with exit status ${exitCode}.`, outputTail),
       );
     },
   };
 }
 
-/** Where `ssh` goes to by its settings, in which a machine may have a name of its own. */
+/** Returns the host that `ssh` connects to. The target may be an alias in its configuration. */
 export async function destinationOf(target: string, signal: AbortSignal): Promise<string> {
   const { stdout } = await run('ssh', ['-G', target], { env: loadWholeEnvironment(), signal });
   return /^hostname (.+)$/m.exec(stdout)?.[1] ?? hostOf(target);
 }
 
-/** What `ssh` says when it fails, and what to do. */
-const REASONS: readonly [RegExp, (target: string) => string][] = [
+/** Patterns in the error messages of `ssh`, with a hint for each. */
+const HINTS: readonly [RegExp, (target: string) => string][] = [
   [
     /IDENTIFICATION HAS CHANGED/,
     (target) =>
-      `The host key has changed. If the machine was reinstalled, remove the old key with \`ssh-keygen -R ${knownAs(target)}\`.`,
+      `The host key has changed. If the machine was reinstalled, remove the old key with \`ssh-keygen -R ${knownHostsName(target)}\`.`,
   ],
   [
     /Host key verification failed/,
@@ -105,25 +107,25 @@ const REASONS: readonly [RegExp, (target: string) => string][] = [
   ],
 ];
 
-/** The error of an `ssh` that has no connection, or lost it. */
-export function noWayIn(target: string, said: string): CoveyError {
-  const hint = REASONS.find(([words]) => words.test(said))?.[1](target);
-  const message = said
-    ? withOutput(`The SSH connection to ${target} failed.`, said)
+/** Returns the error for an SSH connection that failed or was lost. */
+export function noWayIn(target: string, output: string): CoveyError {
+  const hint = HINTS.find(([pattern]) => pattern.test(output))?.[1](target);
+  const message = output
+    ? withOutput(`The SSH connection to ${target} failed.`, output)
     : `The SSH connection to ${target} was interrupted.`;
   return new CoveyError('unavailable', message, {
     hint: hint ?? `Check that \`ssh ${target}\` works, then run the command again to resume.`,
   });
 }
 
-/** The machine's name without user, port and scheme. */
+/** Returns the host of an SSH destination, without user, port and scheme. */
 export function hostOf(target: string): string {
   const host = target.replace(/^ssh:\/\//, '').replace(/^[^@]*@/, '');
   return isIPv6(host) ? host : host.replace(/:\d+$/, '');
 }
 
-/** As the file with the keys of machines has it. */
-function knownAs(target: string): string {
+/** Returns the name under which the machine appears in `known_hosts`. */
+function knownHostsName(target: string): string {
   const port = target.startsWith('ssh://') ? /:(\d+)$/.exec(target)?.[1] : undefined;
   return port === undefined || port === '22' ? hostOf(target) : quoted(`[${hostOf(target)}]:${port}`);
 }

@@ -6,12 +6,12 @@ import { type Member, untilWell } from './join.ts';
 import type { Machine } from './ssh.ts';
 import type { Planned, Tell } from './told.ts';
 
-/** Where the package lies on a node. */
+/** The directory in which the package is installed on a node. */
 export const FOLDER = '/opt/covey';
 const SERVICES = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 
-/** Whole or not at all. */
-const UNPACK = `set -eu
+/** Unpacks into a temporary directory first, so that a partial package is never installed. */
+const UNPACK_SCRIPT = `set -eu
 rm -rf "$1.new"
 mkdir -p "$1.new"
 tar -xzf - -C "$1.new"
@@ -19,79 +19,79 @@ echo "$2" > "$1.new/.made-of"
 rm -rf "$1"
 mv "$1.new" "$1"`;
 
-/** What there is to make a node of. */
+/** The inputs for setting up a node. */
 export interface Work {
   cluster: string;
   machine: Machine;
   facts: Facts;
   node: Member;
-  /** The address by which the command reaches it. */
+  /** The address at which the CLI reaches the node. */
   reached: string;
-  /** Addresses of those that are in the cluster already. */
+  /** The addresses of the cluster's other nodes. */
   others: readonly string[];
-  /** All that the command may ask from then on, `host:port`. */
+  /** The peers to save for the CLI, as `host:port`. */
   peers: readonly string[];
   files: NodeFiles;
-  /** Whether a node that runs shall get these files too. */
+  /** True if a node that is already running should also receive these files. */
   upgrades: boolean;
-  /** As `install.sh` takes it. */
+  /** In the format of `install.sh --store-size`. */
   storeSize: string | undefined;
   signal: AbortSignal;
 }
 
 interface Step extends Planned {
-  run(authority: Authority, tell: Tell): Promise<void>;
+  run(ca: Authority, onProgress: Tell): Promise<void>;
 }
 
-/** Whether it runs as a node, of whatever version. */
-export const isUp = ({ authority, containers }: Pick<Facts, 'authority' | 'containers'>): boolean =>
-  authority !== '' && SERVICES.every((name) => containers.includes(name));
+/** Returns true if the machine runs as a node, of any version. */
+export const isUp = ({ authority: caDigest, containers }: Pick<Facts, 'authority' | 'containers'>): boolean =>
+  caDigest !== '' && SERVICES.every((name) => containers.includes(name));
 
-/** All that makes a node of a machine, once the cluster has its authority. */
+/** Returns the steps that set up a node, once the cluster has its CA. */
 export function stepsOf({
   cluster,
   machine,
   facts,
   node,
-  reached,
-  others,
+  reached: cliAddress,
+  others: otherAddresses,
   peers,
   files,
-  upgrades,
+  upgrades: isUpgrade,
   storeSize,
   signal,
 }: Work): Step[] {
   const hasFiles = facts.files === files.digest;
-  // An upgrade that broke off has brought the files, and what runs is older.
-  const runs = isUp(facts) && !upgrades;
+  // After an interrupted upgrade, the files are current but the running version is older.
+  const isInstalled = isUp(facts) && !isUpgrade;
   return [
     {
       name: 'files',
       about: `copy covey to ${FOLDER}`,
-      isDone: runs || hasFiles,
+      isDone: isInstalled || hasFiles,
       run: async () => {
-        const argv = ['sh', '-c', UNPACK, 'sh', FOLDER, files.digest];
+        const argv = ['sh', '-c', UNPACK_SCRIPT, 'sh', FOLDER, files.digest];
         await machine.run(argv, { what: 'Unpacking covey', signal, input: files.archive });
       },
     },
     {
       name: 'node',
       about: `install ${facts.docker === '' ? 'Docker and other ' : ''}missing packages, build the peer's image and start the node`,
-      isDone: runs,
-      run: async (authority, tell) => {
+      isDone: isInstalled,
+      run: async (ca, onProgress) => {
         const options = [
-          // Who begins a cluster elects itself.
-          ...(others.length === 0 ? ['--expect', '1'] : []),
+          // The first node of a cluster elects itself leader.
+          ...(otherAddresses.length === 0 ? ['--expect', '1'] : []),
           ...(storeSize === undefined ? [] : ['--store-size', storeSize]),
         ];
-        const how = upgrades ? ['--same'] : options;
-        await machine.run(['sh', `${FOLDER}/node/join.sh`, ...how, '--start'], {
+        const installArgs = isUpgrade ? ['--same'] : options;
+        await machine.run(['sh', `${FOLDER}/node/join.sh`, ...installArgs, '--start'], {
           what: '`node/install.sh`',
           signal,
-          input: upgrades ? '' : await authority.bundle({ ...node, reached }, others),
+          input: isUpgrade ? '' : await ca.bundle({ ...node, reached: cliAddress }, otherAddresses),
           onLine: (line) => {
-            const [, said] = /^install: (.*)$/.exec(line) ?? [];
-            if (said !== undefined) tell(said);
+            const [, message] = /^install: (.*)$/.exec(line) ?? [];
+            if (message !== undefined) onProgress(message);
           },
         });
       },
@@ -100,14 +100,14 @@ export function stepsOf({
       name: 'health',
       about: 'wait until `covey doctor` reports no errors',
       isDone: false,
-      run: async (authority) => untilWell({ ...node, address: reached }, await authority.operator(), signal),
+      run: async (ca) => untilWell({ ...node, address: cliAddress }, await ca.operator(), signal),
     },
     {
       name: 'access',
       about: 'configure the local CLI to connect to the node',
       isDone: false,
-      run: async (authority) => {
-        await saveCluster({ name: cluster, peers, keys: await authority.operator() });
+      run: async (ca) => {
+        await saveCluster({ name: cluster, peers, keys: await ca.operator() });
       },
     },
   ];

@@ -4,33 +4,33 @@ import type { Facts } from './facts.ts';
 import type { Judgement } from './judge.ts';
 import { publicAddressWarning } from './public-address.ts';
 
-/** What a step has to say while it works. */
+/** Receives the progress messages of a running step. */
 export type Tell = (line: string) => void;
 
-/** One thing to do. */
+/** A step of `covey cluster`. With `--dry-run --json`, it is printed unchanged. */
 export interface Planned {
   name: string;
-  /** As in "would …". */
+  /** A description that fits after "would". */
   about: string;
   isDone: boolean;
 }
 
-/** Tells how it goes: lines for people, or an object a line. */
+/** Prints the progress of `covey cluster` as text, or as one JSON object per line. */
 export interface Report {
-  machine(facts: Facts, judgement: Judgement): void;
+  machine(facts: Facts, preflight: Judgement): void;
   plan(steps: readonly Planned[], problems: readonly string[]): void;
-  /** A step that was done before. */
+  /** Reports a step that an earlier run has completed. */
   there(step: Planned): void;
-  /** Does a step. A failure says which it was. */
-  step<T>(step: Planned, work: (tell: Tell) => Promise<T>): Promise<T>;
-  /** @param isAsked whether the command asks this cluster where nobody names one */
-  end(cluster: string, node: { name: string; address: string }, isAsked: boolean): void;
-  /** Consul lets in these nodes alone. */
+  /** Runs a step. If it fails, the error names the step. */
+  step<T>(step: Planned, work: (onProgress: Tell) => Promise<T>): Promise<T>;
+  /** @param isDefault true if this is the CLI's default cluster */
+  end(cluster: string, node: { name: string; address: string }, isDefault: boolean): void;
+  /** Reports that Consul now accepts only these nodes. */
   closed(nodes: readonly string[]): void;
 }
 
 export function reportTo(json: boolean): Report {
-  const say = (line: string, object: object) => (json ? printJson(object) : print(line));
+  const emit = (line: string, object: object) => (json ? printJson(object) : print(line));
   return {
     machine: ({ title, arch, free, containers }, { name, address, isNode }) => {
       if (json) return;
@@ -46,35 +46,35 @@ export function reportTo(json: boolean): Report {
     plan: (steps, problems) => {
       if (json) return printJson({ problems, steps });
       for (const problem of problems) print(`  problem: ${problem}`);
-      for (const { name, about, isDone } of steps)
-        print(`${name}: ${isDone ? 'already done' : `would ${about}`}`);
+      for (const { name, about: description, isDone } of steps)
+        print(`${name}: ${isDone ? 'already done' : `would ${description}`}`);
     },
-    there: ({ name }) => say(`${name}: already done`, { step: name, state: 'there' }),
-    step: async ({ name, about }, work) => {
-      const began = performance.now();
-      say(`${name}: ${about}`, { step: name, state: 'begun' });
+    there: ({ name }) => emit(`${name}: already done`, { step: name, state: 'there' }),
+    step: async ({ name, about: description }, work) => {
+      const startedAt = performance.now();
+      emit(`${name}: ${description}`, { step: name, state: 'begun' });
       try {
-        const made = await work((line) => say(`  ${plain(line)}`, { step: name, detail: plain(line) }));
-        const seconds = Math.round((performance.now() - began) / 100) / 10;
-        say(`  done in ${seconds} s`, { step: name, state: 'done', seconds });
-        return made;
+        const result = await work((line) => emit(`  ${plain(line)}`, { step: name, detail: plain(line) }));
+        const seconds = Math.round((performance.now() - startedAt) / 100) / 10;
+        emit(`  done in ${seconds} s`, { step: name, state: 'done', seconds });
+        return result;
       } catch (thrown) {
         const { code, message, hint } = asCoveyError(thrown);
-        const goesOn = 'Nothing has to be undone. Run the same command again to resume from this step.';
-        // What failed says why.
+        const resumeHint = 'Nothing has to be undone. Run the same command again to resume from this step.';
+        // The step's own error, with the name of the step.
         throw new CoveyError(code, `Step "${name}" failed: ${message}`, {
           cause: thrown,
-          hint: hint === undefined ? goesOn : `${hint}\n${goesOn}`,
+          hint: hint === undefined ? resumeHint : `${hint}\n${resumeHint}`,
         });
       }
     },
-    end: (cluster, { name, address }, isAsked) => {
-      const next = isAsked
+    end: (cluster, { name, address }, isDefault) => {
+      const next = isDefault
         ? 'Run `covey status` to check it.'
         : `Run \`covey cluster use ${cluster}\` to make this the default cluster.`;
-      say(`${name} is a node of the cluster ${cluster}. ${next}`, { cluster, name, address });
+      emit(`${name} is a node of the cluster ${cluster}. ${next}`, { cluster, name, address });
     },
     closed: (nodes) =>
-      say(`Consul now accepts connections only from ${nodes.join(', ')}.`, { closed: nodes }),
+      emit(`Consul now accepts connections only from ${nodes.join(', ')}.`, { closed: nodes }),
   };
 }

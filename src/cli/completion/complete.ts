@@ -3,13 +3,13 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { plain, print } from '../output.ts';
 import { type Session, withPeer } from '../session.ts';
 
-// Somebody waits at the prompt: names that come later are of no use.
-const patience = 2_000;
+// The user is waiting at the prompt, so names that arrive later are useless.
+const LOOKUP_TIMEOUT_MS = 2_000;
 
 /**
- * `covey complete -- WORD…`, which the shells' scripts call: the words behind `covey` up to the
- * cursor, the last one unfinished. Prints a line `VALUE<tab>DESCRIPTION` for each candidate, or
- * `:files` or `:folders` where the shell knows better.
+ * `covey complete -- WORD…`, which the shell scripts call with the words between `covey` and the
+ * cursor. The last word is unfinished. Prints a `VALUE<tab>DESCRIPTION` line for each candidate, or
+ * `:files` or `:folders` if the shell should complete a path.
  */
 export function complete(): Command {
   return new Command('complete')
@@ -20,16 +20,19 @@ export function complete(): Command {
       const before = words.slice(0, -1);
       const { words: fixed, kind, typed, prefix } = wanted(program, before, words.at(-1) ?? '');
       if (kind === 'files' || kind === 'folders') return print(`:${kind}`);
-      const names = kind === undefined ? [] : await namesOf(kind, command, before);
+      const names = kind === undefined ? [] : await fetchNames(kind, command, before);
       for (const { value, description } of [...fixed, ...names]) {
         if (value.startsWith(typed)) print(`${prefix}${value}\t${description}`);
       }
     });
 }
 
-/** Asked of the peer that the words before name, else of the usual one. */
-async function namesOf(kind: Kind, command: Command, before: string[]): Promise<Candidate[]> {
-  const ask = async ({ connection, signal }: Session) => {
+/**
+ * Requests app or node names from the peer that the preceding words select, or from the default
+ * peer.
+ */
+async function fetchNames(kind: Kind, command: Command, before: string[]): Promise<Candidate[]> {
+  const request = async ({ connection, signal }: Session) => {
     if (kind === 'apps') {
       const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
       return apps.map(({ name, master }) => [name, `on ${master}`] as const);
@@ -39,10 +42,10 @@ async function namesOf(kind: Kind, command: Command, before: string[]): Promise<
   };
   try {
     command.parent?.parseOptions(before);
-    const names = await withPeer(command, ask, { limit: AbortSignal.timeout(patience) });
+    const names = await withPeer(command, request, { limit: AbortSignal.timeout(LOOKUP_TIMEOUT_MS) });
     return names.map(([value, description]) => ({ value: plain(value), description: plain(description) }));
   } catch {
-    return []; // at a prompt nobody can be told
+    return []; // completion has no way to show an error
   }
 }
 
@@ -51,19 +54,19 @@ interface Candidate {
   readonly description: string;
 }
 
-/** What else may: names that a peer knows, or paths that the shell knows. */
+/** Candidates that are not fixed: names from a peer, or paths from the shell. */
 type Kind = 'apps' | 'nodes' | 'files' | 'folders';
 
-interface Wanted {
+interface Completions {
   readonly words: readonly Candidate[];
   readonly kind: Kind | undefined;
-  /** What is typed of the word already; of `--master=no` it is `no`. */
+  /** The part of the word that is already typed. For `--master=no`, it is `no`. */
   readonly typed: string;
-  /** What goes before each candidate: of `--master=no` it is `--master=`. */
+  /** The text to put before each candidate. For `--master=no`, it is `--master=`. */
   readonly prefix: string;
 }
 
-/** By the name of an argument, or of an option's value, as the help shows it. */
+/** The kind of each argument or option value, by its placeholder in the help. */
 const kinds: Readonly<Record<string, Kind>> = {
   app: 'apps',
   source: 'apps',
@@ -73,50 +76,56 @@ const kinds: Readonly<Record<string, Kind>> = {
   dir: 'folders',
 };
 
-/** What may stand at the cursor, by the words before it and what is typed already. */
-export function wanted(program: Command, before: readonly string[], current: string): Wanted {
-  const { command, position, open } = walk(program, before);
-  if (open) return { ...valuesOf(open), typed: current, prefix: '' };
+/** Returns the completions for the word at the cursor, given the words before it. */
+export function wanted(program: Command, before: readonly string[], current: string): Completions {
+  const { command, position, open: pendingOption } = parseWords(program, before);
+  if (pendingOption) return { ...valuesOf(pendingOption), typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
   if (flag !== undefined && value !== undefined) {
     const option = findOption(command, flag);
-    const { words, kind } = option && takesValue(option) ? valuesOf(option) : nothing;
-    // Paths are the shell's business, and shells do not agree on what they complete behind a "=".
+    const { words, kind } = option && takesValue(option) ? valuesOf(option) : noValues;
+    // Paths are left to the shell, and shells differ in how they complete them after a "=".
     const names = kind === 'files' || kind === 'folders' ? undefined : kind;
     return { words, kind: names, typed: value, prefix: `${flag}=` };
   }
   const rest = { typed: current, prefix: '' };
-  if (current.startsWith('-')) return { words: optionsOf(command).map(ofOption), kind: undefined, ...rest };
+  if (current.startsWith('-'))
+    return { words: optionsOf(command).map(optionCandidate), kind: undefined, ...rest };
   if (command.commands.length > 0) return { words: subcommandsOf(command), kind: undefined, ...rest };
-  const places = command.registeredArguments;
-  const last = places.at(-1);
-  const argument = places[position] ?? (last?.variadic ? last : undefined);
-  return { ...(argument ? valuesOf(argument) : nothing), ...rest };
+  const parameters = command.registeredArguments;
+  const last = parameters.at(-1);
+  const argument = parameters[position] ?? (last?.variadic ? last : undefined);
+  return { ...(argument ? valuesOf(argument) : noValues), ...rest };
 }
 
-const nothing = { words: [], kind: undefined };
+const noValues = { words: [], kind: undefined };
 
-/** Where the words lead: the verb, its arguments so far, and an option that lacks its value. */
-function walk(
+/**
+ * Returns the command that the words select, the number of its arguments so far, and the option
+ * that still needs a value, if any.
+ */
+function parseWords(
   program: Command,
   before: readonly string[],
 ): { command: Command; position: number; open: Option | undefined } {
   let command = program;
   let position = 0;
-  let open: Option | undefined;
+  let pendingOption: Option | undefined;
   for (const word of before) {
-    if (open) {
-      open = undefined;
+    if (pendingOption) {
+      pendingOption = undefined;
     } else if (word.startsWith('-')) {
       const option = findOption(command, word);
-      if (option && takesValue(option)) open = option;
+      if (option && takesValue(option)) pendingOption = option;
     } else {
-      const below = command.commands.find((each) => each.name() === word || each.aliases().includes(word));
-      if (below) command = below;
+      const subcommand = command.commands.find(
+        (each) => each.name() === word || each.aliases().includes(word),
+      );
+      if (subcommand) command = subcommand;
       else position++;
     }
   }
-  return { command, position, open };
+  return { command, position, open: pendingOption };
 }
 
 const takesValue = ({ required, optional }: Option): boolean => required || optional;
@@ -129,11 +138,11 @@ function findOption(command: Command, flag: string): Option | undefined {
 
 function optionsOf(command: Command): Option[] {
   const own = command.createHelp().visibleOptions(command);
-  const above = command.parent ? optionsOf(command.parent) : [];
-  return [...own, ...above.filter(({ long }) => own.every((option) => option.long !== long))];
+  const inherited = command.parent ? optionsOf(command.parent) : [];
+  return [...own, ...inherited.filter(({ long }) => own.every((option) => option.long !== long))];
 }
 
-const ofOption = ({ long, short, description }: Option): Candidate => ({
+const optionCandidate = ({ long, short, description }: Option): Candidate => ({
   value: long ?? short ?? '',
   description,
 });
@@ -143,8 +152,9 @@ function subcommandsOf(command: Command): Candidate[] {
   return visible.map((each) => ({ value: each.name(), description: each.description() }));
 }
 
-function valuesOf(place: Option | Argument): { words: readonly Candidate[]; kind: Kind | undefined } {
-  const name = 'flags' in place ? (/[<[]([^>\]]+)[>\]]/.exec(place.flags)?.[1] ?? '') : place.name();
-  const words = (place.argChoices ?? []).map((value) => ({ value, description: '' }));
+function valuesOf(parameter: Option | Argument): { words: readonly Candidate[]; kind: Kind | undefined } {
+  const name =
+    'flags' in parameter ? (/[<[]([^>\]]+)[>\]]/.exec(parameter.flags)?.[1] ?? '') : parameter.name();
+  const words = (parameter.argChoices ?? []).map((value) => ({ value, description: '' }));
   return { words, kind: kinds[name] };
 }

@@ -2,11 +2,11 @@
 _covey() {
   local words cur line typed
   COMPREPLY=()
-  # Not COMP_WORDS: bash cuts words at ":" and "=".
+  # COMP_WORDS is not used, because bash splits words at ":" and "=".
   read -ra words <<<"${COMP_LINE:0:COMP_POINT}"
   [[ ${COMP_LINE:0:COMP_POINT} == *[[:space:]] ]] && words+=('')
   cur=${words[-1]}
-  # bash replaces only what stands behind the last of them.
+  # bash replaces only the text after the last ":" or "=".
   typed=${cur##*[:=]}
   while IFS= read -r line; do
     case $line in

@@ -12,7 +12,7 @@ _covey() {
   done
   (( ${#candidates} )) && _describe covey candidates
 }
-# As a file of fpath it is the function's body; by eval or source it has to be made known.
+# When loaded from fpath, this file is the function's body. With eval or source, register it.
 if [[ ${funcstack[1]} == _covey ]]; then
   _covey "$@"
 else

@@ -22,7 +22,7 @@ Examples:
   covey exec shop --service db -- pg_dump -U shop shop > shop.sql
   covey exec shop --service web --tty -- sh`;
 
-/** `covey exec`: input, output and exit status are those of the command. */
+/** `covey exec`: passes through the input, output and exit status of the remote command. */
 export function exec(): Command {
   return new Command('exec')
     .description("run a command in one of an app's containers")
@@ -54,7 +54,8 @@ export function exec(): Command {
           const start: ExecStart = { ...options, app, argv, environment: env, ...(size && { size }) };
           const restore = tty ? rawTerminal(stdin) : () => undefined;
           try {
-            const inputs = (ended: AbortSignal) => execInputs(start, stdin, tty ? stdout : undefined, ended);
+            const inputs = (callEnded: AbortSignal) =>
+              execInputs(start, stdin, tty ? stdout : undefined, callEnded);
             const show = json ? jsonWriter() : write;
             for await (const output of connection.exchange(clusterMethods.Exec, inputs, { signal })) {
               await show(output);
@@ -68,14 +69,14 @@ export function exec(): Command {
     );
 }
 
-/** Resolves once there is room for more. */
+/** Resolves once the stream can accept more data. */
 async function write({ output, stdout, stderr }: ExecOutput): Promise<void> {
   if (output === 'exitCode') return;
   const [stream, data] = output === 'stderr' ? [process.stderr, stderr] : [process.stdout, stdout];
   if (data && !stream.write(data)) await once(stream, 'drain');
 }
 
-/** Text, of which no character is torn where a piece ends. */
+/** Prints the output as JSON strings, without splitting a character that spans two chunks. */
 function jsonWriter(): (output: ExecOutput) => Promise<void> {
   const decoders = { stdout: new StringDecoder('utf8'), stderr: new StringDecoder('utf8') };
   const show = (name: 'stdout' | 'stderr', text: string) => {
@@ -90,29 +91,29 @@ function jsonWriter(): (output: ExecOutput) => Promise<void> {
   };
 }
 
-/** Keys go to the command as they are typed, Ctrl-C too, until the function given is called. */
+/** Passes every key to the command, including Ctrl-C, until the returned function is called. */
 function rawTerminal(stdin: ReadStream): () => void {
   const restore = () => {
     stdin.setRawMode(false);
     process.off('exit', restore);
   };
   stdin.setRawMode(true);
-  // However this process ends.
+  // Restore the terminal however this process exits.
   process.on('exit', restore);
   return restore;
 }
 
-/** Of a terminal whose size somebody knows. */
+/** Returns undefined if the terminal does not report its size. */
 function terminalSize({ rows, columns }: WriteStream): { rows: number; columns: number } | undefined {
   return rows > 0 && columns > 0 ? { rows, columns } : undefined;
 }
 
-/** What to start, then the input no faster than it is taken, and the sizes of the terminal. */
+/** Yields the start message, then standard input (with backpressure) and terminal size changes. */
 async function* execInputs(
   start: ExecStart,
   stdin: NodeJS.ReadStream,
   terminal: WriteStream | undefined,
-  ended: AbortSignal,
+  callEnded: AbortSignal,
 ): AsyncGenerator<ExecInput, void> {
   yield { start };
   const inputs = new Transform({
@@ -128,14 +129,14 @@ async function* execInputs(
   const fail = (error: Error) => inputs.destroy(error);
   stdin.on('error', fail);
   const stop = () => inputs.destroy();
-  ended.addEventListener('abort', stop, { once: true });
-  if (ended.aborted) stop();
+  callEnded.addEventListener('abort', stop, { once: true });
+  if (callEnded.aborted) stop();
   try {
     yield* inputs;
   } finally {
     terminal?.off('resize', resize);
     stdin.off('error', fail);
-    // This stops to read too, so that nobody waits for what else is typed.
+    // This also stops reading, so that the process does not wait for more input.
     stdin.unpipe(inputs);
   }
 }

@@ -21,7 +21,7 @@ Examples:
   covey logs shop --service web --since 10m
   covey logs shop --follow --tail 0`;
 
-/** `covey logs`; with --follow until Ctrl-C, which is its usual end. */
+/** `covey logs`. With `--follow`, Ctrl-C is the normal way to stop it. */
 export function logs(): Command {
   return new Command('logs')
     .description("show the logs of an app's containers")
@@ -36,7 +36,7 @@ export function logs(): Command {
       new Option(
         '-n, --tail <lines>',
         "show this many of each container's last lines, at most 10000 (default: 100, or 10000 with `--since`)",
-      ).argParser(count),
+      ).argParser(parseLineCount),
     )
     .option(
       '--since <time>',
@@ -57,43 +57,43 @@ export function logs(): Command {
             show(event);
         } catch (thrown) {
           if (!follow || !signal.aborted) throw thrown;
-          // Nothing was cut short: it is how one stops to follow.
+          // Ctrl-C is the normal way to stop following, so no error is printed.
           process.exitCode = exitCodes.cancelled;
         }
       });
     });
 }
 
-function count(text: string): number {
+function parseLineCount(text: string): number {
   if (/^\d{1,6}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a number of lines.');
 }
 
-/** What is no text in UTF-8 is told with replacement characters. */
+/** Invalid UTF-8 is printed as replacement characters. */
 function showJson({ line, ...event }: LogsEvent): void {
   printJson({ ...event, line: line.toString('utf8') });
 }
 
-/** Of the services, in the order in which they come. */
+/** Assigned to the services in the order in which they first appear. */
 const COLOURS = ['cyan', 'yellow', 'green', 'magenta', 'blue', 'red'] as const;
 
-/** Writes each line behind its service, in columns as far as the names are known by then. */
+/** Prefixes each line with its service, padded to the longest service name so far. */
 function logWriter(out: WriteStream, timestamps: boolean): (event: LogsEvent) => void {
   const services: string[] = [];
   let width = 0;
-  /** By container and stream: whether the piece written last is a line that goes on. */
-  let going = '';
+  /** The container and stream whose last chunk was an unfinished line, or an empty string. */
+  let unfinishedSource = '';
   return ({ service, container, stream, time, line, partial }) => {
     if (!services.includes(service)) services.push(service);
     width = Math.max(width, service.length);
     const source = `${container} ${stream}`;
     const colour = COLOURS[services.indexOf(service) % COLOURS.length] ?? 'cyan';
-    const start = `${styleText(colour, `${service.padEnd(width)} |`, { stream: out })} ${timestamps ? `${time} ` : ''}`;
-    // A piece of another one in between breaks the line, and the rest begins one of its own.
-    if (going !== '' && going !== source) out.write('\n');
-    if (going !== source) out.write(start);
+    const prefix = `${styleText(colour, `${service.padEnd(width)} |`, { stream: out })} ${timestamps ? `${time} ` : ''}`;
+    // A chunk from another source ends the unfinished line. Its remainder starts a new line.
+    if (unfinishedSource !== '' && unfinishedSource !== source) out.write('\n');
+    if (unfinishedSource !== source) out.write(prefix);
     out.write(out.isTTY ? harmless(line.toString('utf8')) : line);
     if (!partial) out.write('\n');
-    going = partial ? source : '';
+    unfinishedSource = partial ? source : '';
   };
 }

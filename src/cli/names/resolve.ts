@@ -59,11 +59,11 @@ export async function resolveAppName(
     return [...names].map((name) => ({ name }));
   };
   const apps = [...deployed, ...(await load(include))];
-  const found =
+  const match =
     onlyMatch(typed, matchName(typed, apps)) ??
     onlyMatch(typed, matchName(typed, await load(fallback))) ??
     onlyMatch(typed, matchPrefix(typed, apps, prefix));
-  if (found !== undefined) return found;
+  if (match !== undefined) return match;
   if (apps.some(({ name }) => name.includes(typed))) throw unknownApp(typed, apps);
   return typed;
 }
@@ -79,11 +79,11 @@ export async function findDeployedApp(
 ): Promise<App> {
   const apps = await listApps(session);
   const name = onlyMatch(typed, matchName(typed, apps)) ?? onlyMatch(typed, matchPrefix(typed, apps, prefix));
-  const found = apps.find((app) => app.name === name);
-  if (found === undefined) throw unknownApp(typed, apps);
-  if (found.error === '') return found;
+  const match = apps.find((app) => app.name === name);
+  if (match === undefined) throw unknownApp(typed, apps);
+  if (match.error === '') return match;
   // The reason why the app's record is unreadable.
-  throw new CoveyError('invalid', found.error, { hint: `Correct the key \`app/${found.name}\` in Consul.` });
+  throw new CoveyError('invalid', match.error, { hint: `Correct the key \`app/${match.name}\` in Consul.` });
 }
 
 async function listApps({ connection, signal }: Session): Promise<App[]> {

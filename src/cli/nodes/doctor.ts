@@ -6,8 +6,8 @@ import { ask } from '../ask.ts';
 import { table } from '../output.ts';
 import { explainUnreachablePeer } from './start-failure.ts';
 
-// The peer gives up on another node after 8 s.
-const DEADLINE = 20_000;
+// Must exceed the 8 s after which the peer times out a call to another node.
+const DOCTOR_TIMEOUT_MS = 20_000;
 
 export function doctor(): Command {
   return new Command('doctor')
@@ -18,7 +18,7 @@ export function doctor(): Command {
     .action(async (node: string | undefined, { all = false }: { all?: boolean }, command: Command) => {
       await ask(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {
         isWrong: ({ findings }) => findings.some(({ state }) => state === 'error'),
-        deadline: DEADLINE,
+        deadline: DOCTOR_TIMEOUT_MS,
         ownOnly: node === undefined && !all,
       }).catch(async (thrown: unknown) => {
         throw await explainUnreachablePeer(command, thrown);
@@ -26,7 +26,9 @@ export function doctor(): Command {
     });
 }
 
-/** A line for each check, what to do behind what was found; then how many are not ok. */
+/**
+ * Returns a row for each check with its finding and fix, then the number of errors and warnings.
+ */
 function doctorText({ findings }: DoctorReply): string {
   const rows = findings.map(({ node, check, state, found, hint }) => [
     node,
@@ -34,12 +36,15 @@ function doctorText({ findings }: DoctorReply): string {
     state,
     hint === '' ? found : `${joinSentences([singleLine(found)])} Fix: ${hint}`,
   ]);
-  const of = (wanted: string) => findings.filter(({ state }) => state === wanted).length;
-  const counts = [count(of('error'), 'error'), count(of('warning'), 'warning')].filter((one) => one !== '');
-  const verdict = counts.length === 0 ? 'All is well.' : `${counts.join(', ')}.`;
-  return `${table(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${verdict}`;
+  const countInState = (expected: string) => findings.filter(({ state }) => state === expected).length;
+  const counts = [
+    countText(countInState('error'), 'error'),
+    countText(countInState('warning'), 'warning'),
+  ].filter((one) => one !== '');
+  const summary = counts.length === 0 ? 'All is well.' : `${counts.join(', ')}.`;
+  return `${table(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${summary}`;
 }
 
-function count(number: number, what: string): string {
-  return number === 0 ? '' : `${number} ${what}${number === 1 ? '' : 's'}`;
+function countText(number: number, noun: string): string {
+  return number === 0 ? '' : `${number} ${noun}${number === 1 ? '' : 's'}`;
 }

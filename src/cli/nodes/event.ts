@@ -70,11 +70,11 @@ async function list({ connection, signal, json }: Session, { limit = 0 }: Option
   else print(eventsText(reply));
 }
 
-/** `running on node2`. */
+/** Returns a text such as `running on node2`. */
 const stateText = ({ state, node }: FiredEvent): string =>
   state === 'queued' ? state : `${state} on ${node}`;
 
-/** The table, below each that failed its error. Times are UTC, to the second. */
+/** Returns the table, with the error below each failed event. Times are in UTC, to the second. */
 function eventsText({ events, enabled }: EventsReply): string {
   const cells = events.map((each) => [
     time(each.since),
@@ -89,15 +89,18 @@ function eventsText({ events, enabled }: EventsReply): string {
     const message = events[index]?.errorMessage ?? '';
     return message === '' ? [row] : [row, `  ${plain(message)}`];
   });
-  const off = 'The peer that responded does not act on events, because its `events` setting is false.';
-  return [titles, ...lines, ...(enabled ? [] : [off])].join('\n');
+  const disabledNote =
+    'The peer that responded does not act on events, because its `events` setting is false.';
+  return [titles, ...lines, ...(enabled ? [] : [disabledNote])].join('\n');
 }
 
-/** What the operation failed with, where who ran it has said so. */
+/**
+ * Returns the error of the event's operation, or a generic one if the peer reported no known code.
+ */
 function failureOf({ id, node, errorCode, errorMessage }: FiredEvent): CoveyError {
   const hint = `Search the peer's log on ${node} for the event ID ${id}. The event is not retried, so fire it again after you fix the cause.`;
   if (!isErrorCode(errorCode)) return new CoveyError('failed', `The event failed on ${node}.`, { hint });
-  // What the operation of the event failed with.
+  // The error of the event's operation.
   return new CoveyError(errorCode, errorMessage, { hint });
 }
 

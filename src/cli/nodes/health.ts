@@ -18,7 +18,7 @@ export function health(): Command {
         const states: { peer: string; status: string }[] = [];
         const failures: CoveyError[] = [];
         for (const target of peers) {
-          const { status, failure } = await stateOf(target, tls, signal);
+          const { status, failure } = await probePeer(target, tls, signal);
           states.push({ peer: formatTarget(target), status });
           if (!json) print(`${formatTarget(target)}  ${status}`);
           if (failure) failures.push(failure);
@@ -29,8 +29,8 @@ export function health(): Command {
     });
 }
 
-/** What a peer says of itself, or "no answer"; and what is to be told where it does not serve. */
-async function stateOf(
+/** Returns the status that a peer reports, or "no answer", and an error if it is not serving. */
+async function probePeer(
   target: Target,
   tls: Keys | undefined,
   signal: AbortSignal,

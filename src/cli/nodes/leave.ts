@@ -2,8 +2,10 @@ import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 
-/** Its Consul takes up to 30 s, and the peer that is asked waits until it knows. */
-const DEADLINE = 90_000;
+/**
+ * The node's Consul takes up to 30 s to leave, and the peer responds only after it has seen that.
+ */
+const LEAVE_TIMEOUT_MS = 90_000;
 
 const help = `
 The node must not be the master or slave of any app, so first run
@@ -24,6 +26,6 @@ export function leave(): Command {
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `${node} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
-      await ask(command, clusterMethods.Leave, { node }, () => text, { deadline: DEADLINE });
+      await ask(command, clusterMethods.Leave, { node }, () => text, { deadline: LEAVE_TIMEOUT_MS });
     });
 }

@@ -32,9 +32,9 @@ function nodesText({ nodes: all }: NodesReply): string {
   return table([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, 'No nodes.');
 }
 
-function versionText({ version, silent }: Pick<Node, 'version' | 'silent'>): string {
-  // A tenant is not told which one it is.
-  return silent ? 'unreachable' : version || '-';
+function versionText({ version, silent: isUnreachable }: Pick<Node, 'version' | 'silent'>): string {
+  // The version is empty for tenants, who may not see it.
+  return isUnreachable ? 'unreachable' : version || '-';
 }
 
 function loadCells(load: NodeLoad | null): string[] {

@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 
-/** The peer that is asked waits until its Consul knows, or that of each node. */
-const DEADLINE = 30_000;
+/** The peer responds only after its own Consul, or that of every node, has seen the removal. */
+const REMOVE_TIMEOUT_MS = 30_000;
 
 const help = `
 The node must be down and must not be the master or slave of any app. First fail
@@ -25,6 +25,6 @@ export function remove(): Command {
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `Removed ${node} from the cluster.`;
-      await ask(command, clusterMethods.RemoveNode, { node }, () => text, { deadline: DEADLINE });
+      await ask(command, clusterMethods.RemoveNode, { node }, () => text, { deadline: REMOVE_TIMEOUT_MS });
     });
 }

@@ -9,7 +9,7 @@ import { accessOf } from '../options.ts';
 /** The file that `src/peer/start-failure.ts` writes. */
 const startFailure = z.object({ at: z.string(), message: z.string(), hint: z.string() });
 
-const LOGS =
+const LOGS_HINT =
   'Run `docker logs --tail 20 covey-peer` on the node. If the peer is stopped, run `docker start covey-peer`.';
 
 /**
@@ -21,11 +21,11 @@ export async function explainUnreachablePeer(command: Command, thrown: unknown):
   const { peers } = await accessOf(command);
   if (!peers.every(({ host }) => host === '127.0.0.1' || host === 'localhost')) return thrown;
   const failure = await readStartFailure();
-  // Why the connection failed.
+  // The connection error, with a hint about the peer's log.
   if (failure === undefined)
-    return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: LOGS });
+    return new CoveyError(thrown.code, thrown.message, { cause: thrown, hint: LOGS_HINT });
   const message = `The peer on this node failed to start at ${failure.at}: ${failure.message}`;
-  return new CoveyError('unavailable', message, { cause: thrown, hint: failure.hint || LOGS });
+  return new CoveyError('unavailable', message, { cause: thrown, hint: failure.hint || LOGS_HINT });
 }
 
 async function readStartFailure() {

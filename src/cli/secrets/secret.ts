@@ -10,8 +10,8 @@ import { plain, table, time } from '../output.ts';
 import { interruptible } from '../session.ts';
 import { readValue } from './value.ts';
 
-/** Every secret may have to be written anew, in milliseconds. */
-const ROTATION = 10 * 60_000;
+/** A rotation may have to rewrite every secret. */
+const ROTATION_TIMEOUT_MS = 10 * 60_000;
 
 const help = `
 covey stores secrets encrypted. A service receives a secret as a file in memory
@@ -25,10 +25,10 @@ export function secret(): Command {
   return new Command('secret')
     .description('manage the secrets of apps, such as passwords and keys')
     .addHelpText('after', help)
-    .addCommand(set())
-    .addCommand(list())
-    .addCommand(remove())
-    .addCommand(rotate());
+    .addCommand(setCommand())
+    .addCommand(listCommand())
+    .addCommand(removeCommand())
+    .addCommand(rotateCommand());
 }
 
 interface SetOptions {
@@ -36,8 +36,8 @@ interface SetOptions {
   consul?: string;
 }
 
-function set(): Command {
-  return ofApp('set', 'create or change a secret, reading its value from standard input')
+function setCommand(): Command {
+  return appSubcommand('set', 'create or change a secret, reading its value from standard input')
     .argument('<name>', 'name of the secret in the compose file')
     .option('--trim', 'remove one trailing newline from a piped value')
     .option('--consul <name>', 'generate the value: a Consul token for the keys under `service/NAME/`')
@@ -49,35 +49,35 @@ function set(): Command {
         '\n  covey secret set postgres consul-token --consul postgres',
     )
     .action(async (app: string, name: string, options: SetOptions, command: Command) => {
-      const { trim = false, consul: place } = options;
+      const { trim = false, consul: consulService } = options;
       const read = () => interruptible((signal) => readValue(`Value of secret ${name}: `, trim, signal));
-      const kept = place === undefined ? { value: await read() } : { place };
-      const request = { ...meant(app, command), name, ...kept };
+      const source = consulService === undefined ? { value: await read() } : { place: consulService };
+      const request = { ...appSelector(app, command), name, ...source };
       await ask(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
         isMessage: true,
       });
     });
 }
 
-function list(): Command {
-  return ofApp('list', "list an app's secrets and the services that use them, without their values")
+function listCommand(): Command {
+  return appSubcommand('list', "list an app's secrets and the services that use them, without their values")
     .addHelpText('after', '\nExample:\n  covey secret list shop')
     .action(async (app: string, _: object, command: Command) => {
-      const isWrong = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
-      await ask(command, clusterMethods.Secrets, meant(app, command), listText, {
-        isWrong,
+      const hasProblems = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
+      await ask(command, clusterMethods.Secrets, appSelector(app, command), listText, {
+        isWrong: hasProblems,
         lookup: { fallback: appsInHistory },
       });
     });
 }
 
-function remove(): Command {
-  return ofApp('remove', 'remove a secret')
+function removeCommand(): Command {
+  return appSubcommand('remove', 'remove a secret')
     .argument('<name>', 'name of the secret')
     .option('--force', 'remove the secret even if the running release uses it')
     .addHelpText('after', '\nExample:\n  covey secret remove shop db-password')
     .action(async (app: string, name: string, { force = false }: { force?: boolean }, command: Command) => {
-      const request = { ...meant(app, command), name, force };
+      const request = { ...appSelector(app, command), name, force };
       await ask(
         command,
         clusterMethods.RemoveSecret,
@@ -88,19 +88,19 @@ function remove(): Command {
     });
 }
 
-function rotate(): Command {
+function rotateCommand(): Command {
   return new Command('rotate')
     .description('re-encrypt all secrets with a new key; run it again to resume after an interruption')
     .addHelpText('after', '\nExample:\n  covey secret rotate')
     .action(async (_: object, command: Command) => {
       const text = ({ secrets, fingerprint }: { secrets: number; fingerprint: string }) =>
         `Re-encrypted ${secrets} ${secrets === 1 ? 'secret' : 'secrets'} with the new key ${fingerprint.slice(0, 8)}.`;
-      await ask(command, clusterMethods.RotateSecrets, {}, text, { deadline: ROTATION });
+      await ask(command, clusterMethods.RotateSecrets, {}, text, { deadline: ROTATION_TIMEOUT_MS });
     });
 }
 
-function ofApp(verb: string, description: string): Command {
-  return new Command(verb)
+function appSubcommand(name: string, description: string): Command {
+  return new Command(name)
     .description(description)
     .argument('<app>', 'full or short name of the app, or its repository URL with `--branch`')
     .option(
@@ -109,8 +109,8 @@ function ofApp(verb: string, description: string): Command {
     );
 }
 
-/** An app by its name, or by repository and branch as in a deploy. */
-function meant(app: string, command: Command): { app: string } | { repo: string; branch: string } {
+/** Identifies an app by its name, or by repository and branch as a deploy does. */
+function appSelector(app: string, command: Command): { app: string } | { repo: string; branch: string } {
   const { branch } = command.opts<{ branch?: string }>();
   const isUrl = /[/:]/.test(app);
   if (isUrl && branch !== undefined) return { repo: app, branch };
@@ -121,12 +121,12 @@ function meant(app: string, command: Command): { app: string } | { repo: string;
 }
 
 function setText(name: string, { app, services, repo, branch }: SetSecretReply): string {
-  const kept = `Saved secret ${name} for ${app}.`;
-  const how = `A service receives it only if it has \`${name}:\` without a value under \`environment\`, or lists it as an external secret.`;
-  if (repo === '') return `${kept} The app is not deployed yet.\n${how}`;
-  if (services.length === 0) return `${kept} No service of the running release uses it.\n${how}`;
-  const now = `covey deploy ${quoted(plain(repo))} ${quoted(plain(branch))} --same-commit`;
-  return `${kept} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${now}`;
+  const saved = `Saved secret ${name} for ${app}.`;
+  const usageNote = `A service receives it only if it has \`${name}:\` without a value under \`environment\`, or lists it as an external secret.`;
+  if (repo === '') return `${saved} The app is not deployed yet.\n${usageNote}`;
+  if (services.length === 0) return `${saved} No service of the running release uses it.\n${usageNote}`;
+  const deployLine = `covey deploy ${quoted(plain(repo))} ${quoted(plain(branch))} --same-commit`;
+  return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${deployLine}`;
 }
 
 function listText({ app, secrets }: SecretsReply): string {

@@ -26,71 +26,71 @@ export function app(): Command {
 }
 
 export function appText(reply: AppReply): string {
-  const { app: about, containers, volumes, releases, releasesKnown, quarantines } = reply;
+  const { app: record, containers, volumes, releases, releasesKnown, quarantines } = reply;
   const rows = containers.map(({ node, service, name, state, health, completed }) => [
     node,
     service,
     name,
     containerStateText({ state, health, completed }),
   ]);
-  const balanced = (about?.balanced ?? []).map((each) => [
+  const balanced = (record?.balanced ?? []).map((each) => [
     each.node,
     each.services.join(' '),
     stateText(each),
   ]);
-  const refused = quarantines.map(({ node, part, error }) => [node, part, error]);
+  const quarantineRows = quarantines.map(({ node, part, error }) => [node, part, error]);
   return [
-    ...(about === null ? [] : [recordText(about, reply)]),
+    ...(record === null ? [] : [recordText(record, reply)]),
     ...(balanced.length === 0 ? [] : [table(['NODE', 'RUNS', 'STATE'], balanced, '')]),
     table(['NODE', 'SERVICE', 'CONTAINER', 'STATE'], rows, 'No containers.'),
-    ...(refused.length === 0 ? [] : [table(['NODE', 'REFUSED', 'ERROR'], refused, '')]),
-    // Of a record that cannot be read these are not known.
-    ...(about?.error === '' ? [volumesText(volumes), releasesTable(releases, releasesKnown)] : []),
+    ...(quarantineRows.length === 0 ? [] : [table(['NODE', 'REFUSED', 'ERROR'], quarantineRows, '')]),
+    // Volumes and releases are unknown if the record is unreadable.
+    ...(record?.error === '' ? [volumesText(volumes), releasesTable(releases, releasesKnown)] : []),
     problemsText(reply),
   ].join('\n\n');
 }
 
-/** What the record says, as far as it says something, and what is done to the app. */
-function recordText(about: App, { nodes, lock, lastOperation, outdated }: AppReply): string {
+/** Returns the non-empty fields of the record, with the app's current and last operation. */
+function recordText(record: App, { nodes, lock, lastOperation, outdated }: AppReply): string {
   const fields = [
-    ['repository', about.repo],
-    ['branch', about.branch],
-    ['auto-deploy', followText(about)],
-    ['owner', about.owner],
-    ['limits', takesText(about)],
+    ['repository', record.repo],
+    ['branch', record.branch],
+    ['auto-deploy', followText(record)],
+    ['owner', record.owner],
+    ['limits', limitsText(record)],
     ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
-    ['local data', unreplicatedText(about)],
-    ['state', about.error !== '' ? 'error' : appStateText(about)],
-    ['deployed', deployTime(about.deployDate)],
-    ['deploy id', about.deployId],
+    ['local data', unreplicatedText(record)],
+    ['state', record.error !== '' ? 'error' : appStateText(record)],
+    ['deployed', deployTime(record.deployDate)],
+    ['deploy id', record.deployId],
     ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
-    ['generation', String(about.generation)],
-    ['sites', about.urls.join(' ')],
+    ['generation', String(record.generation)],
+    ['sites', record.urls.join(' ')],
     ['locked', lock === null ? '' : lockText(lock)],
     ['last', lastOperation === null ? '' : operationText(lastOperation)],
   ];
   const lines = fields
     .filter(([, value]) => value !== '')
     .map(([title = '', value = '']) => `  ${title.padEnd(12)}${plain(value)}`);
-  return [plain(about.name), ...lines].join('\n');
+  return [plain(record.name), ...lines].join('\n');
 }
 
-/** `as alice, except during 08:00-18:00 UTC. Commit d75f3884f7 is waiting: REASON.` */
+/** Example: `as alice, except during 08:00-18:00 UTC. Commit d75f3884f7 is waiting: REASON.` */
 function followText({ following }: App): string {
   if (following === null) return '';
   const { by, notBetween, commit, why, failed, trials, reportError } = following;
-  const what =
+  const status =
     commit === '' ? 'Cannot deploy now' : `Commit ${commit.slice(0, 10)} ${failed ? 'failed' : 'is waiting'}`;
   const previews = trials && `, with merge request previews for ${trials}`;
   const settings = `as ${by}${notBetween && `, except during ${notBetween}`}${previews}`;
   const notes = [
-    ...(why ? [`${what}: ${why}`] : []),
+    ...(why ? [`${status}: ${why}`] : []),
     ...(reportError ? [`The git server did not accept a commit status: ${reportError}`] : []),
   ];
   return notes.length === 0 ? settings : joinSentences([settings, ...notes]);
 }
 
-function takesText({ cpus, memoryBytes }: App): string {
+function limitsText({ cpus, memoryBytes }: App): string {
   return memoryBytes === 0
     ? ''
     : `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}, ${formatSize(memoryBytes)} of memory`;
@@ -102,13 +102,13 @@ function unreplicatedText({ unreplicated }: App): string {
     : `${unreplicated.join(' ')} (not replicated, and not moved with the app)`;
 }
 
-/** `deploy by alice, coordinated by node2 since 2026-03-01T09:00:00Z`. */
+/** Example: `deploy by alice, coordinated by node2 since 2026-03-01T09:00:00Z`. */
 function lockText({ operation, node, by, since }: LockHolder): string {
   if (operation === '') return 'by a client that is not a peer; inspect the key under `lock/` in Consul';
   return `${operation}${by === '' ? '' : ` by ${by}`}, coordinated by ${node} since ${time(since, '?')}`;
 }
 
-/** `move by alice, done at 2026-03-01T09:00:00Z`. */
+/** Example: `move by alice, done at 2026-03-01T09:00:00Z`. */
 function operationText(last: PastOperation): string {
   return `${whatOf(last)} by ${last.by || '?'}, ${outcomeOf(last)} at ${time(last.ended, '?')}`;
 }

@@ -18,22 +18,30 @@ export function apps(): Command {
 }
 
 export function appsText({ apps: all }: AppsReply): string {
-  const isSpread = all.some(({ balanced }) => balanced.length > 0);
-  const isOwned = all.some(({ owner }) => owner !== '');
-  const doFollow = all.some(({ following }) => following !== null);
+  const hasNodesColumn = all.some(({ balanced }) => balanced.length > 0);
+  const hasOwnerColumn = all.some(({ owner }) => owner !== '');
+  const hasFollowsColumn = all.some(({ following }) => following !== null);
   const rows = all.map((app) => [
     app.name,
-    ...(isOwned ? [app.owner || '-'] : []),
+    ...(hasOwnerColumn ? [app.owner || '-'] : []),
     app.master,
     slaveCell(app),
-    ...(isSpread ? [nodesCell(app.balanced)] : []),
+    ...(hasNodesColumn ? [nodesCell(app.balanced)] : []),
     app.error === '' ? stateCell(app) : `error: ${app.error}`,
     deployTime(app.deployDate),
-    ...(doFollow ? [followCell(app)] : []),
+    ...(hasFollowsColumn ? [followCell(app)] : []),
     app.urls.join(' '),
   ]);
-  const [owner, nodes] = [isOwned ? ['OWNER'] : [], isSpread ? ['NODES'] : []];
-  const titles = ['MASTER', 'SLAVE', ...nodes, 'STATE', 'DEPLOYED', ...(doFollow ? ['FOLLOWS'] : []), 'URLS'];
+  const [owner, nodes] = [hasOwnerColumn ? ['OWNER'] : [], hasNodesColumn ? ['NODES'] : []];
+  const titles = [
+    'MASTER',
+    'SLAVE',
+    ...nodes,
+    'STATE',
+    'DEPLOYED',
+    ...(hasFollowsColumn ? ['FOLLOWS'] : []),
+    'URLS',
+  ];
   return table(['APP', ...owner, ...titles], rows, 'No apps.');
 }
 
@@ -46,24 +54,26 @@ export function appStateText({ state, maintenance }: App): string {
   return maintenance ? `${state}, maintenance` : state;
 }
 
-/** A slave has a replica only of what is replicated. */
+/** Notes if the slave is missing some of the app's data, because not all of it is replicated. */
 function slaveCell({ slave, volumes, unreplicated }: App): string {
   if (slave === '' || unreplicated.length === 0) return slave || '-';
   return `${slave} (${volumes.length === 0 ? 'no data' : 'not all data'})`;
 }
 
-/** `yes`, `d75f3884f7 waiting`, or `d75f3884f7 failed`; `failed` where git can't be asked. */
+/**
+ * Returns `yes`, `d75f3884f7 waiting` or `d75f3884f7 failed`, or `failed` if git is unreachable.
+ */
 function followCell({ following }: App): string {
   if (following === null) return '-';
   const { commit, why, failed } = following;
   return why === '' ? 'yes' : `${commit.slice(0, 10)} ${failed ? 'failed' : 'waiting'}`.trim();
 }
 
-/** `up`, `unreachable`, `down: web is exited`, or `up: db is the leader`. */
+/** Returns a text such as `up`, `unreachable`, `down: web is exited` or `up: db is the leader`. */
 export function stateText({ state, faults, members }: BalancedNode): string {
   if (state === 'unknown') return 'unreachable';
-  const said = [...faults, ...members.map((member) => `${member.service} ${doing(member)}`)];
-  return said.length === 0 ? state : `${state}: ${said.join(', ')}`;
+  const details = [...faults, ...members.map((member) => `${member.service} ${memberRoleText(member)}`)];
+  return details.length === 0 ? state : `${state}: ${details.join(', ')}`;
 }
 
 /** Returns `running (healthy, restarted 2 times)`, or `exited (completed)` for a finished task. */
@@ -81,16 +91,16 @@ export function containerStateText(container: {
   return details.length === 0 ? state : `${state} (${details.join(', ')})`;
 }
 
-function doing({ role, lagBytes }: Member): string {
+function memberRoleText({ role, lagBytes }: Member): string {
   if (role === 'leader') return 'is the leader';
   return lagBytes > 0 ? `is ${formatSize(lagBytes)} behind` : 'is a follower';
 }
 
-/** All nodes of an app in one cell: `node1, node3 (down)`. */
+/** Lists all nodes of an app in one cell, such as `node1, node3 (down)`. */
 function nodesCell(balanced: readonly BalancedNode[]): string {
-  const each = balanced.map(({ node, state, members }) => {
+  const labels = balanced.map(({ node, state, members }) => {
     if (state === 'up') return members.some(({ role }) => role === 'leader') ? `${node} (leader)` : node;
     return `${node} (${state === 'unknown' ? 'unreachable' : state})`;
   });
-  return each.join(', ') || '-';
+  return labels.join(', ') || '-';
 }

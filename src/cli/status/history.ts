@@ -30,13 +30,15 @@ export function history(): Command {
 
 const TITLES = ['ENDED', 'APP', 'WHAT', 'NODES', 'COMMIT', 'BY', 'TOOK', 'OUTCOME'];
 
-/** The table, below each its error, and where the slave went without another one. */
-export function historyText({ operations, problems: unread }: HistoryReply): string {
+/**
+ * Returns the table. Below each row are its error, its output, and a note if it removed the slave.
+ */
+export function historyText({ operations, problems: unreadable }: HistoryReply): string {
   const cells = operations.map((each) => [
     time(each.ended),
     each.app,
     whatOf(each),
-    nodesOf(each),
+    nodesCell(each),
     each.commit.slice(0, 10) || '-',
     each.by || '?',
     formatDuration(each.ended - each.begun),
@@ -46,11 +48,11 @@ export function historyText({ operations, problems: unread }: HistoryReply): str
   const lines = rows.flatMap((row, index) => {
     const each = operations[index];
     const notes = each
-      ? [each.errorMessage, each.output.trim(), withoutSlave(each)].filter((note) => note !== '')
+      ? [each.errorMessage, each.output.trim(), slaveRemovalNote(each)].filter((note) => note !== '')
       : [];
     return [row, ...notes.map(indented)];
   });
-  return [titles, ...lines, ...unread.map((line) => `warning: ${plain(line)}`)].join('\n');
+  return [titles, ...lines, ...unreadable.map((line) => `warning: ${plain(line)}`)].join('\n');
 }
 
 export function whatOf({ operation, takeover, source, fromMaster, toMaster }: PastOperation): string {
@@ -60,25 +62,26 @@ export function whatOf({ operation, takeover, source, fromMaster, toMaster }: Pa
   return operation === 'deploy' && isMove ? 'move' : operation;
 }
 
-/** "master/slave", before and after where these differ. */
-function nodesOf({ fromMaster, fromSlave, toMaster, toSlave }: PastOperation): string {
-  const from = placeOf(fromMaster, fromSlave);
-  const to = placeOf(toMaster, toSlave);
+/** Returns "master/slave", before and after the operation if they differ. */
+function nodesCell({ fromMaster, fromSlave, toMaster, toSlave }: PastOperation): string {
+  const from = placementText(fromMaster, fromSlave);
+  const to = placementText(toMaster, toSlave);
   if (from === '' || to === '' || from === to) return from || to || '-';
   return `${from} -> ${to}`;
 }
 
-function withoutSlave({ outcome, fromSlave, toMaster, toSlave }: PastOperation): string {
-  const isGone = outcome === 'done' && fromSlave !== '' && toMaster !== '' && toSlave === '';
-  return isGone ? `This operation removed ${fromSlave} as the slave, because no slave was specified.` : '';
+function slaveRemovalNote({ outcome, fromSlave, toMaster, toSlave }: PastOperation): string {
+  const isRemoved = outcome === 'done' && fromSlave !== '' && toMaster !== '' && toSlave === '';
+  return isRemoved ? `This operation removed ${fromSlave} as the slave, because no slave was specified.` : '';
 }
 
-const placeOf = (master: string, slave: string): string => (slave === '' ? master : `${master}/${slave}`);
+const placementText = (master: string, slave: string): string =>
+  slave === '' ? master : `${master}/${slave}`;
 
 export function outcomeOf({ outcome, pending, endedBy, coordinator }: PastOperation): string {
   const isDone = outcome === 'done';
-  const left = isDone ? 'cleanup pending' : 'not undone yet';
-  const other =
+  const pendingNote = isDone ? 'cleanup pending' : 'not undone yet';
+  const endedByNote =
     endedBy === '' || endedBy === coordinator ? '' : `, ${isDone ? 'finished' : 'undone'} by ${endedBy}`;
-  return pending ? `${outcome}, ${left}` : `${outcome}${other}`;
+  return pending ? `${outcome}, ${pendingNote}` : `${outcome}${endedByNote}`;
 }

@@ -14,8 +14,8 @@ Examples:
   covey outdated
   covey outdated shop`;
 
-/** For all registries, some of which may not answer, in milliseconds. */
-const PATIENCE = 60_000;
+/** Covers all registries, some of which may not respond. */
+const REGISTRIES_TIMEOUT_MS = 60_000;
 
 export function outdated(): Command {
   return new Command('outdated')
@@ -23,7 +23,7 @@ export function outdated(): Command {
     .argument('[app]', `${APP} (default: all apps)`)
     .addHelpText('after', help)
     .action(async (app = '', _options: object, command: Command) => {
-      await ask(command, clusterMethods.Outdated, { app }, outdatedText, { deadline: PATIENCE });
+      await ask(command, clusterMethods.Outdated, { app }, outdatedText, { deadline: REGISTRIES_TIMEOUT_MS });
     });
 }
 
@@ -31,9 +31,9 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
   const rows = images.map((each) => [
     each.app,
     each.service,
-    imageOf(each),
-    short(each.running),
-    nowOf(each),
+    imageCell(each),
+    shortDigest(each.running),
+    registryCell(each),
   ]);
   const apps = [...new Set(images.filter((each) => each.outdated).map(({ app }) => app))];
   return [
@@ -50,19 +50,19 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
   ].join('\n\n');
 }
 
-function imageOf({ image, base }: AppImage): string {
+function imageCell({ image, base }: AppImage): string {
   if (image === '') return 'built';
   return base ? `built on ${image}` : image;
 }
 
-/** So much of a digest tells two apart. */
-const short = (digest: string): string => digest.replace('sha256:', '').slice(0, 12) || '?';
+/** Twelve characters are enough to distinguish digests. */
+const shortDigest = (digest: string): string => digest.replace('sha256:', '').slice(0, 12) || '?';
 
-function nowOf({ newest, running, outdated: isOutdated, pinned, error }: AppImage): string {
-  if (isOutdated) return `${short(newest)}, newer`;
+function registryCell({ newest, running, outdated: isOutdated, pinned, error }: AppImage): string {
+  if (isOutdated) return `${shortDigest(newest)}, newer`;
   if (pinned) return 'pinned by digest';
   if (error === '' && newest !== '' && running !== '' && newest !== running)
-    return `${short(newest)}, up to date for this platform`;
-  const now = newest !== '' && newest === running ? 'up to date' : short(newest);
-  return error === '' ? now : `${now}: ${error}`;
+    return `${shortDigest(newest)}, up to date for this platform`;
+  const status = newest !== '' && newest === running ? 'up to date' : shortDigest(newest);
+  return error === '' ? status : `${status}: ${error}`;
 }

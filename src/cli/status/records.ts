@@ -9,7 +9,7 @@ import { PLAN, YES } from '../options.ts';
 import { deployTime, plain, print, printJson, table } from '../output.ts';
 import { withPeer } from '../session.ts';
 
-type Way = 'restore' | 'accept';
+type Resolution = 'restore' | 'accept';
 
 interface Options {
   plan?: boolean;
@@ -41,70 +41,81 @@ export function records(): Command {
     .option('--plan', PLAN)
     .option('--yes', YES)
     .addHelpText('after', help)
-    .action(async (way: Way | undefined, typed: string[], options: Options, command: Command) => {
-      const { plan = false, yes = false } = options;
-      if (way !== undefined) assertAnswerable({ plan, yes });
-      await withPeer(command, async (session) => {
-        const { connection, signal, json } = session;
-        const found = await connection.call(clusterMethods.Records, {}, { signal });
-        const lookup: AppLookup = { include: async () => found.records.map(({ app }) => app) };
-        const apps = await Promise.all(typed.map((name) => resolveAppName(name, session, lookup)));
-        const asked = found.records.filter(({ app }) => apps.length === 0 || apps.includes(app));
-        if (way === undefined) {
-          if (json) printJson(found);
-          else print(shown(found.records));
-          if (found.records.length > 0) process.exitCode = problems;
-          return;
-        }
-        // Of an app that is not among them the peer says so.
-        const names = apps.length === 0 ? asked.map(({ app }) => app) : apps;
-        const isPlan = plan || !yes || names.length === 0;
-        if (isPlan && json) printJson({ way, records: asked });
-        else if (isPlan)
-          print([shown(asked), ...asked.map((each) => plain(consequence(way, each)))].join('\n'));
-        if (plan || names.length === 0) return;
-        if (
-          !yes &&
-          !(await confirmed(
-            way === 'restore'
-              ? 'Write the last known records back to Consul?'
-              : 'Accept the records in Consul?',
-            session,
-          ))
-        )
-          return;
-        const settled = await connection.call(
-          clusterMethods.SettleRecords,
-          { apps: names, accept: way === 'accept' },
-          { signal },
-        );
-        if (json) printJson(settled);
-        else
-          for (const { app } of settled.records)
-            print(`${plain(app)}: ${way === 'restore' ? 'record restored' : 'accepted'}`);
-      });
-    });
+    .action(
+      async (resolution: Resolution | undefined, typed: string[], options: Options, command: Command) => {
+        const { plan = false, yes = false } = options;
+        if (resolution !== undefined) assertAnswerable({ plan, yes });
+        await withPeer(command, async (session) => {
+          const { connection, signal, json } = session;
+          const conflicts = await connection.call(clusterMethods.Records, {}, { signal });
+          const lookup: AppLookup = { include: async () => conflicts.records.map(({ app }) => app) };
+          const apps = await Promise.all(typed.map((name) => resolveAppName(name, session, lookup)));
+          const selected = conflicts.records.filter(({ app }) => apps.length === 0 || apps.includes(app));
+          if (resolution === undefined) {
+            if (json) printJson(conflicts);
+            else print(conflictsTable(conflicts.records));
+            if (conflicts.records.length > 0) process.exitCode = problems;
+            return;
+          }
+          // Send the names that the user typed, so that the peer reports any app without a conflict.
+          const names = apps.length === 0 ? selected.map(({ app }) => app) : apps;
+          const isPlan = plan || !yes || names.length === 0;
+          if (isPlan && json) printJson({ way: resolution, records: selected });
+          else if (isPlan)
+            print(
+              [
+                conflictsTable(selected),
+                ...selected.map((each) => plain(consequence(resolution, each))),
+              ].join('\n'),
+            );
+          if (plan || names.length === 0) return;
+          if (
+            !yes &&
+            !(await confirmed(
+              resolution === 'restore'
+                ? 'Write the last known records back to Consul?'
+                : 'Accept the records in Consul?',
+              session,
+            ))
+          )
+            return;
+          const resolved = await connection.call(
+            clusterMethods.SettleRecords,
+            { apps: names, accept: resolution === 'accept' },
+            { signal },
+          );
+          if (json) printJson(resolved);
+          else
+            for (const { app } of resolved.records)
+              print(`${plain(app)}: ${resolution === 'restore' ? 'record restored' : 'accepted'}`);
+        });
+      },
+    );
 }
 
-function shown(all: readonly DisputedRecord[]): string {
-  const rows = all.map(({ app, known, consul }) => [app, text(known), text(consul)]);
+function conflictsTable(all: readonly DisputedRecord[]): string {
+  const rows = all.map(({ app, known: lastKnown, consul }) => [
+    app,
+    summaryText(lastKnown),
+    summaryText(consul),
+  ]);
   return table(['APP', 'COUNTS', 'IN CONSUL'], rows, 'No record conflicts.');
 }
 
-function text(summary: RecordSummary | null): string {
+function summaryText(summary: RecordSummary | null): string {
   if (summary === null) return 'no record';
   const { master, slave, commit, deployDate } = summary;
-  const places = slave === '' ? master : `${master}, slave ${slave}`;
-  return [places, commit.slice(0, 8), deployTime(deployDate)].filter((part) => part !== '').join(', ');
+  const placement = slave === '' ? master : `${master}, slave ${slave}`;
+  return [placement, commit.slice(0, 8), deployTime(deployDate)].filter((part) => part !== '').join(', ');
 }
 
-export function consequence(way: Way, record: DisputedRecord): string {
-  const { app, known, consul, volumes, volumesProblem } = record;
-  if (way === 'restore')
+export function consequence(resolution: Resolution, record: DisputedRecord): string {
+  const { app, known: lastKnown, consul, volumes, volumesProblem } = record;
+  if (resolution === 'restore')
     return `${app}: The last known record will be written to Consul. The app keeps running unchanged.`;
   if (consul === null)
     return `${app}: covey will stop managing the app and serving its sites. Its containers and data stay in place.`;
-  if (known === null || known.master === consul.master)
+  if (lastKnown === null || lastKnown.master === consul.master)
     return `${app}: The older record will apply, including its sites. ${consul.master} will run its own copy of that release.`;
   const { master } = consul;
   if (volumesProblem !== '')
@@ -112,15 +123,15 @@ export function consequence(way: Way, record: DisputedRecord): string {
   const absent = volumes.filter(({ live }) => !live);
   const missing = absent.filter(({ newest }) => newest === '');
   if (missing.length > 0)
-    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${namesOf(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
-  const cleared = `${known.master} will remove its copy of the app, and data that is not replicated will be lost.`;
+    return `${app}: Cannot accept the record, because ${master} has neither the live data nor a snapshot of ${volumeList(missing)}. To move the data there, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
+  const removalNote = `${lastKnown.master} will remove its copy of the app, and data that is not replicated will be lost.`;
   if (absent.length === 0)
-    return `${app}: The app will run on ${master} with the data on that node. ${cleared}`;
-  const which =
+    return `${app}: The app will run on ${master} with the data on that node. ${removalNote}`;
+  const volumeFlags =
     absent.length === volumes.length ? '' : absent.map((each) => ` --volume ${each.volume}`).join('');
-  const kept = absent.map(({ newest }) => newest).join(', ');
-  return `${app}: The app will be down until you run \`covey restore ${app}${which}\`, because ${master} has only snapshots of ${namesOf(absent)} (${kept}). ${cleared}`;
+  const snapshotNames = absent.map(({ newest }) => newest).join(', ');
+  return `${app}: The app will be down until you run \`covey restore ${app}${volumeFlags}\`, because ${master} has only snapshots of ${volumeList(absent)} (${snapshotNames}). ${removalNote}`;
 }
 
-const namesOf = (volumes: DisputedRecord['volumes']) =>
+const volumeList = (volumes: DisputedRecord['volumes']) =>
   `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.map(({ volume }) => volume).join(', ')}`;

@@ -33,7 +33,7 @@ export function render(): Command {
     );
 }
 
-/** What was refused, and then the files, each below its name; a diff names its files itself. */
+/** Returns the rejected parts, then each file under its name. A diff already names its files. */
 function renderedText({ node, files, refused }: RenderReply, diff: boolean): string {
   const lines = refused.map(
     ({ app, part, error }) => `rejected on ${node}: ${app} (${part}): ${plain(error)}`,

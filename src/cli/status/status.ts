@@ -22,20 +22,20 @@ export function statusText(reply: StatusReply): string {
     node.reachable ? 'up' : 'unreachable',
     node.reachable ? String(node.generation) : '-',
   ]);
-  // What the others told last is not what is.
-  const present = reply.nodes.filter(({ reachable }) => reachable);
-  const isOwned = Object.keys(reply.owners).length > 0;
-  const containers = present.flatMap((node) =>
+  // The last report of an unreachable node is stale, so it is not shown.
+  const reachableNodes = reply.nodes.filter(({ reachable }) => reachable);
+  const hasOwnerColumn = Object.keys(reply.owners).length > 0;
+  const containers = reachableNodes.flatMap((node) =>
     node.containers.map((container) => [
       node.name,
       container.app,
-      ...(isOwned ? [reply.owners[container.app] ?? '-'] : []),
+      ...(hasOwnerColumn ? [reply.owners[container.app] ?? '-'] : []),
       container.service,
       container.name,
       containerStateText(container),
     ]),
   );
-  const quarantines = present.flatMap((node) =>
+  const quarantines = reachableNodes.flatMap((node) =>
     node.quarantines.map(({ app, part, error }) => [node.name, app, part, error]),
   );
   const balanced = reply.balanced.map((each) => [
@@ -47,7 +47,7 @@ export function statusText(reply: StatusReply): string {
   const parts = [
     table(['NODE', 'PEER', 'GENERATION'], nodes, 'No nodes.'),
     table(
-      ['NODE', 'APP', ...(isOwned ? ['OWNER'] : []), 'SERVICE', 'CONTAINER', 'STATE'],
+      ['NODE', 'APP', ...(hasOwnerColumn ? ['OWNER'] : []), 'SERVICE', 'CONTAINER', 'STATE'],
       containers,
       'No containers.',
     ),

@@ -39,24 +39,24 @@ export function watch(): Command {
         const app = await resolveAppName(typed, session, { prefix: 'any' });
         const request = { app, node, kinds };
         try {
-          for await (const occurrence of connection.stream(clusterMethods.Watch, request, {
+          for await (const event of connection.stream(clusterMethods.Watch, request, {
             signal,
             idle: 'never',
           }))
-            if (json) printJson(occurrence);
-            else print(lineOf(occurrence));
+            if (json) printJson(event);
+            else print(eventLine(event));
         } catch (thrown) {
           if (!signal.aborted) throw thrown;
-          // Nothing was cut short: it is how one stops to watch.
+          // Ctrl-C is the normal way to stop watching, so no error is printed.
           process.exitCode = exitCodes.cancelled;
         }
       });
     });
 }
 
-/** Longest name of a kind. */
-const WIDTH = 'container.restarted'.length;
+/** The length of the longest event kind. */
+const KIND_WIDTH = 'container.restarted'.length;
 
-function lineOf({ at, kind, text }: Occurrence): string {
-  return `${new Date(at).toISOString()}  ${kind.padEnd(WIDTH)}  ${plain(text)}`;
+function eventLine({ at, kind, text }: Occurrence): string {
+  return `${new Date(at).toISOString()}  ${kind.padEnd(KIND_WIDTH)}  ${plain(text)}`;
 }

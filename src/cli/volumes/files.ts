@@ -18,7 +18,7 @@ Examples:
   covey files shop data/uploads/menu.pdf > menu.pdf
   covey files shop data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
 
-/** `covey files`: what is in a volume, now, in a snapshot, or in a backup. */
+/** `covey files`: reads from a live volume, a snapshot or a backup. */
 export function files(): Command {
   return new Command('files')
     .description('list or download files from a volume, snapshot or backup')
@@ -34,9 +34,9 @@ export function files(): Command {
       'use the newest backup at or before this time or age, such as 2026-03-01 or 2h (requires `--from-backup`)',
     )
     .addHelpText('after', help)
-    .action(async (typed: string, place: string, options: FilesRequest, command: Command) => {
+    .action(async (typed: string, volumePath: string, options: FilesRequest, command: Command) => {
       if (options.at && !options.fromBackup) command.error('error: `--at` requires `--from-backup`');
-      const [volume = '', ...path] = place.split('/');
+      const [volume = '', ...path] = volumePath.split('/');
       const lookup: AppLookup = { prefix: 'any', ...(options.fromBackup && { fallback: appsInBackups }) };
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
@@ -62,7 +62,7 @@ export function files(): Command {
     });
 }
 
-/** On a terminal nothing of a file steers it. */
+/** On a terminal, removes control sequences from the file's contents. */
 async function write(data: Buffer): Promise<void> {
   const { stdout } = process;
   if (!stdout.write(stdout.isTTY ? harmless(data.toString()) : data)) await once(stdout, 'drain');

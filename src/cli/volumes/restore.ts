@@ -67,12 +67,12 @@ export function restore(): Command {
       const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
       if ([app !== undefined, all, consul].filter(Boolean).length !== 1)
         command.error('error: specify exactly one of an app, `--all` and `--consul`');
-      const isOne = volume || snapshot || to;
-      if (all && (!fromBackup || isOne))
+      const hasSingleAppOption = volume || snapshot || to;
+      if (all && (!fromBackup || hasSingleAppOption))
         command.error(
           'error: `--all` requires `--from-backup` and cannot be used with `--volume`, `--snapshot` or `--to`',
         );
-      if (consul && (!fromBackup || isOne || options.master))
+      if (consul && (!fromBackup || hasSingleAppOption || options.master))
         command.error(
           'error: `--consul` requires `--from-backup` and cannot be used with `--volume`, `--snapshot`, `--to` or `--master`',
         );
@@ -86,7 +86,7 @@ export function restore(): Command {
       await operateBy(command, clusterMethods.Restore, request, {
         ...options,
         question: 'Restore the data?',
-        // An app that is gone has no snapshots that a plan could name.
+        // The plan for a removed app names no snapshots, so there is nothing to pin.
         asShown: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
       });
     });

@@ -12,7 +12,9 @@ The oldest snapshot is listed first. Times are in UTC.
 Example:
   covey snapshots shop`;
 
-/** `covey snapshots`: what there is to restore from; exits with 1 where a node did not answer. */
+/**
+ * `covey snapshots`: lists the snapshots to restore from. Exits with 1 if a node is unreachable.
+ */
 export function snapshots(): Command {
   return new Command('snapshots')
     .description("list an app's snapshots on all nodes")
@@ -30,16 +32,16 @@ export function snapshots(): Command {
     });
 }
 
-/** The table, then the nodes of which nothing is known. Times are UTC, to the second. */
-export function snapshotsText(rows: readonly HeldSnapshot[], silent: readonly string[]): string {
-  const cells = rows.map((row) => [row.node, row.volume, row.name, time(row.at), kindOf(row)]);
+/** Returns the table, then a warning for each unreachable node. Times are in UTC, to the second. */
+export function snapshotsText(rows: readonly HeldSnapshot[], problems: readonly string[]): string {
+  const cells = rows.map((row) => [row.node, row.volume, row.name, time(row.at), kindCell(row)]);
   return [
     table(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, 'No snapshots.'),
-    ...silent.map((line) => `warning: ${plain(line)}`),
+    ...problems.map((line) => `warning: ${plain(line)}`),
   ].join('\n');
 }
 
-function kindOf({ kind, mark, newest }: HeldSnapshot): string {
+function kindCell({ kind, mark, newest }: HeldSnapshot): string {
   if (kind === 'aside') return `safety snapshot: ${mark}`;
   if (kind === 'sent') return `sent to ${mark}`;
   if (kind === 'unfinished') return 'partially received';

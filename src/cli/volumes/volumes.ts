@@ -25,7 +25,9 @@ export function volumes(): Command {
     });
 }
 
-/** The table, then for each volume what else there is to say. Times are UTC, to the second. */
+/**
+ * Returns the table, then each volume's errors and diverged data. Times are in UTC, to the second.
+ */
 export function volumesText(rows: readonly Volume[]): string {
   const cells = rows.map((row) => [
     row.volume,
@@ -47,7 +49,9 @@ export function volumesText(rows: readonly Volume[]): string {
   return [table(titles, cells, 'No replicated volumes.'), ...remarks.map(plain)].join('\n');
 }
 
-/** The table, then why nothing is removed somewhere, and the names of what is. */
+/**
+ * Returns the table, then why a node would remove nothing, and the snapshots that would be removed.
+ */
 export function retentionText(rows: readonly Retention[]): string {
   const cells = rows.map(({ volume, node, pattern, snapshots, remove }) => [
     volume,
