@@ -29,14 +29,14 @@ const memory = memoryOf({
   records: Object.fromEntries(Object.entries(records).map(([name, each]) => [name, JSON.stringify(each)])),
 });
 
-/** A node's users and tokens by the one Consul, with a folder of its own. */
-async function startNode(folder?: string, client = consul.client) {
+/** Starts a node's user and token store on the shared Consul, with its own state directory. */
+async function startNode(stateDir?: string, client = consul.client) {
   const log: string[] = [];
-  const state = folder ?? (await mkdtemp(join(tmpdir(), 'covey-access-')));
+  const state = stateDir ?? (await mkdtemp(join(tmpdir(), 'covey-access-')));
   const stopping = new AbortController();
   const deps = { state, kv: createKv(client), signal: stopping.signal, patience: 500 };
-  const heard = createLogger({ level: 'error' }, { write: (line) => log.push(line) });
-  const access = await startAccess({ ...deps, logger: heard });
+  const capturingLogger = createLogger({ level: 'error' }, { write: (line) => log.push(line) });
+  const access = await startAccess({ ...deps, logger: capturingLogger });
   const stop = async () => {
     stopping.abort();
     await access.done;
@@ -48,8 +48,8 @@ async function startNode(folder?: string, client = consul.client) {
   return { access, state, stop, log };
 }
 
-/** How many watch. */
-let watched = 0;
+/** The number of Watch calls that have started. */
+let watchCount = 0;
 
 async function serve(access: NodeAccess): Promise<Served> {
   const members = async () => memory.members().map((member) => ({ ...member }));
@@ -68,15 +68,15 @@ async function serve(access: NodeAccess): Promise<Served> {
       RemoveToken: removeToken(deps),
       Apps: apps(deps),
       async *Watch(_, { signal }) {
-        watched += 1;
+        watchCount += 1;
         yield { kind: 'watch.begun', at: 1 };
         await once(signal, 'abort');
         throw signal.reason;
       },
     },
   });
-  const behind = guard(Cluster, { kv, memory, methods: clusterMethods });
-  const served = await startServer(node1, { Cluster: behind }, access);
+  const guarded = guard(Cluster, { kv, memory, methods: clusterMethods });
+  const served = await startServer(node1, { Cluster: guarded }, access);
   onTestFinished(() => served.stop(0));
   return served;
 }
@@ -96,46 +96,48 @@ const tenant = [
   ...['--node', 'n1', '--node', 'n2', '--apps', '5', '--memory', '4G', '--ports', '20000-20099'],
 ];
 
-/** A node, and what the command says there. */
-async function commands() {
+/** Starts a node, and returns functions that run the CLI against it. */
+async function startCli() {
   const { access } = await startNode();
   const node = at(await serve(access));
-  const run = async (args: string[], who: string | Record<string, string> = 'alice') => {
-    const env = typeof who === 'string' ? as(who) : who;
+  const run = async (args: string[], caller: string | Record<string, string> = 'alice') => {
+    const env = typeof caller === 'string' ? as(caller) : caller;
     const { stdout, stderr, exitCode } = await covey([...args, ...node], env);
     return { stdout, stderr, exitCode };
   };
-  const said = async (args: string[], who?: string) => {
-    const { stdout, stderr, exitCode } = await run(args, who);
+  const outputOf = async (args: string[], caller?: string) => {
+    const { stdout, stderr, exitCode } = await run(args, caller);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     return stdout;
   };
-  return { access, run, said };
+  return { access, run, outputOf };
 }
 
 const put = (name: string, value: object) => kv.put(`covey/users/${name}`, JSON.stringify(value));
 const agency = { role: 'tenant', limits: { repositories: ['git.example.com/agency/*'] } };
 
-test('an admin makes and changes a tenant', async () => {
-  const { access, run, said } = await commands();
-  expect(await said(['whoami'])).toBe('alice: admin');
-  const made = await said(['user', 'add', 'agency', ...tenant]);
-  expect(made).toContain('agency: tenant\n  repositories  git.example.com/agency/*\n');
-  expect(made).toContain('memory        4G\n');
+test('an admin creates, changes and blocks users', async () => {
+  const { access, run, outputOf } = await startCli();
+  expect(await outputOf(['whoami'])).toBe('alice: admin');
+  const created = await outputOf(['user', 'add', 'agency', ...tenant]);
+  expect(created).toContain('agency: tenant\n  repositories  git.example.com/agency/*\n');
+  expect(created).toContain('memory        4G\n');
   expect(await run(['user', 'add', 'agency', '--role', 'viewer'])).toMatchObject({ exitCode: 73 });
-  const changed = await said(['user', 'set', 'agency', '--memory', 'none', '--apps', '7']);
+  const changed = await outputOf(['user', 'set', 'agency', '--memory', 'none', '--apps', '7']);
   expect(changed).toMatch(/apps +1 of 7\n(.*\n)+ +memory +no limit\n(.*\n)+ +ports +20000-20099\n/);
   expect(changed).toMatch(/owns +shop_master/);
-  // Whose certificate was lost need not be a user.
-  expect(await said(['user', 'block', 'lost'])).toContain('lost: admin, blocked');
-  await until(() => !isKnown(access, 'lost'));
+  // The name in a lost certificate can be blocked even if no such user exists.
+  expect(await outputOf(['user', 'block', 'lost'])).toContain('lost: admin, blocked');
+  await until(() => !isAccepted(access, 'lost'));
 });
 
-test('a tenant sees its own apps, and hears which right is missing', async () => {
+test('a tenant sees only their own apps, and a denied call names the required role', async () => {
   await put('agency', agency);
-  const { run, said } = await commands();
-  expect(JSON.parse(await said(['apps', '--json'], 'agency')).apps).toMatchObject([{ name: own }]);
-  expect(await said(['whoami'], 'agency')).toMatch(/^agency: tenant\n +repositories +git.example.com.agency/);
+  const { run, outputOf } = await startCli();
+  expect(JSON.parse(await outputOf(['apps', '--json'], 'agency')).apps).toMatchObject([{ name: own }]);
+  expect(await outputOf(['whoami'], 'agency')).toMatch(
+    /^agency: tenant\n +repositories +git.example.com.agency/,
+  );
   const refused = await run(['user', 'list'], 'agency');
   expect(refused).toMatchObject({ stdout: '', exitCode: 77 });
   expect(refused.stderr).toContain(
@@ -143,33 +145,35 @@ test('a tenant sees its own apps, and hears which right is missing', async () =>
   );
 });
 
-test('a token is shown once, and can be piped', async () => {
+test('covey token add prints only the token to standard output, and does not store its secret', async () => {
   await put('agency', agency);
-  const { access, run, said } = await commands();
+  const { access, run, outputOf } = await startCli();
   const token = await run(['token', 'add', 'agency', '--note', 'CI', '--for', '90d']);
   expect(token.stdout).toMatch(/^covey_\S+$/);
   expect(token.stderr).toMatch(
     /^covey: Created token \w+ for agency, valid until \S+Z. It will not be shown again.$/,
   );
-  const kept = await kv.list('covey/tokens/');
-  expect(kept).toHaveLength(1);
-  expect(kept[0]?.value).not.toContain(token.stdout.split('_')[2]);
+  const stored = await kv.list('covey/tokens/');
+  expect(stored).toHaveLength(1);
+  expect(stored[0]?.value).not.toContain(token.stdout.split('_')[2]);
   await until(() => access.takesTokens());
   expect(access.recognise({ token: token.stdout })).toMatchObject({ user: 'agency', role: 'tenant' });
-  expect(await said(['token', 'list'])).toMatch(/agency +CI +alice/);
+  expect(await outputOf(['token', 'list'])).toMatch(/agency +CI +alice/);
 });
 
-test('a token lets its holder in, and ends what he is doing when it is taken back', async () => {
+test('a token authenticates its user, and revoking it cancels their running calls', async () => {
   await put('agency', agency);
-  const { access, run, said } = await commands();
+  const { access, run, outputOf } = await startCli();
   const { stdout: token } = await run(['token', 'add', 'agency']);
   await until(() => access.takesTokens());
   const [, id = ''] = token.split('_');
-  const held = { COVEY_TOKEN: token, COVEY_TLS_DIR: '' };
-  expect((await run(['whoami'], held)).stdout).toMatch(`agency: tenant, authenticated with token ${id}\n`);
-  const watching = run(['watch'], held);
-  await until(() => watched > 0, 20_000);
-  await said(['token', 'remove', id]);
+  const tokenEnv = { COVEY_TOKEN: token, COVEY_TLS_DIR: '' };
+  expect((await run(['whoami'], tokenEnv)).stdout).toMatch(
+    `agency: tenant, authenticated with token ${id}\n`,
+  );
+  const watching = run(['watch'], tokenEnv);
+  await until(() => watchCount > 0, 20_000);
+  await outputOf(['token', 'remove', id]);
   expect(await watching).toMatchObject({
     exitCode: 77,
     stderr: expect.stringContaining(`The token ${id} is not valid`),
@@ -178,111 +182,117 @@ test('a token lets its holder in, and ends what he is doing when it is taken bac
 
 test('covey user bind changes the login that covey user show prints', async () => {
   await put('agency', agency);
-  const { said } = await commands();
-  expect(await said(['user', 'bind', 'Agency', '--subject', 'f81d4fae'])).toContain(
+  const { outputOf } = await startCli();
+  expect(await outputOf(['user', 'bind', 'Agency', '--subject', 'f81d4fae'])).toContain(
     'Login of agency: account f81d4fae. Sessions revoked: 0.',
   );
-  expect(await said(['user', 'show', 'agency'])).toMatch(/login +account f81d4fae/);
+  expect(await outputOf(['user', 'show', 'agency'])).toMatch(/login +account f81d4fae/);
 });
 
-test('who is blocked or removed gets nowhere', async () => {
+test('a blocked or removed user is denied access', async () => {
   await put('agency', agency);
   await kv.put('covey/tokens/abc', JSON.stringify({ user: 'agency', hash: 'x' }));
-  const { access, run, said } = await commands();
-  expect(await said(['user', 'block', 'agency'])).toContain('agency: tenant, blocked');
-  await until(() => !isKnown(access, 'agency'));
+  const { access, run, outputOf } = await startCli();
+  expect(await outputOf(['user', 'block', 'agency'])).toContain('agency: tenant, blocked');
+  await until(() => !isAccepted(access, 'agency'));
   expect(await run(['apps'], 'agency')).toMatchObject({ exitCode: 77 });
-  await said(['user', 'unblock', 'agency']);
-  await until(() => isKnown(access, 'agency'));
-  expect(await said(['user', 'remove', 'agency'])).toContain(
+  await outputOf(['user', 'unblock', 'agency']);
+  await until(() => isAccepted(access, 'agency'));
+  expect(await outputOf(['user', 'remove', 'agency'])).toContain(
     `Their apps keep running, and operators must now manage them: ${own}`,
   );
   expect(await kv.list('covey/tokens/')).toEqual([]);
-  expect(await said(['user', 'list'])).toContain('No users');
-  // His certificate would be an admin's if nothing were left of him.
-  await until(() => !isKnown(access, 'agency'));
+  expect(await outputOf(['user', 'list'])).toContain('No users');
+  // The removal has to leave a trace, or the user's certificate would grant the admin role.
+  await until(() => !isAccepted(access, 'agency'));
 });
 
-function isKnown({ recognise }: NodeAccess, name: string): boolean {
+function isAccepted({ recognise }: NodeAccess, name: string): boolean {
   try {
     return recognise({ certificate: { name, role: 'operator' } }) !== undefined;
   } catch {
-    return false; // who is refused is not known
+    return false; // `recognise` throws if it denies access
   }
 }
 
-describe('what is taken back', () => {
-  test('counts on every node at once, and a running call hears of it', async () => {
+describe('revocation', () => {
+  test('a revoked token is rejected by every node within seconds, and listeners are notified', async () => {
     const [one, two] = [await startNode(), await startNode()];
     const { access } = one;
-    let told = 0;
+    let notifications = 0;
     two.access.onRightsChanged(() => {
-      told += 1;
+      notifications += 1;
     });
     const node = at(await serve(access));
     await covey(['user', 'add', 'ci', '--role', 'viewer', ...node]);
     const { stdout: text } = await covey(['token', 'add', 'ci', ...node]);
-    const counts = ({ recognise }: NodeAccess) => {
+    const acceptsToken = ({ recognise }: NodeAccess) => {
       try {
         return recognise({ token: text }).role === 'viewer';
       } catch {
-        return false; // it is not known there yet, or not any more
+        return false; // the token has not reached this node yet, or was revoked
       }
     };
-    await until(() => counts(one.access) && counts(two.access));
-    const before = told;
+    await until(() => acceptsToken(one.access) && acceptsToken(two.access));
+    const before = notifications;
     const { tokens: all } = JSON.parse((await covey(['token', 'list', '--json', ...node])).stdout);
-    const begun = performance.now();
+    const startedAt = performance.now();
     await covey(['token', 'remove', all[0].id, ...node]);
-    await until(() => !counts(one.access) && !counts(two.access));
-    expect(performance.now() - begun).toBeLessThan(5_000);
-    expect(told).toBeGreaterThan(before);
+    await until(() => !acceptsToken(one.access) && !acceptsToken(two.access));
+    expect(performance.now() - startedAt).toBeLessThan(5_000);
+    expect(notifications).toBeGreaterThan(before);
   });
 
-  test('a node that starts without Consul does not forget', async () => {
+  test('a blocked user stays blocked on a node that restarts without Consul', async () => {
     const first = await startNode();
     const blocked = '{"role": "viewer", "blocked": true}';
     await kv.put('covey/users/anna', blocked);
-    await until(() => !isKnown(first.access, 'anna'));
+    await until(() => !isAccepted(first.access, 'anna'));
     await until(async () => (await readFile(join(first.state, 'access.json'), 'utf8')).includes('anna'));
     await first.stop();
-    const away = { ...consul.client, call: () => Promise.reject(new Error('away')) } as typeof consul.client;
-    const { access } = await startNode(first.state, away);
-    expect(isKnown(access, 'anna')).toBe(false);
-    expect(isKnown(access, 'bert')).toBe(true);
+    const unreachableConsul = {
+      ...consul.client,
+      call: () => Promise.reject(new Error('away')),
+    } as typeof consul.client;
+    const { access } = await startNode(first.state, unreachableConsul);
+    expect(isAccepted(access, 'anna')).toBe(false);
+    expect(isAccepted(access, 'bert')).toBe(true);
   });
 
-  test('where what was known can not be read, only nodes are let in until Consul answers', async () => {
+  test('if the cached users are unreadable, only nodes are accepted until Consul responds', async () => {
     const state = await mkdtemp(join(tmpdir(), 'covey-access-'));
     await writeFile(join(state, 'access.json'), 'x');
-    const away = { ...consul.client, call: () => Promise.reject(new Error('away')) } as typeof consul.client;
-    const first = await startNode(state, away);
-    expect(isKnown(first.access, 'bert')).toBe(false);
+    const unreachableConsul = {
+      ...consul.client,
+      call: () => Promise.reject(new Error('away')),
+    } as typeof consul.client;
+    const first = await startNode(state, unreachableConsul);
+    expect(isAccepted(first.access, 'bert')).toBe(false);
     expect(first.access.recognise({ certificate: { name: 'n1', role: 'peer' } }).role).toBe('peer');
     await first.stop();
     const { access } = await startNode(state);
-    expect(isKnown(access, 'bert')).toBe(true);
+    expect(isAccepted(access, 'bert')).toBe(true);
   });
 
-  test('who is blocked stays so when Consul has lost all keys', async () => {
+  test('a blocked user stays blocked after Consul has lost all keys', async () => {
     const { access, log } = await startNode();
     await put('anna', { role: 'viewer', blocked: true });
-    await until(() => !isKnown(access, 'anna'));
+    await until(() => !isAccepted(access, 'anna'));
     await kv.remove('covey/users/anna');
     await until(() => log.some((line) => line.includes('Consul has lost all users')));
-    expect(isKnown(access, 'anna')).toBe(false);
+    expect(isAccepted(access, 'anna')).toBe(false);
   });
 
-  test('a token that ends is told without a change in Consul', async () => {
+  test('listeners are notified when a token expires, without a change in Consul', async () => {
     const { access } = await startNode();
-    const end = new Date(Date.now() + 1_500).toISOString();
-    await kv.put('covey/tokens/abc', JSON.stringify({ user: 'ci', hash: 'x', until: end }));
+    const expiry = new Date(Date.now() + 1_500).toISOString();
+    await kv.put('covey/tokens/abc', JSON.stringify({ user: 'ci', hash: 'x', until: expiry }));
     await until(() => access.takesTokens());
-    let ended = 0;
+    let notifiedAt = 0;
     access.onRightsChanged(() => {
-      ended = Date.now();
+      notifiedAt = Date.now();
     });
-    await until(() => ended > 0);
-    expect(ended).toBeGreaterThanOrEqual(Date.parse(end));
+    await until(() => notifiedAt > 0);
+    expect(notifiedAt).toBeGreaterThanOrEqual(Date.parse(expiry));
   });
 });

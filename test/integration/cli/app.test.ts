@@ -23,7 +23,7 @@ const record: App = {
   generation: 42,
 };
 
-describe('app', () => {
+describe('covey app', () => {
   const web = { node: 'node1', app: name, service: 'web', name: 'shop-web-1', state: 'running' };
   const volume = { app: name, volume: 'shopmasterddb14_data', master: 'node1', slave: 'node2', lagMs: 1000 };
   const release = { deployId: 'id-1', deployedAt: Date.UTC(2026, 2, 1, 9), commit: 'd75f3884f7aa' };
@@ -49,16 +49,16 @@ describe('app', () => {
     lastOperation,
   };
 
-  const showing = (more: AppReply = {}) =>
+  const startPeerWithApp = (overrides: AppReply = {}) =>
     start({
       App: async ({ app }) => {
-        if (app === name) return { ...reply, ...more };
+        if (app === name) return { ...reply, ...overrides };
         throw noApp(app);
       },
     });
 
-  test('shows the record, and what there is of it on all nodes', async () => {
-    const served = await showing();
+  test('prints the record, containers, volumes and releases', async () => {
+    const served = await startPeerWithApp();
     const { stdout, stderr, exitCode } = await covey(['app', name, ...at(served)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(stdout.split('\n')).toEqual([
@@ -87,21 +87,29 @@ describe('app', () => {
     ]);
   });
 
-  test('names the data that no other node has', async () => {
+  test('lists the data that is not replicated', async () => {
     const unreplicated = ['shop_cache', 'web:/srv/box'];
-    const { stdout } = await covey(['app', name, ...at(await showing({ app: { ...record, unreplicated } }))]);
+    const { stdout } = await covey([
+      'app',
+      name,
+      ...at(await startPeerWithApp({ app: { ...record, unreplicated } })),
+    ]);
     expect(stdout).toContain(
       '\n  local data  shop_cache web:/srv/box (not replicated, and not moved with the app)\n',
     );
   });
 
-  test('has the nodes that run services of it, where these are several', async () => {
+  test('lists the nodes of an app that runs on several nodes', async () => {
     const on = { app: name, services: ['web'] };
     const balanced = [
       { ...on, node: 'node1', state: 'up' },
       { ...on, node: 'node3', state: 'starting', faults: ['web is starting'] },
     ];
-    const { stdout } = await covey(['app', name, ...at(await showing({ app: { ...record, balanced } }))]);
+    const { stdout } = await covey([
+      'app',
+      name,
+      ...at(await startPeerWithApp({ app: { ...record, balanced } })),
+    ]);
     expect(stdout.split('\n\n')[1]?.split('\n')).toEqual([
       'NODE   RUNS  STATE',
       'node1  web   up',
@@ -109,21 +117,21 @@ describe('app', () => {
     ]);
   });
 
-  test('says what is done to it now, and by whom', async () => {
+  test('shows the operation that holds the lock, and its caller', async () => {
     const since = Date.UTC(2026, 2, 1, 10);
     const lock = { operation: 'deploy', node: 'node2', by: 'bob', since };
-    const held = await covey(['app', name, ...at(await showing({ lock }))]);
+    const held = await covey(['app', name, ...at(await startPeerWithApp({ lock }))]);
     expect(held.stdout).toContain(
       '\n  locked      deploy by bob, coordinated by node2 since 2026-03-01T10:00:00Z\n',
     );
-    const foreign = await covey(['app', name, ...at(await showing({ lock: {} }))]);
+    const foreign = await covey(['app', name, ...at(await startPeerWithApp({ lock: {} }))]);
     expect(foreign.stdout).toContain(
       '\n  locked      by a client that is not a peer; inspect the key under `lock/`',
     );
   });
 
-  test('exits with 1, and says what is wrong with it, or not known', async () => {
-    const served = await showing({
+  test('exits with 1 and prints the problems and the unknown state', async () => {
+    const served = await startPeerWithApp({
       nodes: [
         { name: 'node1', role: 'master', reachable: true },
         { name: 'node2', role: 'slave', reachable: false },
@@ -169,18 +177,18 @@ describe('app', () => {
     });
   });
 
-  test('of a record that cannot be read it shows why, and what runs', async () => {
+  test('prints the error and the containers if the record is unreadable', async () => {
     const app = { name, error: 'not JSON', generation: 7 };
-    const nothing = { nodes: [], volumes: [], releases: [], releasesKnown: false, lastOperation: null };
-    const served = await showing({ app, ...nothing, problems: ['not JSON'] });
+    const emptyState = { nodes: [], volumes: [], releases: [], releasesKnown: false, lastOperation: null };
+    const served = await startPeerWithApp({ app, ...emptyState, problems: ['not JSON'] });
     const { stdout, exitCode } = await covey(['app', name, ...at(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toMatch(/^shop_master\.ddb14\n {2}state {7}error\n {2}generation {2}7\n/);
     expect(stdout).toMatch(/shop-web-1 {2}running \(healthy\)\n\nProblems:\n {2}not JSON$/);
   });
 
-  test('one that is not there is named', async () => {
-    const served = await showing();
+  test('exits with 66 for an unknown app', async () => {
+    const served = await startPeerWithApp();
     expect(await covey(['app', 'nope', ...at(served)])).toMatchObject({
       exitCode: 66,
       stdout: '',
@@ -189,8 +197,8 @@ describe('app', () => {
   });
 });
 
-describe('move', () => {
-  async function moving(app: App = record) {
+describe('covey move', () => {
+  async function startMovePeer(app: App = record) {
     const requests: DeployRequest[] = [];
     const served = await start({
       Apps: async () => ({ apps: [app] }),
@@ -202,8 +210,8 @@ describe('move', () => {
     return { requests, move: (...args: string[]) => covey(['move', name, ...args, ...at(served)]) };
   }
 
-  test('deploys what is recorded with another master, and sends all options', async () => {
-    const { requests, move } = await moving();
+  test('deploys the recorded repository and branch to the new master, with all options', async () => {
+    const { requests, move } = await startMovePeer();
     const { stdout, exitCode } = await move(
       '--to',
       'node3',
@@ -234,25 +242,25 @@ describe('move', () => {
   });
 
   test.each([
-    ['keeps its slave', [], 'node3', 'node2'],
-    ['swaps with its slave', [], 'node2', 'node1'],
-    ['takes another slave', ['--slave', 'node1'], 'node3', 'node1'],
-    ['has none from then on', ['--no-slave'], 'node2', ''],
+    ['keeps its slave by default', [], 'node3', 'node2'],
+    ['swaps master and slave if it moves to its slave', [], 'node2', 'node1'],
+    ['gets the slave from --slave', ['--slave', 'node1'], 'node3', 'node1'],
+    ['has no slave with --no-slave', ['--no-slave'], 'node2', ''],
   ])('the app %s', async (_, options, to, slave) => {
-    const { requests, move } = await moving();
+    const { requests, move } = await startMovePeer();
     const { stdout } = await move('--to', to, '--plan', ...options);
     expect(requests).toMatchObject([{ master: to, slave, planOnly: true }]);
     expect(stdout.split('\n')[0]).toBe('Plan: deploy shop_master.ddb14');
   });
 
-  test('an app without a slave has none afterwards', async () => {
-    const { requests, move } = await moving({ ...record, slave: '' });
+  test('an app without a slave still has none after the move', async () => {
+    const { requests, move } = await startMovePeer({ ...record, slave: '' });
     await move('--to', 'node2');
     expect(requests).toMatchObject([{ master: 'node2', slave: '' }]);
   });
 
-  test('refuses where the app is already, but not the request that brought it there', async () => {
-    const { requests, move } = await moving();
+  test('rejects a move to the current master, unless it retries the request that moved the app', async () => {
+    const { requests, move } = await startMovePeer();
     expect(await move('--to', 'node1')).toMatchObject({
       exitCode: 65,
       stderr: expect.stringContaining('shop is already on node1.'),
@@ -262,8 +270,8 @@ describe('move', () => {
     expect(requests).toMatchObject([{ requestId: 'id-1' }]);
   });
 
-  test('refuses where the record cannot be read', async () => {
-    const { requests, move } = await moving({ name, error: 'not JSON' });
+  test('fails if the record is unreadable', async () => {
+    const { requests, move } = await startMovePeer({ name, error: 'not JSON' });
     expect(await move('--to', 'node2')).toMatchObject({
       exitCode: 65,
       stderr: `covey: not JSON\nCorrect the key \`app/${name}\` in Consul.`,
@@ -272,7 +280,7 @@ describe('move', () => {
   });
 });
 
-test('version has that of each peer, and does without them', async () => {
+test('covey version prints the version of each peer, and succeeds without a cluster', async () => {
   const nodes = [
     { name: 'node1', version: '1.2.3', commit: '0123abcd' },
     { name: 'n2' },
@@ -283,10 +291,10 @@ test('version has that of each peer, and does without them', async () => {
     exitCode: 0,
     stdout: expect.stringMatching(/^covey .+\nnode1 {2}1.2.3 \(0123abcd\)\nn2 {5}unreachable\nold {4}0.1.0$/),
   });
-  const alone = await covey(['version', '--tls-dir', '/nowhere']);
-  expect(alone).toMatchObject({ exitCode: 0, stderr: '' });
+  const withoutCluster = await covey(['version', '--tls-dir', '/nowhere']);
+  expect(withoutCluster).toMatchObject({ exitCode: 0, stderr: '' });
   const commit = programCommit();
-  expect(alone.stdout.split('\n')).toEqual([
+  expect(withoutCluster.stdout.split('\n')).toEqual([
     commit === '' ? `covey ${version}` : `covey ${version} (${commit})`,
     expect.stringMatching(/^Cannot get the versions of the peers: .*ca\.pem is missing\.$/),
   ]);

@@ -3,11 +3,17 @@ import { at, certificates, covey, start, useCertificates } from './runs.ts';
 
 useCertificates();
 
-describe('doctor', () => {
-  const fine = { node: 'node1', check: 'store', state: 'ok', found: 'it is on BTRFS', hint: '' };
-  const full = { ...fine, check: 'store space', state: 'warning', found: '8 % free.', hint: 'make room' };
-  const open = {
-    ...fine,
+describe('covey doctor', () => {
+  const okFinding = { node: 'node1', check: 'store', state: 'ok', found: 'it is on BTRFS', hint: '' };
+  const warningFinding = {
+    ...okFinding,
+    check: 'store space',
+    state: 'warning',
+    found: '8 % free.',
+    hint: 'make room',
+  };
+  const errorFinding = {
+    ...okFinding,
     node: 'node2',
     check: 'git',
     state: 'error',
@@ -15,29 +21,29 @@ describe('doctor', () => {
     hint: 'chmod 600 id',
   };
 
-  test('prints a line for each check; exits with 1 for an error, and not for a warning', async () => {
-    const asked: unknown[] = [];
-    const findings = [fine];
+  test('prints a row for each check, and exits with 1 for an error but not for a warning', async () => {
+    const requests: unknown[] = [];
+    const findings = [okFinding];
     const served = await start({
       Doctor: async (request) => {
-        asked.push(request);
+        requests.push(request);
         return { findings };
       },
     });
-    const well = await covey(['doctor', ...at(served)]);
-    expect(well).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(well.stdout.split('\n')).toEqual([
+    const healthy = await covey(['doctor', ...at(served)]);
+    expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(healthy.stdout.split('\n')).toEqual([
       'NODE   CHECK  STATE  FOUND',
       'node1  store  ok     it is on BTRFS',
       '',
       'All is well.',
     ]);
-    findings.push(full);
+    findings.push(warningFinding);
     expect(await covey(['doctor', 'node1', ...at(served)])).toMatchObject({ exitCode: 0 });
-    findings.push(open, open);
-    const ill = await covey(['doctor', '--all', ...at(served)]);
-    expect(ill.exitCode).toBe(1);
-    expect(ill.stdout.split('\n')).toEqual([
+    findings.push(errorFinding, errorFinding);
+    const unhealthy = await covey(['doctor', '--all', ...at(served)]);
+    expect(unhealthy.exitCode).toBe(1);
+    expect(unhealthy.stdout.split('\n')).toEqual([
       'NODE   CHECK        STATE    FOUND',
       'node1  store        ok       it is on BTRFS',
       'node1  store space  warning  8 % free. Fix: make room',
@@ -50,7 +56,7 @@ describe('doctor', () => {
     expect(json.exitCode).toBe(1);
     const defaults = { app: '', reason: '', subject: '' };
     expect(JSON.parse(json.stdout)).toEqual({ findings: findings.map((each) => ({ ...defaults, ...each })) });
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       { node: '', all: false },
       { node: 'node1', all: false },
       { node: '', all: true },
@@ -59,8 +65,8 @@ describe('doctor', () => {
   });
 });
 
-describe('health', () => {
-  test('asks every peer named', async () => {
+describe('covey health', () => {
+  test('checks every specified peer, and fails if one is not serving', async () => {
     const [one, two] = [await start({}), await start({})];
     const both = ['health', ...at(one), ...at(two)];
     expect(await covey(both)).toMatchObject({
@@ -74,7 +80,7 @@ describe('health', () => {
     });
   });
 
-  test("works with a node's own certificate where there is no operator's", async () => {
+  test("uses the node's certificate if there is no operator certificate", async () => {
     const served = await start({});
     expect(await covey(['health', '--tls-dir', certificates.dir('node1'), ...at(served)])).toMatchObject({
       exitCode: 0,

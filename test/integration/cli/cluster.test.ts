@@ -19,25 +19,25 @@ import { certificates, start, useCertificates } from './runs.ts';
 
 useCertificates();
 
-let folder: string;
+let directory: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-cluster-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-cluster-'));
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 const { signal } = new AbortController();
 
-describe('a machine', () => {
+describe('commands over SSH', () => {
   let sshd: Sshd;
   beforeAll(async () => {
     await aptInstall(['openssh-server']);
-    sshd = (await startSshd(folder)) as Sshd;
+    sshd = (await startSshd(directory)) as Sshd;
   }, 300_000);
   afterAll(() => sshd?.stop());
 
-  /** The user's `ssh`, with these settings in the place of his own. */
-  async function withSettings(text: string): Promise<void> {
-    const programs = await mkdtemp(join(folder, 'programs-'));
+  /** Makes `ssh` use this configuration instead of the user's. */
+  async function useSshConfig(text: string): Promise<void> {
+    const programs = await mkdtemp(join(directory, 'programs-'));
     const config = join(programs, 'config');
     await writeFile(config, text);
     await writeFile(join(programs, 'ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${config} "$@"\n`);
@@ -45,8 +45,8 @@ describe('a machine', () => {
     vi.stubEnv('PATH', `${programs}:${process.env.PATH}`);
   }
 
-  it('gets words as they are, and the input', async () => {
-    await withSettings(await readFile(sshd.config, 'utf8'));
+  it('receive their arguments and input unchanged, and report their output and failure', async () => {
+    await useSshConfig(await readFile(sshd.config, 'utf8'));
     expect(await destinationOf('root@bench', signal)).toBe('127.0.0.1');
     const machine = machineAt('root@bench');
     const argv = ['sh', '-c', 'printf "%s|" "$@"; cat', 'sh', "it's", '$HOME *', 'two\nlines'];
@@ -63,20 +63,27 @@ describe('a machine', () => {
     });
   });
 
-  it('that knows no key of ours, or is not known, is none to get into', async () => {
+  it('fail with a hint if the client key is rejected or the host key is unknown', async () => {
     const settings = await readFile(sshd.config, 'utf8');
-    const ask = () => machineAt('root@bench').run(['true'], { what: 'it', signal });
-    await withSettings(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
-    await expect(ask()).rejects.toMatchObject({ hint: expect.stringContaining('ssh-copy-id root@bench') });
-    await withSettings(settings.replace('StrictHostKeyChecking no', 'StrictHostKeyChecking yes'));
-    await expect(ask()).rejects.toMatchObject({ hint: expect.stringContaining('compare the fingerprint') });
+    const connect = () => machineAt('root@bench').run(['true'], { what: 'it', signal });
+    await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
+    await expect(connect()).rejects.toMatchObject({
+      hint: expect.stringContaining('ssh-copy-id root@bench'),
+    });
+    await useSshConfig(settings.replace('StrictHostKeyChecking no', 'StrictHostKeyChecking yes'));
+    await expect(connect()).rejects.toMatchObject({
+      hint: expect.stringContaining('compare the fingerprint'),
+    });
   });
 
-  it('that breaks the connection is one to call again', async () => {
-    await withSettings(await readFile(sshd.config, 'utf8'));
-    // The process of the server that serves this connection.
-    const cut = machineAt('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], { what: 'it', signal });
-    await expect(cut).rejects.toMatchObject({
+  it('fail with a hint to resume if the connection is lost', async () => {
+    await useSshConfig(await readFile(sshd.config, 'utf8'));
+    // Kill the sshd process that serves this connection.
+    const interrupted = machineAt('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], {
+      what: 'it',
+      signal,
+    });
+    await expect(interrupted).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('The SSH connection to root@bench'),
       hint: expect.stringContaining('run the command again to resume'),
@@ -84,32 +91,32 @@ describe('a machine', () => {
   });
 });
 
-describe('the authority of a cluster', () => {
+describe('the cluster CA', () => {
   const nodeAt = (name: string, address: string) => ({ name, address, reached: address });
 
-  it('is made once, and makes what nodes join with', async () => {
-    vi.stubEnv('HOME', folder);
+  it('can be reopened after its creation, and issues join bundles with the same gossip key', async () => {
+    vi.stubEnv('HOME', directory);
     const dir = authorityDir('office');
-    expect(dir).toBe(join(folder, '.covey/authorities/office'));
+    expect(dir).toBe(join(directory, '.covey/authorities/office'));
     expect(await openAuthority(dir)).toBeUndefined();
-    const made = await makeAuthority(dir, '10.0.0.1', 'internal');
+    const ca = await makeAuthority(dir, '10.0.0.1', 'internal');
     const { digest, first } = (await openAuthority(dir)) ?? {};
-    expect({ digest, first }).toEqual({ digest: made.digest, first: '10.0.0.1' });
+    expect({ digest, first }).toEqual({ digest: ca.digest, first: '10.0.0.1' });
 
-    const began = await made.bundle(nodeAt('a', '10.0.0.1'), []);
-    expect(began).toMatch(
+    const firstBundle = await ca.bundle(nodeAt('a', '10.0.0.1'), []);
+    expect(firstBundle).toMatch(
       /^NAME=a\nADDRESS=10.0.0.1\nJOIN=\nEXPECT=2\nENCRYPT=.{44}\nCONSUL=closed\nCERTIFICATES=internal$/m,
     );
-    const joined = await made.bundle(nodeAt('c', '10.0.0.3'), ['10.0.0.1', '10.0.0.2']);
-    expect(joined).toContain('\nADDRESS=10.0.0.3\nJOIN=10.0.0.1,10.0.0.2\n');
+    const laterBundle = await ca.bundle(nodeAt('c', '10.0.0.3'), ['10.0.0.1', '10.0.0.2']);
+    expect(laterBundle).toContain('\nADDRESS=10.0.0.3\nJOIN=10.0.0.1,10.0.0.2\n');
     const key = /^ENCRYPT=.*$/m;
-    expect(key.exec(joined)?.[0]).toBe(key.exec(began)?.[0]);
-    // The same as long as it is good.
-    expect((await made.operator()).cert).toBe((await made.operator()).cert);
+    expect(key.exec(laterBundle)?.[0]).toBe(key.exec(firstBundle)?.[0]);
+    // The operator certificate is reused while it is valid.
+    expect((await ca.operator()).cert).toBe((await ca.operator()).cert);
   });
 
-  it('takes the place of none that is there', async () => {
-    vi.stubEnv('HOME', folder);
+  it('does not overwrite an existing CA key', async () => {
+    vi.stubEnv('HOME', directory);
     const dir = authorityDir('club');
     const { key } = await initCa({ dir });
     const before = await readFile(key, 'utf8');
@@ -117,19 +124,24 @@ describe('the authority of a cluster', () => {
     expect(await readFile(key, 'utf8')).toBe(before);
   });
 
-  it('needs a place and a name', () => {
+  it('requires a valid cluster name and a home directory', () => {
     expect(() => authorityDir('../x')).toThrow('"../x" is not a valid cluster name.');
     vi.stubEnv('HOME', '');
     expect(() => authorityDir('office')).toThrow('Cannot locate the directory for saved clusters');
   });
 });
 
-it('what is brought to a node is the package, the same for the same files', async () => {
-  const root = join(folder, 'package');
+it('the archive for a node contains the package, and its digest depends only on the files', async () => {
+  const root = join(directory, 'package');
   await expect(nodeFiles(root)).rejects.toThrow(`${root} contains no built package.`);
   const manifest = await readFile('package.json', 'utf8');
-  const named: string[] = JSON.parse(manifest).files.map((each: string) => each.replaceAll('**', 'a'));
-  const files = [...named.filter((each) => /[.*]/.test(each)), 'bin/covey', 'node/look.sh', 'dist/peer.js'];
+  const packageFiles: string[] = JSON.parse(manifest).files.map((each: string) => each.replaceAll('**', 'a'));
+  const files = [
+    ...packageFiles.filter((each) => /[.*]/.test(each)),
+    'bin/covey',
+    'node/look.sh',
+    'dist/peer.js',
+  ];
   const paths = [...files.map((each) => each.replace('*', 'sh')), 'Dockerfile', 'LICENSE'];
   for (const path of [...paths, 'src/cli/completion/complete.ts']) {
     await mkdir(dirname(join(root, path)), { recursive: true });
@@ -138,7 +150,7 @@ it('what is brought to a node is the package, the same for the same files', asyn
   await writeFile(join(root, 'package.json'), manifest);
   const { archive, digest } = await nodeFiles(root);
   const text = gunzipSync(archive).toString();
-  // The manifest names some of them too; behind an entry there is a NUL.
+  // The manifest contains some of these paths too, but only a tar entry's name ends in a NUL.
   for (const path of paths) expect(text).toContain(`${path}\0`);
   expect(text).not.toContain('complete.ts');
   expect((await nodeFiles(root)).digest).toBe(digest);
@@ -147,32 +159,41 @@ it('what is brought to a node is the package, the same for the same files', asyn
 });
 
 describe('join.sh', () => {
-  /** On a machine whose install.sh says how it was called; returns that. */
-  async function called(args: string[], input: string): Promise<string> {
-    const own = await mkdtemp(join(folder, 'join-'));
-    await copyFile('node/join.sh', join(own, 'join.sh'));
-    const says = 'echo "install: $*"; [ "$1" != --bundle ] || cat "$2"; exit 3';
-    await writeFile(join(own, 'install.sh'), says);
+  /** Runs join.sh with a fake install.sh that prints its arguments, and returns that output. */
+  async function runJoinScript(args: string[], input: string): Promise<string> {
+    const scriptDir = await mkdtemp(join(directory, 'join-'));
+    await copyFile('node/join.sh', join(scriptDir, 'join.sh'));
+    const fakeInstall = 'echo "install: $*"; [ "$1" != --bundle ] || cat "$2"; exit 3';
+    await writeFile(join(scriptDir, 'install.sh'), fakeInstall);
     const script = 'mount -t tmpfs none /run; mount -t tmpfs none /var/log; exec sh "$@"';
-    const argv = ['--mount', '--propagation', 'private', 'sh', '-euc', script, 'sh', join(own, 'join.sh')];
+    const argv = [
+      '--mount',
+      '--propagation',
+      'private',
+      'sh',
+      '-euc',
+      script,
+      'sh',
+      join(scriptDir, 'join.sh'),
+    ];
     const { stdout, exitCode } = await execa('unshare', [...argv, ...args], { input, reject: false });
     expect(exitCode).toBe(3);
     return stdout;
   }
 
-  it('hands on a bundle and removes it, or leaves a node its settings', async () => {
-    const said = await called(['--start'], 'KEY');
-    expect(said).toMatch(/^install: --bundle [/]\S+ --start\nKEY$/);
-    await expect(stat(said.split(' ')[2] ?? '')).rejects.toThrow('ENOENT');
-    expect(await called(['--same', '--start'], '')).toBe('install: --start');
+  it('passes the bundle to install.sh and deletes it, or passes none with --same', async () => {
+    const output = await runJoinScript(['--start'], 'KEY');
+    expect(output).toMatch(/^install: --bundle [/]\S+ --start\nKEY$/);
+    await expect(stat(output.split(' ')[2] ?? '')).rejects.toThrow('ENOENT');
+    expect(await runJoinScript(['--same', '--start'], '')).toBe('install: --start');
   });
 });
 
-describe('a node', () => {
+describe('the connection to a node', () => {
   const node = { name: 'node1', address: '127.0.0.1' };
   const finding = { node: 'node1', check: 'consul', found: 'no leader', hint: 'wait' };
 
-  it('is waited for until its doctor finds no error', async () => {
+  it('waits until the doctor reports no errors', async () => {
     const states = ['error', 'error', 'warning'];
     const Doctor = async () => ({ findings: [{ ...finding, state: states.shift() ?? 'ok' }] });
     const { port } = await start({ Doctor });
@@ -181,7 +202,7 @@ describe('a node', () => {
     expect(states).toEqual([]);
   });
 
-  it('that does not become well, or does not answer, says why', async () => {
+  it('reports why a node stays unhealthy or unreachable', async () => {
     const served = await start({ Doctor: async () => ({ findings: [{ ...finding, state: 'error' }] }) });
     const alice = await operator('erin');
     const options = { port: served.port, patience: 1 };
@@ -197,33 +218,33 @@ describe('a node', () => {
     );
   });
 
-  it('is reached by the first address that answers, also before its peer runs', async () => {
+  it('selects the first reachable address, even before the peer runs', async () => {
     const cleanup = createCleanup();
     try {
       const port = await silentPort(cleanup);
       expect(await reachedBy(['127.0.0.1'], { port, patience: 200 })).toBeUndefined();
-      // Nobody listens there.
+      // Nothing listens on 127.0.0.2, but a refused connection shows that the address is reachable.
       expect(await reachedBy(['127.0.0.1', '127.0.0.2'], { port, patience: 200 })).toBe('127.0.0.2');
     } finally {
       await cleanup.run();
     }
   });
 
-  it('may have another address for the command than for the nodes, and its certificate has both', async () => {
+  it('includes both addresses in the certificate if the CLI and the nodes use different ones', async () => {
     expect(await waysTo('10.0.0.1', '127.0.0.2')).toEqual(['10.0.0.1', '127.0.0.2']);
     expect(await waysTo('10.0.0.1', '10.0.0.1')).toEqual(['10.0.0.1']);
     expect(await waysTo('10.0.0.1', 'bench.invalid')).toEqual(['10.0.0.1']);
-    vi.stubEnv('HOME', folder);
-    const authority = await makeAuthority(authorityDir('nat'), '10.0.0.1', '');
-    const bundle = await authority.bundle({ name: 'a', address: '10.0.0.1', reached: '203.0.113.1' }, []);
+    vi.stubEnv('HOME', directory);
+    const ca = await makeAuthority(authorityDir('nat'), '10.0.0.1', '');
+    const bundle = await ca.bundle({ name: 'a', address: '10.0.0.1', reached: '203.0.113.1' }, []);
     const [, certificate = ''] = /^== node[.]pem\n(.+?\n-----END CERTIFICATE-----)/ms.exec(bundle) ?? [];
     const { subjectAltName } = new X509Certificate(certificate);
     expect(subjectAltName).toMatch(/IP Address:10[.]0[.]0[.]1, IP Address:203[.]0[.]113[.]1$/);
   });
 
-  it('names those that have not left', async () => {
-    const of = (name: string, state: string) => ({ name, address: `10.0.0.${name}`, state });
-    const nodes = [of('1', 'alive'), of('2', 'failed'), of('3', 'left')];
+  it('lists the nodes that have not left the cluster', async () => {
+    const member = (name: string, state: string) => ({ name, address: `10.0.0.${name}`, state });
+    const nodes = [member('1', 'alive'), member('2', 'failed'), member('3', 'left')];
     const { port } = await start({ Nodes: async () => ({ nodes }) });
     expect(await membersOf([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
       { name: '1', address: '10.0.0.1', isAlive: true },

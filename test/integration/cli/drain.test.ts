@@ -24,9 +24,9 @@ const all = [
   app('other', 'node2', 'node1'),
 ];
 
-/** A peer whose deploys move the apps, but for those that `fails` names. */
-async function draining(fails: string[] = [], given: App[] = all) {
-  const apps = given.map((each) => ({ ...each }));
+/** Starts a peer whose deploys move the apps, except for those listed in `fails`. */
+async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
+  const apps = initialApps.map((each) => ({ ...each }));
   const requests: DeployRequest[] = [];
   const served = await start({
     Apps: async () => ({ apps }),
@@ -36,21 +36,22 @@ async function draining(fails: string[] = [], given: App[] = all) {
       const moved = apps.find(({ repo }) => repo === request.repo);
       if (fails.includes(moved?.name ?? '')) throw new CoveyError('unavailable', 'no way to git');
       Object.assign(moved ?? {}, { master: request.master, slave: request.slave });
-      // Somebody moves wiki meanwhile.
+      // Another user moves wiki in the meantime.
       if (moved?.name === 'blog')
         Object.assign(apps.find(({ name }) => name === 'wiki') ?? {}, { master: 'node2' });
       yield* messages;
     },
   });
   const args = ['drain', 'node1', ...at(served)];
-  return { requests, args, drain: (...more: string[]) => covey([...args, ...more]) };
+  return { requests, args, drain: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
-const said = ({ repo, master, slave }: DeployRequest) => `${repo.split('/').at(-1)}: ${master}/${slave}`;
+const describeDeploy = ({ repo, master, slave }: DeployRequest) =>
+  `${repo.split('/').at(-1)}: ${master}/${slave}`;
 
-describe('drain', () => {
-  test('shows what goes where, and changes nothing', async () => {
-    const { requests, drain } = await draining();
+describe('covey drain', () => {
+  test('--plan prints the moves and changes nothing', async () => {
+    const { requests, drain } = await startDrainPeer();
     expect(await drain('--plan')).toMatchObject({
       exitCode: 0,
       stdout: [
@@ -64,26 +65,26 @@ describe('drain', () => {
     expect(requests).toEqual([]);
   });
 
-  test('moves one after the other, but what somebody else has moved meanwhile', async () => {
-    const { requests, drain } = await draining();
+  test('moves the apps one at a time, and skips an app that was moved in the meantime', async () => {
+    const { requests, drain } = await startDrainPeer();
     const { stdout, stderr, exitCode } = await drain('--yes', '--wait', '--same-commit');
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
-    expect(requests.map(said)).toEqual(['blog: node2/', 'shop: node3/node1']);
+    expect(requests.map(describeDeploy)).toEqual(['blog: node2/', 'shop: node3/node1']);
     expect(requests[0]).toMatchObject({ wait: true, planOnly: false, fromReplica: false, sameCommit: true });
     expect(stdout).toMatch(/\n\nshop: node1 -> node3\n(.*\n)*.*done, deploy id-1/);
     expect(stdout.split('\n').at(-1)).toBe('Moved 3 of 3 apps off node1.');
   });
 
-  test('goes on after a failure, tells it at the end, and goes on with what is left when it is given again', async () => {
+  test('continues after a failure, reports it at the end, and moves the remaining app when run again', async () => {
     const fails = ['blog'];
-    const { requests, drain } = await draining(fails);
+    const { requests, drain } = await startDrainPeer(fails);
     const { stdout, exitCode } = await drain('--yes', '--to', 'node3');
     expect(exitCode).toBe(1);
-    expect(requests.map(said)).toEqual(['blog: node3/', 'shop: node3/node1', 'wiki: node3/']);
+    expect(requests.map(describeDeploy)).toEqual(['blog: node3/', 'shop: node3/node1', 'wiki: node3/']);
     expect(stdout.split('\n').slice(-2)).toEqual(['Moved 2 of 3 apps off node1.', '  blog: no way to git']);
     fails.pop();
     expect(await drain('--yes')).toMatchObject({ exitCode: 0 });
-    expect(requests.slice(3).map(said)).toEqual(['blog: node2/']);
+    expect(requests.slice(3).map(describeDeploy)).toEqual(['blog: node2/']);
     expect(await drain()).toMatchObject({ exitCode: 65 });
     const again = await drain('--yes');
     expect(again.stdout.split('\n')).toEqual([
@@ -92,8 +93,8 @@ describe('drain', () => {
     ]);
   });
 
-  test('as JSON ends with what became of it', async () => {
-    const { drain } = await draining(['shop'], [...all, { name: 'bad', error: 'not JSON' }]);
+  test('--json prints the result as its last line', async () => {
+    const { drain } = await startDrainPeer(['shop'], [...all, { name: 'bad', error: 'not JSON' }]);
     const { stdout, exitCode } = await drain('--yes', '--json', '--replicas');
     expect(exitCode).toBe(1);
     const lines = stdout.split('\n').map((line) => JSON.parse(line));
@@ -120,14 +121,14 @@ describe('drain', () => {
     expect(lines.slice(0, -1)).toHaveLength(2 * messages.length);
   });
 
-  test('says what stays of apps that run on several nodes, in the plan and at the end', async () => {
+  test('lists the services that stay on the node, in the plan and in the summary', async () => {
     const on = (...names: string[]) => names.map((node) => ({ node, state: 'up' }));
-    const given = [
+    const initialApps = [
       { ...app('blog', 'node1'), balanced: on('node1', 'node2') },
       { ...app('other', 'node2'), balanced: on('node2', 'node1') },
       { ...app('wiki', 'node2'), balanced: on('node2', 'node3') },
     ];
-    const { drain } = await draining([], given);
+    const { drain } = await startDrainPeer([], initialApps);
     const planned = await drain('--plan');
     expect(planned).toMatchObject({ exitCode: 0 });
     expect(planned.stdout.split('\n')).toEqual([
@@ -147,20 +148,20 @@ describe('drain', () => {
     expect(json).toMatchObject({ moves: [], services: ['blog', 'other'] });
   });
 
-  test('says whether a node can be restarted, and does nothing', async () => {
+  test('--check reports whether the node can be restarted, and changes nothing', async () => {
     const members = ['node1', 'node2'].map((node) => ({ node, members: [{ service: 'db' }] }));
-    const db = (well: number) => ({
+    const db = (healthy: number) => ({
       ...app('db', 'node1'),
       balanced: members,
-      quorum: [{ service: 'db', members: 3, well, needed: 2 }],
+      quorum: [{ service: 'db', members: 3, well: healthy, needed: 2 }],
     });
-    const { requests, drain } = await draining([], [db(3)]);
+    const { requests, drain } = await startDrainPeer([], [db(3)]);
     expect(await drain('--check')).toMatchObject({
       exitCode: 0,
       stdout: 'node1 can be restarted: each service has enough members without it.',
     });
     expect(await drain('--check', '--json')).toMatchObject({ stdout: '{"node":"node1"}' });
-    const short = await draining([], [db(2)]);
+    const short = await startDrainPeer([], [db(2)]);
     expect(await short.drain('--check')).toMatchObject({
       exitCode: 72,
       stderr: expect.stringContaining('one of the last 2 healthy members of service db'),
@@ -168,8 +169,8 @@ describe('drain', () => {
     expect([...requests, ...short.requests]).toEqual([]);
   });
 
-  test('on a terminal asks, with the plan before it', async () => {
-    const { requests, args } = await draining();
+  test('prints the plan and asks for confirmation on a terminal', async () => {
+    const { requests, args } = await startDrainPeer();
     const command = [process.execPath, main, ...args].join(' ');
     const onTerminal = (input: string) =>
       execa('script', ['-qec', command, '/dev/null'], {
@@ -183,32 +184,32 @@ describe('drain', () => {
     expect(requests).toHaveLength(2);
   });
 
-  test('ends with Ctrl-C: what runs is cancelled, and nothing new begins', async () => {
+  test('Ctrl-C cancels the running move and starts no other', async () => {
     const requests: DeployRequest[] = [];
-    const begun = Promise.withResolvers<void>();
-    const ended = Promise.withResolvers<unknown>();
+    const started = Promise.withResolvers<void>();
+    const cancelled = Promise.withResolvers<unknown>();
     const served = await start({
       Apps: async () => ({ apps: all }),
       Nodes: async () => ({ nodes }),
       async *Deploy(request, { signal }) {
         requests.push(request);
-        signal.addEventListener('abort', () => ended.resolve(signal.reason));
-        begun.resolve();
-        await ended.promise;
+        signal.addEventListener('abort', () => cancelled.resolve(signal.reason));
+        started.resolve();
+        await cancelled.promise;
       },
     });
     const running = covey(['drain', 'node1', '--yes', ...at(served)]);
-    await begun.promise;
+    await started.promise;
     running.kill('SIGINT');
-    expect(await ended.promise).toMatchObject({ code: 'cancelled' });
+    expect(await cancelled.promise).toMatchObject({ code: 'cancelled' });
     const { exitCode, stdout, stderr } = await running;
     expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: 'covey: Interrupted.' });
     expect(stdout.split('\n').at(-1)).toBe('Moved 0 of 3 apps off node1.');
-    expect(requests.map(said)).toEqual(['blog: node2/']);
+    expect(requests.map(describeDeploy)).toEqual(['blog: node2/']);
   });
 
-  test('an app whose record cannot be read is a reason to look, also in a plan', async () => {
-    const { drain } = await draining([], [{ name: 'bad', error: 'not JSON' }]);
+  test('exits with 1 if a record is unreadable, even with --plan', async () => {
+    const { drain } = await startDrainPeer([], [{ name: 'bad', error: 'not JSON' }]);
     expect(await drain('--plan')).toMatchObject({
       exitCode: 1,
       stdout: 'No apps to move off node1.\nCannot plan a move for bad: not JSON',

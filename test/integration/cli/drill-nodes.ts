@@ -11,14 +11,14 @@ import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { certificates, plan, start } from './runs.ts';
 
-export const shop = (more: App = {}): App => ({
+export const shop = (overrides: App = {}): App => ({
   name: 'shop',
   repo: 'https://git.example.com/shop',
   branch: 'master',
   master: 'node1',
   slave: 'node2',
   urls: ['http://shop.lab', 'https://shop.lab'],
-  ...more,
+  ...overrides,
 });
 
 const PAGE = 'the page of the shop\n';
@@ -29,7 +29,7 @@ type ReceivedRequest = { httpVersion: string; socket: unknown };
 interface FakeNode {
   name: string;
   address: string;
-  /** What visitors get. */
+  /** The HTTP status that clients receive. */
   status: number;
   seen: number;
   /** Responds with 503 to that many requests, all of which the client started after this call. */
@@ -38,12 +38,12 @@ interface FakeNode {
 }
 
 /**
- * Three nodes that serve the shop, on addresses of loopback that nobody else has, and a peer whose
- * deploys move it.
+ * Starts three nodes that serve the shop on random loopback addresses, and a peer whose deploys
+ * move the app.
  */
 export async function startCluster(
   app: App = shop(),
-  deploy: (turn: number) => Promise<void> = async () => {},
+  deploy: (deployNumber: number) => Promise<void> = async () => {},
 ) {
   const nodes = await Promise.all(['node1', 'node2', 'node3'].map(startNode));
   const requests: DeployRequest[] = [];
@@ -104,12 +104,12 @@ async function startNode(name: string): Promise<FakeNode> {
     if (isNew && --failing.left === 0) failing.done();
     return isNew;
   };
-  const answer = (request: ReceivedRequest, response: { statusCode: number; end(body: string): void }) => {
+  const respond = (request: ReceivedRequest, response: { statusCode: number; end(body: string): void }) => {
     node.seen += 1;
     response.statusCode = shouldFail(request) ? 503 : node.status;
     response.end(PAGE);
   };
-  const servers: Server[] = [createServer(answer), createSecureServer(tls, answer)];
+  const servers: Server[] = [createServer(respond), createSecureServer(tls, respond)];
   for (const [index, server] of servers.entries()) {
     server.on('connection', (socket) => {
       sockets.add(socket);

@@ -11,18 +11,18 @@ afterEach(async () => {
   cluster = undefined;
 });
 
-/** A cluster, and a drill of its app. */
-async function drilling(...given: Parameters<typeof startCluster>) {
-  cluster = await startCluster(...given);
+/** Starts a cluster, and returns a function that runs a drill of its app. */
+async function startDrillCluster(...clusterArgs: Parameters<typeof startCluster>) {
+  cluster = await startCluster(...clusterArgs);
   const args = ['drill', 'shop', ...at(cluster.served)];
-  return { ...cluster, args, drill: (...more: string[]) => covey([...args, ...more]) };
+  return { ...cluster, args, drill: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
 const lines = (text: string) => text.split('\n').map((line) => JSON.parse(line));
 
-describe('drill', () => {
-  test('tells what it would do, and asks nobody for the site', async () => {
-    const { requests, nodes, drill } = await drilling();
+describe('covey drill', () => {
+  test('--plan prints the steps and sends no requests', async () => {
+    const { requests, nodes, drill } = await startDrillCluster();
     expect(await drill('--plan', '--rate', '200', '--path', '/up')).toMatchObject({
       exitCode: 0,
       stdout: [
@@ -32,11 +32,11 @@ describe('drill', () => {
         '   3  move back to node1',
       ].join('\n'),
     });
-    expect([requests, nodes.map(({ seen }) => seen)]).toEqual([[], [0, 0, 0]]);
+    expect([requests, nodes.map(({ seen: requestCount }) => requestCount)]).toEqual([[], [0, 0, 0]]);
   });
 
-  test('deploys the same commit again, there and back, and no request fails', async () => {
-    const { requests, nodes, deploys, drill } = await drilling();
+  test('redeploys the same commit, moves the app away and back, and reports no failed requests', async () => {
+    const { requests, nodes, deploys, drill } = await startDrillCluster();
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(deploys()).toEqual(['node1/node2', 'node2/node1', 'node1/node2']);
@@ -45,13 +45,13 @@ describe('drill', () => {
     expect(stdout).toMatch(/\nshop: redeploying on node1\nPlan: (.*\n)+.*done, deploy id-1/);
     expect(stdout).toMatch(/\nmove back to node1 +\d+ +0 +\d+ +\d+ ms +.* 1\.5 MB\nall /);
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
-    for (const { seen } of nodes) expect(seen).toBeGreaterThan(40);
+    for (const { seen: requestCount } of nodes) expect(requestCount).toBeGreaterThan(40);
   });
 
-  test('as JSON ends with what became of it, and exits with 1 where a request failed', async () => {
-    const { nodes, drill } = await drilling(shop(), async (turn) => {
+  test('--json prints the report as its last line, and exits with 1 if a request failed', async () => {
+    const { nodes, drill } = await startDrillCluster(shop(), async (deployNumber) => {
       const node2 = nodes.find(({ name }) => name === 'node2');
-      if (turn === 2) await node2?.failNewRequests(5);
+      if (deployNumber === 2) await node2?.failNewRequests(5);
     });
     const { stdout, exitCode } = await drill('--yes', '--json', '--to', 'node3', '--rate', '100');
     expect(exitCode).toBe(1);
@@ -68,15 +68,15 @@ describe('drill', () => {
       sentBytes: 1_500_000,
       ...counts,
     });
-    const some = expect.any(Number);
+    const anyNumber = expect.any(Number);
     expect(last).toEqual({
       app: 'shop',
       sites: ['http://shop.lab/', 'https://shop.lab/'],
       rate: 100,
-      before: { requests: some, failed: 0, ...counts },
-      phases: [phase('redeploy', 'node1', 0), phase('there', 'node3', some), phase('back', 'node1', 0)],
-      all: { requests: some, failed: some, ...counts },
-      nodes: ['node1', 'node2', 'node3'].map((node) => ({ node, requests: some, failed: some })),
+      before: { requests: anyNumber, failed: 0, ...counts },
+      phases: [phase('redeploy', 'node1', 0), phase('there', 'node3', anyNumber), phase('back', 'node1', 0)],
+      all: { requests: anyNumber, failed: anyNumber, ...counts },
+      nodes: ['node1', 'node2', 'node3'].map((node) => ({ node, requests: anyNumber, failed: anyNumber })),
       failures: expect.any(Array),
     });
     expect(last.all.failed).toBe(5);
@@ -88,8 +88,10 @@ describe('drill', () => {
     });
   });
 
-  test('ends with a move that fails, whose app is where it was', async () => {
-    const { deploys, drill } = await drilling(shop(), async (turn) => (turn === 2 ? broken() : undefined));
+  test('stops after a failed move, and does not move the app back', async () => {
+    const { deploys, drill } = await startDrillCluster(shop(), async (deployNumber) =>
+      deployNumber === 2 ? broken() : undefined,
+    );
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
       exitCode: 69,
@@ -99,8 +101,10 @@ describe('drill', () => {
     expect(stdout).toMatch(/\nmove to node2 \(failed\) .*\nmove back to node1 \(not done\) +0 /);
   });
 
-  test('brings the app back once more where the way back fails', async () => {
-    const { deploys, drill } = await drilling(shop(), async (turn) => (turn === 3 ? broken() : undefined));
+  test('retries the move back if it fails', async () => {
+    const { deploys, drill } = await startDrillCluster(shop(), async (deployNumber) =>
+      deployNumber === 3 ? broken() : undefined,
+    );
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
       exitCode: 69,
@@ -110,48 +114,50 @@ describe('drill', () => {
     expect(stdout).toMatch(/\n\nshop: returning to node1\n/);
   });
 
-  test('says how the app comes back where it cannot bring it', async () => {
+  test('prints the command to move the app back if the retry fails too', async () => {
     const app = shop({ slave: '' });
-    const { drill } = await drilling(app, async (turn) => (turn >= 3 ? broken() : undefined));
+    const { drill } = await startDrillCluster(app, async (deployNumber) =>
+      deployNumber >= 3 ? broken() : undefined,
+    );
     const { stderr, exitCode } = await drill('--yes', '--json');
     expect(exitCode).toBe(69);
-    const how = 'covey move shop --to node1 --no-slave --same-commit';
-    const hint = `Look at the cable. Cannot move shop back to node1: no way to node2. Run \`${how}\` to retry.`;
+    const moveCommand = 'covey move shop --to node1 --no-slave --same-commit';
+    const hint = `Look at the cable. Cannot move shop back to node1: no way to node2. Run \`${moveCommand}\` to retry.`;
     expect(lines(stderr)).toEqual([{ error: { code: 'unavailable', message: 'no way to node2', hint } }]);
   });
 
-  test('ends with Ctrl-C: load and operation end, and it says how the app comes back', async () => {
-    const begun = Promise.withResolvers<void>();
-    const { deploys, drill } = await drilling(shop(), async (turn) => {
-      if (turn < 2) return;
-      begun.resolve();
+  test('Ctrl-C stops the load and the operation, and prints the command to move the app back', async () => {
+    const started = Promise.withResolvers<void>();
+    const { deploys, drill } = await startDrillCluster(shop(), async (deployNumber) => {
+      if (deployNumber < 2) return;
+      started.resolve();
       await new Promise(() => {});
     });
     const running = drill('--yes');
-    await begun.promise;
+    await started.promise;
     running.kill('SIGINT');
     const { exitCode, stderr, stdout } = await running;
-    const how = 'covey move shop --to node1 --slave node2 --same-commit';
-    const hint = `Run \`covey app shop\`. If the app is not on node1, run \`${how}\`.`;
+    const moveCommand = 'covey move shop --to node1 --slave node2 --same-commit';
+    const hint = `Run \`covey app shop\`. If the app is not on node1, run \`${moveCommand}\`.`;
     expect({ exitCode, stderr }).toEqual({ exitCode: 130, stderr: `covey: Interrupted.\n${hint}` });
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
     expect(deploys()).toHaveLength(2);
   });
 
-  test('is given up after the time that it may take', async () => {
-    const { deploys, drill } = await drilling(shop(), () => new Promise(() => {}));
+  test('aborts after --timeout', async () => {
+    const { deploys, drill } = await startDrillCluster(shop(), () => new Promise(() => {}));
     const { exitCode, stderr } = await drill('--redeploy-only', '--yes', '--timeout', '5s');
     expect(exitCode).toBe(124);
     expect(stderr).toMatch(/^covey: The drill did not finish within 5s\.\nIncrease `--timeout`\./);
     expect(deploys()).toHaveLength(1);
   });
 
-  test('blames nothing that is done for what the load itself breaks', async () => {
-    const { requests, nodes, drill } = await drilling();
+  test('changes nothing if requests already fail under the load alone', async () => {
+    const { requests, nodes, drill } = await startDrillCluster();
     const running = drill('--yes', '--redeploy-only');
     const node2 = nodes[1];
     if (!node2) throw new Error('three nodes');
-    // The looks before are two of each way: what comes after them is load.
+    // The initial probes send two requests per protocol, so any further requests are the load.
     await vi.waitFor(() => expect(node2.seen).toBeGreaterThan(10), 15_000);
     node2.status = 503;
     const { exitCode, stderr } = await running;
@@ -162,8 +168,8 @@ describe('drill', () => {
     expect(requests).toEqual([]);
   });
 
-  test('does not begin where a node does not serve the app', async () => {
-    const { requests, nodes, drill } = await drilling();
+  test('does not start if a node does not serve the app', async () => {
+    const { requests, nodes, drill } = await startDrillCluster();
     await nodes[2]?.close();
     expect(await drill('--yes')).toMatchObject({
       exitCode: 69,
@@ -178,12 +184,12 @@ describe('drill', () => {
     [shop({ urls: ['http://10.0.0.1'] }), 'shop has no site that the drill can send requests to.', 72],
     [shop({ maintenance: true }), 'shop is in maintenance.', 72],
     [shop({ error: 'not JSON' }), 'not JSON', 65],
-  ])('is refused for %j', async (app, message, status) => {
-    const { drill } = await drilling(app);
+  ])('rejects the app %j', async (app, message, status) => {
+    const { drill } = await startDrillCluster(app);
     const { stderr, exitCode } = await drill('--yes');
-    expect({ exitCode, said: stderr.split('\n')[0] }).toEqual({
+    expect({ exitCode, firstLine: stderr.split('\n')[0] }).toEqual({
       exitCode: status,
-      said: `covey: ${message}`,
+      firstLine: `covey: ${message}`,
     });
   });
 
@@ -192,14 +198,14 @@ describe('drill', () => {
     ['--rate', '0', 'Expected a positive integer.'],
     ['--path', 'up', 'starts with "/"'],
     ['--timeout', '2d', 'at most one day.'],
-  ])('takes no %s %s', async (option, value, message) => {
+  ])('rejects %s %s as a usage error', async (option, value, message) => {
     const { stderr, exitCode } = await covey(['drill', 'shop', '--yes', option, value]);
     expect(exitCode).toBe(64);
     expect(stderr).toContain(message);
   });
 
-  test('on a terminal asks, with the plan before it', async () => {
-    const { requests, args, drill } = await drilling();
+  test('prints the plan and asks for confirmation on a terminal', async () => {
+    const { requests, args, drill } = await startDrillCluster();
     expect(await drill()).toMatchObject({ exitCode: 65 });
     const command = [process.execPath, main, ...args].join(' ');
     const { stdout } = await execa('script', ['-qec', command, '/dev/null'], {

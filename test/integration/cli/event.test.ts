@@ -19,8 +19,8 @@ const fired: FiredEvent = {
 };
 const since = Date.UTC(2026, 2, 1, 9);
 
-/** A peer on which these states follow one that was fired. */
-async function firing(...states: Partial<FiredEvent>[]) {
+/** Starts a peer that reports these states after an event was fired. */
+async function startEventPeer(...states: Partial<FiredEvent>[]) {
   const requests: EventRequest[] = [];
   const served = await start({
     async *Event(request) {
@@ -32,14 +32,14 @@ async function firing(...states: Partial<FiredEvent>[]) {
   return { requests, run: (...args: string[]) => covey(['event', ...args, ...at(served)]) };
 }
 
-test('prints the id of what it fired, as consul event does', async () => {
-  const { requests, run } = await firing({ state: 'done' });
+test('prints the ID of the fired event, as consul event does', async () => {
+  const { requests, run } = await startEventPeer({ state: 'done' });
   expect(await run('destroy', payload)).toMatchObject({ exitCode: 0, stderr: '', stdout: `Event ID: ${id}` });
   expect(requests).toEqual([{ name: 'destroy', payload, wait: false }]);
 });
 
-test('follows it until it is done', async () => {
-  const { run } = await firing(
+test('--wait prints each state until the operation is done', async () => {
+  const { run } = await startEventPeer(
     { state: 'queued' },
     { state: 'running', node: 'node2' },
     { state: 'done', node: 'node2' },
@@ -58,14 +58,14 @@ test.each([
   ],
   [{ errorCode: '' }, 2, 'The event failed on node2.'],
   [{ errorCode: 'of-tomorrow', errorMessage: 'no' }, 2, 'The event failed on node2.'],
-])('ends as its operation did: %j', async (error, exitCode, message) => {
-  const { run } = await firing({ state: 'failed', node: 'node2', ...error });
+])('--wait exits with the error of the operation: %j', async (error, exitCode, message) => {
+  const { run } = await startEventPeer({ state: 'failed', node: 'node2', ...error });
   const failed = await run('destroy', payload, '--wait');
   expect(failed).toMatchObject({ exitCode, stdout: `Event ID: ${id}\nfailed on node2` });
   expect(failed.stderr).toMatch(new RegExp(`^covey: ${message}\n.*for the event ID ${id}`));
 });
 
-test('tells what became of the events, and that the peer acts on none', async () => {
+test('lists recent events with their results, and notes if the peer ignores events', async () => {
   const events = [
     { ...fired, state: 'failed', since, errorMessage: 'node1 is\u001b[1m dead.' },
     { id: 'e-2', state: 'queued', node: 'node1', since: since + 1_500 },
@@ -91,13 +91,13 @@ test.each([
   [['--wait'], 'error: `--wait` requires an event name'],
   [['destroy', payload, '--list'], 'error: `--list` cannot be used with an event name'],
   [['explode', payload], 'Allowed choices are deploy, destroy, migrate.'],
-])('%j is no command line', async (args, message) => {
+])('%j is a usage error', async (args, message) => {
   const { exitCode, stdout, stderr } = await covey(['event', ...args]);
   expect({ exitCode, stdout }).toEqual({ exitCode: 64, stdout: '' });
   expect(stderr).toContain(message);
 });
 
-test('what is not right is refused with what is wrong, and nothing is fired', async () => {
+test('rejects an invalid payload with the reason, and fires nothing', async () => {
   const events = { enabled: true, fire: () => expect.unreachable(), list: async () => [], async *watch() {} };
   const served = await start({ Event: event({ node: 'node1', logger, events }) });
   expect(await covey(['event', 'destroy', '{"repo": "x"}', ...at(served)])).toMatchObject({

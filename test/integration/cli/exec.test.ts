@@ -9,8 +9,8 @@ useCertificates();
 
 const bytes = (text: string) => Buffer.from(text);
 
-/** A peer whose command gives back what it reads, after `first`, and ends with 7. */
-async function echoing(first: ExecOutput[] = []) {
+/** Starts a peer whose command sends `first`, echoes its input and exits with 7. */
+async function startEchoPeer(first: ExecOutput[] = []) {
   const inputs: ExecInput[] = [];
   const served = await start({
     async *Exec(requests) {
@@ -26,16 +26,16 @@ async function echoing(first: ExecOutput[] = []) {
   return { inputs, peer: at(served) };
 }
 
-const settings = (more: object) => ({
+const execaOptions = (overrides: object) => ({
   env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'xterm' },
   extendEnv: false,
   reject: false as const,
   timeout: 20_000,
-  ...more,
+  ...overrides,
 });
 
-test('input, output, error and exit status are those of the command', async () => {
-  const { peer, inputs } = await echoing([{ stderr: bytes('oh') }]);
+test('passes through the input, output, error output and exit status of the command', async () => {
+  const { peer, inputs } = await startEchoPeer([{ stderr: bytes('oh') }]);
   const options = [
     '--service',
     'web',
@@ -54,7 +54,7 @@ test('input, output, error and exit status are those of the command', async () =
   const done = await execa(
     process.execPath,
     [main, 'exec', 'shop', ...options, ...peer, '--', 'ls', '-l', '--json'],
-    { ...settings({ input }), encoding: 'buffer' },
+    { ...execaOptions({ input }), encoding: 'buffer' },
   );
   expect(done.exitCode).toBe(7);
   expect(Buffer.from(done.stdout)).toEqual(input);
@@ -72,22 +72,22 @@ test('input, output, error and exit status are those of the command', async () =
   });
 });
 
-test('a command that ends before its input leaves no covey behind that waits for it', async () => {
+test('exits when the command does, even if standard input is still open', async () => {
   const served = await start({
     async *Exec() {
       yield { exitCode: 0 };
     },
   });
   const running = execa(process.execPath, [main, 'exec', 'shop', ...at(served), '--', 'true'], {
-    ...settings({}),
+    ...execaOptions({}),
     stdin: 'pipe',
   });
   expect(await running).toMatchObject({ exitCode: 0, stdout: '' });
 });
 
-test('JSON tears no character, and ends with the exit code', async () => {
+test('--json does not split a character across lines, and prints the exit code last', async () => {
   const [head, tail] = [bytes('é').subarray(0, 1), bytes('é').subarray(1)];
-  const { peer } = await echoing([
+  const { peer } = await startEchoPeer([
     { stdout: head },
     { stderr: Buffer.from([...bytes('x'), 0xc3]) },
     { stdout: tail },
@@ -102,34 +102,34 @@ test('JSON tears no character, and ends with the exit code', async () => {
   ]);
 });
 
-test('--tty needs a terminal', async () => {
-  const { peer } = await echoing();
+test('--tty fails if standard input is not a terminal', async () => {
+  const { peer } = await startEchoPeer();
   expect(await covey(['exec', 'shop', '--tty', ...peer, '--', 'sh'])).toMatchObject({
     exitCode: 65,
     stderr: 'covey: Cannot use `--tty`: standard input is not a terminal.\nRun the command without `--tty`.',
   });
 });
 
-test('a terminal is raw while the command runs, and what it was afterwards', async () => {
-  const { peer, inputs } = await echoing([{ stdout: bytes('begun') }]);
+test('--tty puts the terminal in raw mode while the command runs, and restores it afterwards', async () => {
+  const { peer, inputs } = await startEchoPeer([{ stdout: bytes('begun') }]);
   const command = [process.execPath, main, 'exec', 'shop', '--tty', ...peer, '--', 'sh'].join(' ');
   const script = `stty rows 33 cols 111; stty -g; ${command}; echo "ended $?"; stty -g`;
-  const running = execa('script', ['-qec', script, '/dev/null'], { ...settings({}), stdin: 'pipe' });
-  let seen = '';
+  const running = execa('script', ['-qec', script, '/dev/null'], { ...execaOptions({}), stdin: 'pipe' });
+  let output = '';
   running.stdout.on('data', (data: Buffer) => {
-    seen += data;
-    if (seen.includes('begun') && !running.stdin.writableEnded) running.stdin.end('\u0003q');
+    output += data;
+    if (output.includes('begun') && !running.stdin.writableEnded) running.stdin.end('\u0003q');
   });
   const { stdout } = await running;
   const [before = '', ...rest] = stdout.replaceAll('\r', '').split('\n');
-  // Ctrl-C is a key for the command, not a signal for covey.
+  // Ctrl-C reaches the command as a key, not covey as a signal.
   expect(inputs.flatMap(({ stdin }) => (stdin ? [`${stdin}`] : [])).join('')).toBe('\u0003q');
   expect(inputs[0]?.start?.size).toEqual({ rows: 33, columns: 111 });
   expect(rest.join('\n')).toContain('ended 7');
   expect(rest.at(-1) || rest.at(-2)).toBe(before);
 });
 
-test('Ctrl-C without a terminal for it ends the command on the peer, and covey with 130', async () => {
+test('without --tty, Ctrl-C cancels the command on the peer and covey exits with 130', async () => {
   const cancelled = Promise.withResolvers<void>();
   const served = await start({
     async *Exec(_, { signal }) {
@@ -139,7 +139,7 @@ test('Ctrl-C without a terminal for it ends the command on the peer, and covey w
     },
   });
   const running = execa(process.execPath, [main, 'exec', 'shop', ...at(served), '--', 'sh'], {
-    ...settings({}),
+    ...execaOptions({}),
     stdin: 'pipe',
   });
   await once(running.stdout, 'data');

@@ -16,15 +16,15 @@ test.each([
     { outcome: 'failed', pending: true },
     'Interrupted: the deploy of shop is not fully undone yet, and covey will retry the undo.',
   ],
-])('Ctrl-C waits for the end, and says that it was %j', async (end, message) => {
+])('Ctrl-C waits for the operation to finish and reports its result: %j', async (result, message) => {
   const operations: PastOperation[] = [{ app, operation: 'deploy', id: 'before', outcome: 'done' }];
   const served = await start({
     Apps: async () => ({ apps: [{ name: app, repo: 'r', branch: 'b', master: 'node1' }] }),
     async *Deploy({ requestId }, { signal }) {
       yield { plan };
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
-      // The peer goes on after its caller has gone.
-      setTimeout(() => operations.push({ app, operation: 'deploy', id: requestId, ...end }), 700);
+      // The peer continues after the CLI has cancelled the call.
+      setTimeout(() => operations.push({ app, operation: 'deploy', id: requestId, ...result }), 700);
     },
     History: async () => ({ operations }),
   });
@@ -39,7 +39,7 @@ test.each([
   ]);
 });
 
-test('a restore is told from others by the lock that it holds', async () => {
+test('Ctrl-C identifies a restore without a request ID by the lock that it holds', async () => {
   const operations: PastOperation[] = [{ app, operation: 'restore', id: 'before', outcome: 'done' }];
   const served = await start({
     async *Restore(_, { signal }) {

@@ -10,46 +10,59 @@ import { asking, done, expectErrorAsJson } from './verbs.ts';
 useCertificates();
 const page = await cliPage();
 
-/** Those that ask nobody, or each peer, and are tried below; `push` has a test of its own. */
-const others = ['push', 'health', 'check', 'ca', 'cluster', 'login', 'logout', 'completion', 'ui', 'version'];
+/**
+ * Commands that call no peer, or every peer, and are tested below. `push` has its own test file.
+ */
+const testedSeparately = [
+  'push',
+  'health',
+  'check',
+  'ca',
+  'cluster',
+  'login',
+  'logout',
+  'completion',
+  'ui',
+  'version',
+];
 
-test('each verb is tried', () => {
-  expect([...Object.keys(asking), ...others].sort()).toEqual(commandNames.toSorted());
+test('every command has a JSON test', () => {
+  expect([...Object.keys(asking), ...testedSeparately].sort()).toEqual(commandNames.toSorted());
 });
 
-/** Each line as the JSON that it has to be. */
+/** Parses each line as JSON. */
 const lines = (text: string): unknown[] => text.split('\n').map((line) => JSON.parse(line));
 
-/** The page says of a document that is no message of the API which keys it has. */
-function expectDescribed(verb: string, document: unknown): void {
-  expect(page).toContain(`- \`${verb}\`: \`{${Object.keys(document as object).join(', ')}}\``);
+/** Asserts that the CLI reference lists the keys of a JSON document that is not an API message. */
+function expectDescribed(command: string, document: unknown): void {
+  expect(page).toContain(`- \`${command}\`: \`{${Object.keys(document as object).join(', ')}}\``);
 }
 
-describe.each(Object.entries(asking))('%s --json', (verb, { args, answers, last }) => {
-  test('ends with the result', async () => {
-    const served = await start(answers);
-    const { stdout, stderr, exitCode } = await covey([verb, ...args, '--json', ...at(served)]);
+describe.each(Object.entries(asking))('%s --json', (command, { args, answers: handlers, last: lastLine }) => {
+  test('prints the result as its last line', async () => {
+    const served = await start(handlers);
+    const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...at(served)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
-    expect(lines(stdout).at(-1)).toMatchObject(last);
-    expect(lines(stdout)).toHaveLength(last === done ? messages.length : 1);
-    if (['drain', 'drill', 'maintenance'].includes(verb)) expectDescribed(verb, lines(stdout)[0]);
+    expect(lines(stdout).at(-1)).toMatchObject(lastLine);
+    expect(lines(stdout)).toHaveLength(lastLine === done ? messages.length : 1);
+    if (['drain', 'drill', 'maintenance'].includes(command)) expectDescribed(command, lines(stdout)[0]);
   });
 });
 
 /**
- * One of each kind: a question, a stream, an operation, and one of several calls. Test/full has the
- * others.
+ * One command of each kind: a single call, a stream, an operation, and several calls. test/full
+ * covers the others.
  */
-test.each(['status', 'watch', 'deploy', 'drain'])('%s --json tells an error as JSON', expectErrorAsJson);
+test.each(['status', 'watch', 'deploy', 'drain'])('%s --json prints an error as JSON', expectErrorAsJson);
 
-test('health has every peer in one document, and one that does not answer is an error', async () => {
-  const [one, away] = [await start({}), await start({})];
-  await away.stop(0);
-  const { stdout, stderr, exitCode } = await covey(['health', '--json', ...at(away), ...at(one)]);
+test('health --json prints all peers in one document, and fails if one is unreachable', async () => {
+  const [one, stopped] = [await start({}), await start({})];
+  await stopped.stop(0);
+  const { stdout, stderr, exitCode } = await covey(['health', '--json', ...at(stopped), ...at(one)]);
   expect(lines(stdout)).toEqual([
     {
       peers: [
-        { peer: `127.0.0.1:${away.port}`, status: 'no answer' },
+        { peer: `127.0.0.1:${stopped.port}`, status: 'no answer' },
         { peer: `127.0.0.1:${one.port}`, status: 'SERVING' },
       ],
     },
@@ -59,12 +72,12 @@ test('health has every peer in one document, and one that does not answer is an 
   expect(lines(stderr)).toMatchObject([{ error: { code: 'unavailable' } }]);
 });
 
-test('ca tells the files that it wrote, and what is in its way', async () => {
+test('ca --json prints the files that it wrote, or a conflict error', async () => {
   const dir = certificates.dir('json');
   const init = ['ca', 'init', '--dir', dir, '--json'];
-  const made = await covey(init);
-  expect(lines(made.stdout)).toEqual([{ cert: `${dir}/ca.pem`, key: `${dir}/ca.key` }]);
-  expectDescribed('ca', lines(made.stdout)[0]);
+  const created = await covey(init);
+  expect(lines(created.stdout)).toEqual([{ cert: `${dir}/ca.pem`, key: `${dir}/ca.key` }]);
+  expectDescribed('ca', lines(created.stdout)[0]);
   const issued = await covey(['ca', 'issue', 'node9', '--dir', dir, '--out', `${dir}/n9`, '--json']);
   expect(lines(issued.stdout)).toEqual([{ cert: `${dir}/n9/node.pem`, key: `${dir}/n9/node.key` }]);
   const like = `${dir}/node1.env`;
@@ -80,7 +93,7 @@ test('ca tells the files that it wrote, and what is in its way', async () => {
   ]);
 });
 
-test('ca root asks a peer', async () => {
+test('ca root prints the root certificate from a peer', async () => {
   const root = {
     certificate: 'PEM\n',
     fingerprint: 'AA:BB',
@@ -95,7 +108,7 @@ test('ca root asks a peer', async () => {
   expect(refused).toMatchObject({ stdout: '', exitCode: 72 });
 });
 
-test('ui tells its address while it serves it', async () => {
+test('ui --json prints its URL while it is running', async () => {
   const running = covey(['ui', '--url', '--json', ...at(await start({}))]);
   const first = await running[Symbol.asyncIterator]().next();
   expect(JSON.parse(String(first.value))).toEqual({ url: expect.stringMatching(/^http:\/\/127/) });
@@ -104,24 +117,24 @@ test('ui tells its address while it serves it', async () => {
   expect((await running).exitCode).toBe(0);
 });
 
-test('check tells as JSON why it could not, and keeps its exit status', async () => {
+test('check --json prints why the check could not run, and still exits with 2', async () => {
   const { stderr, exitCode } = await covey(['check', '/nowhere', '--json']);
   expect(exitCode).toBe(2);
   expect(lines(stderr)).toMatchObject([{ error: { code: 'not-found' } }]);
 });
 
-test('completion and version are documents too', async () => {
+test('completion --json and version --json print JSON documents', async () => {
   const { stdout } = await covey(['completion', 'bash', '--json']);
   expect(lines(stdout)).toEqual([{ shell: 'bash', script: expect.stringContaining('complete -F') }]);
   expectDescribed('completion', lines(stdout)[0]);
   const commit = programCommit();
   const nodes = [{ name: 'node1', version: '1.2.3', commit: '0123abcd' }];
   const served = await start({ Nodes: async () => ({ nodes }) });
-  const asked = await covey(['version', '--json', ...at(served)]);
-  expect(lines(asked.stdout)).toEqual([{ version, commit, nodes }]);
-  expectDescribed('version', lines(asked.stdout)[0]);
-  const alone = await covey(['version', '--json', '--tls-dir', '/nowhere']);
-  expect(lines(alone.stdout)).toEqual([
+  const withCluster = await covey(['version', '--json', ...at(served)]);
+  expect(lines(withCluster.stdout)).toEqual([{ version, commit, nodes }]);
+  expectDescribed('version', lines(withCluster.stdout)[0]);
+  const withoutCluster = await covey(['version', '--json', '--tls-dir', '/nowhere']);
+  expect(lines(withoutCluster.stdout)).toEqual([
     { version, commit, nodes: [], problem: expect.stringContaining('is missing') },
   ]);
 });
@@ -130,7 +143,7 @@ test.each([
   [[], 'No command was specified.'],
   [['move', 'shop'], "required option '--to <node>' not specified"],
   [['nope'], "unknown command 'nope'"],
-])('%j is told as JSON to be wrong', async (args, message) => {
+])('%j --json prints the usage error as JSON', async (args, message) => {
   const { stdout, stderr, exitCode } = await covey([...args, '--json']);
   expect({ stdout, exitCode }).toEqual({ stdout: '', exitCode: 64 });
   const error = { code: 'usage', message: expect.stringContaining(message), hint: expect.any(String) };

@@ -3,8 +3,8 @@ import { at, covey, start, useCertificates } from './runs.ts';
 
 useCertificates();
 
-describe('lists', () => {
-  test('apps', async () => {
+describe('list commands', () => {
+  test('apps prints a table or JSON', async () => {
     const apps = [
       {
         name: 'shop',
@@ -25,12 +25,12 @@ describe('lists', () => {
     expect(json).toMatchObject({ apps });
   });
 
-  test('apps with a slave that has no replica of all that they keep', async () => {
-    const kept = { master: 'node1', slave: 'node2', unreplicated: ['web:/srv/box'] };
+  test("apps notes if the slave is missing some or all of an app's data", async () => {
+    const common = { master: 'node1', slave: 'node2', unreplicated: ['web:/srv/box'] };
     const apps = [
-      { name: 'blog', ...kept },
-      { name: 'shop', ...kept, volumes: ['shop_db'] },
-      { name: 'wiki', ...kept, slave: '' },
+      { name: 'blog', ...common },
+      { name: 'shop', ...common, volumes: ['shop_db'] },
+      { name: 'wiki', ...common, slave: '' },
     ];
     const served = await start({ Apps: async () => ({ apps }) });
     expect((await covey(['apps', ...at(served)])).stdout.split('\n').slice(1)).toEqual([
@@ -40,8 +40,8 @@ describe('lists', () => {
     ]);
   });
 
-  test('apps with the nodes of those that run on several, and how each is', async () => {
-    const state = (node: string, now: string) => ({ node, state: now, services: ['web'] });
+  test('apps shows the state of each node of an app that runs on several nodes', async () => {
+    const state = (node: string, nodeState: string) => ({ node, state: nodeState, services: ['web'] });
     const balanced = [state('node1', 'up'), state('node2', 'down'), state('node3', 'unknown')];
     const apps = [
       { name: 'shop', master: 'node1', balanced },
@@ -57,7 +57,7 @@ describe('lists', () => {
     expect(json.apps[0].balanced).toMatchObject(balanced);
   });
 
-  test('nodes', async () => {
+  test('nodes prints the state, version and load of each node', async () => {
     const gib = 1024 ** 3;
     const load = {
       load: 0.5,
@@ -88,11 +88,11 @@ describe('lists', () => {
     ]);
   });
 
-  test('the history, with its limit, and exit status 1 where one cannot be read', async () => {
-    const asked: object[] = [];
+  test('history sends its limit, and exits with 1 if a history is unreadable', async () => {
+    const requests: object[] = [];
     const served = await start({
       History: async (request) => {
-        asked.push(request);
+        requests.push(request);
         const row = { app: 'shop', operation: 'deploy', by: 'alice', ended: 1, outcome: 'done' };
         return {
           operations: [row],
@@ -105,7 +105,7 @@ describe('lists', () => {
     expect(all.stdout).toContain('warning: The history in x cannot be read.');
     const one = await covey(['history', 'shop', '--limit', '5', ...at(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       { app: '', limit: 0 },
       { app: 'shop', limit: 5 },
     ]);
@@ -115,8 +115,8 @@ describe('lists', () => {
     });
   });
 
-  test('volumes, of one app or of all', async () => {
-    const asked: string[] = [];
+  test('volumes lists the volumes or the retention of one app or of all apps', async () => {
+    const requests: string[] = [];
     const moment = Date.UTC(2026, 0, 2, 3, 4, 5);
     const row = { app: 'shop', volume: 'shop_db', master: 'node1', slave: 'node2', lagMs: 35_000 };
     const purge = {
@@ -129,7 +129,7 @@ describe('lists', () => {
     };
     const served = await start({
       Volumes: async ({ app, retention }) => {
-        asked.push(app);
+        requests.push(app);
         return {
           retention: retention ? [purge] : [],
           volumes: [{ ...row, lastSnapshotAt: moment, lastReplicatedAt: moment, intervalMs: 3_600_000 }],
@@ -152,10 +152,10 @@ describe('lists', () => {
     ]);
     const json = await covey(['volumes', '--retention', '--json', ...at(served)]);
     expect(JSON.parse(json.stdout)).toMatchObject({ retention: [{ ...purge, held: '' }] });
-    expect(asked).toEqual(['', 'shop', 'shop', '']);
+    expect(requests).toEqual(['', 'shop', 'shop', '']);
   });
 
-  test('status, which exits with 1 when something is wrong', async () => {
+  test('status exits with 1 for a problem but not for a notice', async () => {
     const containers = [
       { app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: 'healthy', restarts: 2 },
       { app: 'shop', service: 'db', name: 'shop-db-1', state: 'running' },
@@ -167,9 +167,9 @@ describe('lists', () => {
     const problems: string[] = [];
     const notices: string[] = [];
     const served = await start({ Status: async () => ({ nodes, problems, notices }) });
-    const well = await covey(['status', ...at(served)]);
-    expect(well).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(well.stdout.split('\n')).toEqual([
+    const healthy = await covey(['status', ...at(served)]);
+    expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(healthy.stdout.split('\n')).toEqual([
       'NODE   PEER         GENERATION',
       'node1  up           42',
       'node2  unreachable  -',
@@ -181,17 +181,17 @@ describe('lists', () => {
       'All is well.',
     ]);
     notices.push('node3 keeps data');
-    const told = await covey(['status', ...at(served)]);
-    expect(told.exitCode).toBe(0);
-    expect(told.stdout).toMatch(/\n\nNotices:\n {2}node3 keeps data\n\nAll is well\.$/);
+    const withNotice = await covey(['status', ...at(served)]);
+    expect(withNotice.exitCode).toBe(0);
+    expect(withNotice.stdout).toMatch(/\n\nNotices:\n {2}node3 keeps data\n\nAll is well\.$/);
     problems.push('node2 does not answer');
-    const bad = await covey(['status', ...at(served)]);
-    expect(bad.exitCode).toBe(1);
-    expect(bad.stdout).toMatch(/Problems:\n {2}node2 does not answer$/);
+    const withProblem = await covey(['status', ...at(served)]);
+    expect(withProblem.exitCode).toBe(1);
+    expect(withProblem.stdout).toMatch(/Problems:\n {2}node2 does not answer$/);
   });
 });
 
-test('status has a line for each of several nodes of an app', async () => {
+test('status prints a row for each node of an app that runs on several nodes', async () => {
   const on = { app: 'shop', services: ['web', 'api'] };
   const balanced = [
     { ...on, node: 'node1', state: 'up' },
@@ -209,18 +209,18 @@ test('status has a line for each of several nodes of an app', async () => {
   ]);
 });
 
-describe('render', () => {
+describe('covey render', () => {
   const files = [
     { name: 'haproxy.cfg', text: 'global\n    log stdout\n' },
     { name: 'Caddyfile', text: '# app \u001b[1mshop\u001b[0m\n' },
   ];
   const refused = [{ app: 'shop', part: 'caddy', error: 'Caddyfile:3: no such\ndirective' }];
 
-  test('prints what was refused, then each file', async () => {
-    const asked: unknown[] = [];
+  test('prints the rejected parts, then each file', async () => {
+    const requests: unknown[] = [];
     const served = await start({
       Render: async (request) => {
-        asked.push(request);
+        requests.push(request);
         return { node: 'node1', files, refused };
       },
     });
@@ -237,13 +237,13 @@ global
 # app shop`);
     const json = JSON.parse((await covey(['render', '--json', ...at(served)])).stdout);
     expect(json).toMatchObject({ node: 'node1', files, refused, differs: false });
-    expect(asked).toEqual([
+    expect(requests).toEqual([
       { app: 'shop', node: 'node1', diff: false },
       { app: '', node: '', diff: false },
     ]);
   });
 
-  test('--diff prints nothing where nothing differs, and else ends with 1', async () => {
+  test('--diff prints nothing if there are no differences, and otherwise exits with 1', async () => {
     const reply = { node: 'node1', differs: false, files: [] as typeof files };
     const served = await start({ Render: async () => reply });
     expect(await covey(['render', '--diff', ...at(served)])).toMatchObject({ exitCode: 0, stdout: '' });

@@ -11,7 +11,9 @@ const SHOW_CURSOR = '\u001b[?25h';
 const ERASE_LINE = '\u001b[2K';
 const RUNNING = /[-\\|/] node1 {2}build {2}running 40%: Step 1/;
 
-/** What a deploy writes to a terminal of a size, or of none; as it comes, escapes and all. */
+/**
+ * Returns the raw output, including escape sequences, of a deploy on a terminal of the given size.
+ */
 async function onTerminal(
   env: Record<string, string>,
   deploy: () => AsyncGenerator<Progress, void>,
@@ -29,22 +31,22 @@ async function onTerminal(
   return stdout;
 }
 
-/** The lines that stay, without what was erased again. */
-const lasting = (written: string): string[] =>
+/** Returns the lines that remain on the screen, without those that were erased. */
+const remainingLines = (written: string): string[] =>
   stripVTControlCharacters(written)
     .replace(/\r/g, '')
     .replace(/\[ *[\d.]+s\]/g, '[time]')
     .split('\n')
     .filter((line) => line !== '' && !/ [-\\|/] node1 | of 2 steps done$/.test(line));
 
-test('a terminal shows what runs, and keeps what has ended', async () => {
+test('a terminal shows the running steps and keeps the finished ones', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield* messages;
   });
   expect(written).toMatch(RUNNING);
   expect(written).toContain('0 of 2 steps done');
   expect(written).toContain(ERASE_LINE);
-  expect(lasting(written)).toEqual([
+  expect(remainingLines(written)).toEqual([
     'Plan: deploy shop_master.ddb14',
     '   1  node1  build',
     '      -- from here on, a failure no longer undoes the operation --',
@@ -57,7 +59,7 @@ test('a terminal shows what runs, and keeps what has ended', async () => {
   expect(written.lastIndexOf(SHOW_CURSOR)).toBeGreaterThan(written.lastIndexOf(ERASE_LINE));
 });
 
-test('what was done before there was a plan is no part of it', async () => {
+test('steps that ran before the plan do not count toward its progress', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield { step: { id: 'fetch@node1', node: 'node1', title: 'fetch', state: 'DONE', percent: -1 } };
     yield* messages;
@@ -66,35 +68,37 @@ test('what was done before there was a plan is no part of it', async () => {
   expect(written).not.toContain('1 of 2 steps done');
 });
 
-test('a failure takes away what ran, and gives the cursor back before it is told', async () => {
+test('after a failure, the running steps are erased and the cursor is shown before the error', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield* messages.slice(0, 2);
     throw new CoveyError('failed', 'no space is left');
   });
-  const places = [
+  const positions = [
     written.search(RUNNING),
     written.lastIndexOf(ERASE_LINE),
     written.indexOf(SHOW_CURSOR),
     written.indexOf('covey: no space is left'),
   ];
-  expect(places).not.toContain(-1);
-  expect(places).toEqual(places.toSorted((one, other) => one - other));
+  expect(positions).not.toContain(-1);
+  expect(positions).toEqual(positions.toSorted((one, other) => one - other));
 });
 
-test('a plan that is higher than the terminal is there as a whole', async () => {
+test('a plan that is taller than the terminal is printed in full', async () => {
   const step = { node: 'node1', title: 'look', afterCommit: false };
-  const steps = Array.from({ length: 40 }, (_, at) => ({ ...step, id: `${at}` }));
+  const steps = Array.from({ length: 40 }, (_, index) => ({ ...step, id: `${index}` }));
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield { plan: { ...plan, steps } };
     yield* messages.slice(1);
   });
-  const numbers = lasting(written).flatMap((line) => /^ +(\d+) {2}node1 {2}look$/.exec(line)?.[1] ?? []);
+  const numbers = remainingLines(written).flatMap(
+    (line) => /^ +(\d+) {2}node1 {2}look$/.exec(line)?.[1] ?? [],
+  );
   expect(numbers).toEqual(steps.map((_, at) => `${at + 1}`));
 });
 
 test.each([
   ['dumb', { TERM: 'dumb' }, 'rows 24 cols 100'],
-  ['of no known size', { TERM: 'xterm' }, 'rows 0 cols 0'],
+  ['of unknown size', { TERM: 'xterm' }, 'rows 0 cols 0'],
 ])('a terminal that is %s gets plain lines', async (_, env, size) => {
   const deploy = async function* () {
     yield* messages;

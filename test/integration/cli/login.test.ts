@@ -28,7 +28,7 @@ beforeEach(async () => {
   token = people.tokenFor({ name: 'bob', role: 'viewer' });
 });
 
-/** A peer that takes tokens, and names its caller as an app. */
+/** Starts a peer that accepts tokens and lists one app, named after the caller. */
 async function startPeer(tls = node): Promise<string> {
   const Apps = async (_: unknown, { caller }: { caller: { name: string } }) => ({
     apps: [{ name: `app-of-${caller.name}` }],
@@ -39,8 +39,8 @@ async function startPeer(tls = node): Promise<string> {
   return `127.0.0.1:${served.port}`;
 }
 
-/** On a laptop without any certificate. */
-function guest(args: string[], { input = '', ...env }: Record<string, string> = {}) {
+/** Runs the CLI as on a laptop without any certificate. */
+function runCli(args: string[], { input = '', ...env }: Record<string, string> = {}) {
   return execa(process.execPath, [main, ...args], {
     env: { PATH: '/usr/bin:/bin', HOME: home, ...env },
     extendEnv: false,
@@ -51,44 +51,44 @@ function guest(args: string[], { input = '', ...env }: Record<string, string> = 
 }
 
 describe('covey login', () => {
-  test('keeps the token, and then every verb works', async () => {
+  test('saves the token, which later commands use', async () => {
     const peer = await startPeer();
-    const made = await guest(['login', peer, '--name', 'office'], { input: `${token}\n` });
-    expect(made).toMatchObject({
+    const loggedIn = await runCli(['login', peer, '--name', 'office'], { input: `${token}\n` });
+    expect(loggedIn).toMatchObject({
       stderr: '',
       exitCode: 0,
       stdout: 'Logged in to the cluster office as bob (viewer). It is now the default cluster.',
     });
-    expect((await guest(['apps'])).stdout).toContain('app-of-bob');
-    expect((await guest(['health'])).stdout).toBe(`${peer}  SERVING`);
-    const folder = `${home}/.covey/clusters/office`;
-    expect((await readdir(folder)).toSorted()).toEqual(['ca.pem', 'peers', 'token']);
-    expect((await stat(`${folder}/token`)).mode & 0o777).toBe(0o600);
-    const { stdout } = await guest(['cluster', 'list']);
+    expect((await runCli(['apps'])).stdout).toContain('app-of-bob');
+    expect((await runCli(['health'])).stdout).toBe(`${peer}  SERVING`);
+    const directory = `${home}/.covey/clusters/office`;
+    expect((await readdir(directory)).toSorted()).toEqual(['ca.pem', 'peers', 'token']);
+    expect((await stat(`${directory}/token`)).mode & 0o777).toBe(0o600);
+    const { stdout } = await runCli(['cluster', 'list']);
     expect(stdout.split('\n')[1]?.split(/ {2,}/)).toEqual(['office', 'yes', 'token', peer]);
   });
 
-  test('is undone by covey logout', async () => {
+  test('covey logout deletes the saved cluster, even if the token is no longer valid', async () => {
     const peer = await startPeer();
     const keys = { ca: node.ca, cert: '', key: '', token };
     await saveCluster({ name: 'office', peers: [peer], keys });
     people.forget('bob');
-    expect(await guest(['apps'])).toMatchObject({
+    expect(await runCli(['apps'])).toMatchObject({
       exitCode: 77,
       stderr: expect.stringContaining('nor a valid token'),
     });
-    expect(await guest(['logout'])).toMatchObject({
+    expect(await runCli(['logout'])).toMatchObject({
       exitCode: 0,
       stdout: expect.stringMatching(/^Logged out of the cluster office\./),
     });
     expect(await readdir(`${home}/.covey/clusters`)).toEqual([]);
-    expect(await guest(['logout'])).toMatchObject({
+    expect(await runCli(['logout'])).toMatchObject({
       exitCode: 66,
       stderr: expect.stringContaining('No cluster is selected.'),
     });
   });
 
-  test('does not show what is typed at its prompt', async () => {
+  test('does not echo the token at its prompt', async () => {
     const peer = await startPeer();
     const command = `${process.execPath} ${main} login ${peer}`;
     const env = { PATH: '/usr/bin:/bin', HOME: home, TERM: 'dumb' };
@@ -108,7 +108,7 @@ describe('covey login', () => {
   test.each([
     ['Ctrl-C', '\u0003'],
     ['Ctrl-D', '\u0004'],
-  ])('ends at %s', async (_, key) => {
+  ])('exits with 130 on %s at the prompt', async (_, key) => {
     const command = `${process.execPath} ${main} login 127.0.0.1:1`;
     const env = { PATH: '/usr/bin:/bin', HOME: home, TERM: 'dumb' };
     const options = { env, extendEnv: false, timeout: 20_000, reject: false };
@@ -121,32 +121,32 @@ describe('covey login', () => {
     });
   });
 
-  test('takes the token from COVEY_TOKEN too, and passes over a peer that is away', async () => {
+  test('reads the token from COVEY_TOKEN, and skips an unreachable peer', async () => {
     const peer = await startPeer();
-    const made = await guest(['login', `127.0.0.1:1,${peer}`, '--json'], { COVEY_TOKEN: token });
-    expect(made).toMatchObject({ stderr: '', exitCode: 0 });
-    expect(JSON.parse(made.stdout)).toEqual({
+    const loggedIn = await runCli(['login', `127.0.0.1:1,${peer}`, '--json'], { COVEY_TOKEN: token });
+    expect(loggedIn).toMatchObject({ stderr: '', exitCode: 0 });
+    expect(JSON.parse(loggedIn.stdout)).toEqual({
       cluster: '127.0.0.1',
       current: true,
       user: 'bob',
       role: 'viewer',
     });
-    expect((await guest(['apps'])).stdout).toContain('app-of-bob');
-    const gone = await guest(['logout', '127.0.0.1', '--json']);
-    expect(JSON.parse(gone.stdout)).toEqual({ cluster: '127.0.0.1' });
+    expect((await runCli(['apps'])).stdout).toContain('app-of-bob');
+    const loggedOut = await runCli(['logout', '127.0.0.1', '--json']);
+    expect(JSON.parse(loggedOut.stdout)).toEqual({ cluster: '127.0.0.1' });
   });
 
   test.each([
-    ['nothing', () => '', 65, 'No token was provided.'],
-    ['a mangled token', () => token.slice(3), 65, 'The token is incomplete or is not a covey token.'],
+    ['empty input', () => '', 65, 'No token was provided.'],
+    ['a truncated token', () => token.slice(3), 65, 'The token is incomplete or is not a covey token.'],
     [
-      'a token that is not good any more',
+      'a token that is no longer valid',
       () => createPeople(node.ca).tokenFor({ name: 'bob', role: 'viewer' }),
       ...([77, 'rejected the token.'] as const),
     ],
-  ])('refuses %s, and changes nothing', async (_, given, exitCode, message) => {
+  ])('rejects %s and saves nothing', async (_, input, exitCode, message) => {
     const peer = await startPeer();
-    expect(await guest(['login', peer], { input: given() })).toMatchObject({
+    expect(await runCli(['login', peer], { input: input() })).toMatchObject({
       exitCode,
       stderr: expect.stringContaining(message),
     });
@@ -154,67 +154,70 @@ describe('covey login', () => {
   });
 
   test.each([
-    ['in the place of a node', () => [`${token}/`], 65, 'is not a valid peer address'],
-    ['behind it', () => ['node1', token], 64, 'too many arguments'],
-    ['behind it, with --json', () => ['node1', token, '--json'], 64, 'too many arguments'],
-  ])('repeats no token that stands %s', async (_, words, exitCode, message) => {
-    const wrong = await guest(['login', ...words()]);
+    ['instead of a node', () => [`${token}/`], 65, 'is not a valid peer address'],
+    ['after the node', () => ['node1', token], 64, 'too many arguments'],
+    ['after the node, with --json', () => ['node1', token, '--json'], 64, 'too many arguments'],
+  ])('does not print a token that was typed %s', async (_, args, exitCode, message) => {
+    const wrong = await runCli(['login', ...args()]);
     expect(wrong).toMatchObject({ exitCode, stderr: expect.stringContaining(message) });
     expect(wrong.stderr).not.toContain(token.slice(20, 60));
   });
 
-  test('tells no token to a peer of another authority', async () => {
-    const others = await createCertificates();
-    cleanup.add(others.remove);
-    const peer = await startPeer(await others.of('node5'));
-    expect(await guest(['login', peer], { input: token })).toMatchObject({
+  test('does not send the token to a peer with another CA', async () => {
+    const otherCertificates = await createCertificates();
+    cleanup.add(otherCertificates.remove);
+    const peer = await startPeer(await otherCertificates.of('node5'));
+    expect(await runCli(['login', peer], { input: token })).toMatchObject({
       exitCode: 69,
       stderr: expect.stringContaining(`${peer} is not a node of the cluster that issued the token.`),
     });
   });
 
-  test('leaves a certificate alone, and so does logout', async () => {
+  test('neither login nor logout replaces or deletes a saved certificate', async () => {
     const peer = await startPeer();
     await saveCluster({ name: 'office', peers: [peer], keys: await certificates.of('eve', 'operator') });
-    expect(await guest(['login', peer, '--name', 'office'], { input: token })).toMatchObject({
+    expect(await runCli(['login', peer, '--name', 'office'], { input: token })).toMatchObject({
       exitCode: 73,
       stderr: expect.stringContaining('A cluster named office is already saved with a certificate.'),
     });
-    expect(await guest(['logout', 'office'])).toMatchObject({
+    expect(await runCli(['logout', 'office'])).toMatchObject({
       exitCode: 72,
       stderr: expect.stringContaining(
         'Cannot log out of the cluster office: it is saved with a certificate, not a token.',
       ),
     });
     expect(await readFile(`${home}/.covey/clusters/office/operator.key`, 'utf8')).toContain('PRIVATE KEY');
-    // Its holder may try out what somebody else would see.
-    expect((await guest(['apps'])).stdout).toContain('app-of-eve');
-    expect((await guest(['apps'], { COVEY_TOKEN: token })).stdout).toContain('app-of-bob');
-    const named = await guest(['apps', '--cluster', 'office'], { COVEY_TOKEN: token });
+    // The owner of a certificate can set a token to see what another user would see.
+    expect((await runCli(['apps'])).stdout).toContain('app-of-eve');
+    expect((await runCli(['apps'], { COVEY_TOKEN: token })).stdout).toContain('app-of-bob');
+    const named = await runCli(['apps', '--cluster', 'office'], { COVEY_TOKEN: token });
     expect(named.stdout).toContain('app-of-eve');
   });
 });
 
-describe('COVEY_TOKEN alone', () => {
-  test('is enough, with the address of a peer', async () => {
+describe('COVEY_TOKEN without a login', () => {
+  test('authenticates if a peer address is given', async () => {
     const peer = await startPeer();
-    const found = await guest(['apps', '--peer', peer], { COVEY_TOKEN: token });
+    const found = await runCli(['apps', '--peer', peer], { COVEY_TOKEN: token });
     expect(found).toMatchObject({ stderr: '', exitCode: 0, stdout: expect.stringContaining('app-of-bob') });
     const ca = `${certificates.dir('node5')}/ca.pem`;
-    expect((await guest(['apps', '--peer', peer, '--ca', ca], { COVEY_TOKEN: token })).exitCode).toBe(0);
+    expect((await runCli(['apps', '--peer', peer, '--ca', ca], { COVEY_TOKEN: token })).exitCode).toBe(0);
   });
 
-  test('is refused beside the certificate of another authority', async () => {
-    const others = await createCertificates();
-    cleanup.add(others.remove);
+  test('fails if --ca is missing or belongs to another cluster', async () => {
+    const otherCertificates = await createCertificates();
+    cleanup.add(otherCertificates.remove);
     const peer = await startPeer();
     const env = { COVEY_TOKEN: token };
-    const wrong = await guest(['apps', '--peer', peer, '--ca', `${others.dir('ca')}/ca.pem`], env);
+    const wrong = await runCli(
+      ['apps', '--peer', peer, '--ca', `${otherCertificates.dir('ca')}/ca.pem`],
+      env,
+    );
     expect(wrong).toMatchObject({
       exitCode: 65,
       stderr: expect.stringContaining('The token and the CA certificate belong to different clusters.'),
     });
-    const none = await guest(['apps', '--peer', peer, '--ca', '/nowhere'], env);
+    const none = await runCli(['apps', '--peer', peer, '--ca', '/nowhere'], env);
     expect(none).toMatchObject({
       exitCode: 66,
       stderr: expect.stringContaining('The CA certificate /nowhere does not exist.'),

@@ -7,13 +7,13 @@ import { at, certificates, covey, main, start, useCertificates } from './runs.ts
 
 useCertificates();
 
-const event = (service: string, line: string, more: LogsEvent = {}): LogsEvent => ({
+const event = (service: string, line: string, overrides: LogsEvent = {}): LogsEvent => ({
   service,
   container: `shop-${service}-1`,
   stream: 'STDOUT',
   time: '2026-03-01T10:00:00.123456789Z',
   line: Buffer.from(line),
-  ...more,
+  ...overrides,
 });
 const events = [
   event('db', '  ready'),
@@ -25,20 +25,20 @@ const events = [
   event('db', 'off'),
 ];
 
-/** A peer that answers with these, and what it was asked. */
-async function answering(answers = events) {
+/** Starts a peer that streams these events and records its requests. */
+async function startLogsPeer(replies = events) {
   const requests: LogsRequest__Output[] = [];
   const served = await start({
     async *Logs(request) {
       requests.push(request);
-      yield* answers;
+      yield* replies;
     },
   });
   return { requests, peer: at(served) };
 }
 
-test('lines come behind their service, all on standard output, as they were written', async () => {
-  const { peer, requests } = await answering();
+test('prints each line unchanged to standard output, prefixed with its service', async () => {
+  const { peer, requests } = await startLogsPeer();
   const { stdout, stderr, exitCode } = await covey(['logs', 'shop', ...peer]);
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
   expect(stdout.split('\n')).toEqual([
@@ -60,8 +60,8 @@ test('lines come behind their service, all on standard output, as they were writ
   });
 });
 
-test('all options are sent, and times are shown', async () => {
-  const { peer, requests } = await answering([event('web', 'one')]);
+test('sends all options, and prints timestamps with -t', async () => {
+  const { peer, requests } = await startLogsPeer([event('web', 'one')]);
   const options = [
     '--service',
     'web',
@@ -83,8 +83,8 @@ test('all options are sent, and times are shown', async () => {
   ]);
 });
 
-test('bytes are passed on as they are, where no terminal is', async () => {
-  const { peer } = await answering([event('web', '', { line: Buffer.from([0xff, 0x00, 0x41]) })]);
+test('passes bytes through unchanged if the output is not a terminal', async () => {
+  const { peer } = await startLogsPeer([event('web', '', { line: Buffer.from([0xff, 0x00, 0x41]) })]);
   const { stdout } = await execa(process.execPath, [main, 'logs', 'shop', ...peer], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
     encoding: 'buffer',
@@ -94,8 +94,8 @@ test('bytes are passed on as they are, where no terminal is', async () => {
   expect(Buffer.from(stdout)).toEqual(Buffer.from([...Buffer.from('web | '), 0xff, 0x00, 0x41]));
 });
 
-test('on a terminal services have colours, and no line steers it', async () => {
-  const { peer } = await answering();
+test('colours the services and removes control sequences on a terminal', async () => {
+  const { peer } = await startLogsPeer();
   const command = [process.execPath, main, 'logs', 'shop', ...peer].join(' ');
   const onTerminal = (env: Record<string, string>) =>
     execa('script', ['-qec', command, '/dev/null'], {
@@ -109,7 +109,7 @@ test('on a terminal services have colours, and no line steers it', async () => {
   expect((await onTerminal({ NO_COLOR: '1' })).stdout).not.toContain('\u001b');
 });
 
-test('Ctrl-C ends what is followed, on the peer too, without a word', async () => {
+test('Ctrl-C stops --follow without an error, and cancels the call on the peer', async () => {
   const cancelled = Promise.withResolvers<void>();
   const served = await start({
     async *Logs(_, { signal }) {
@@ -125,7 +125,7 @@ test('Ctrl-C ends what is followed, on the peer too, without a word', async () =
   await cancelled.promise;
 });
 
-test('what is no number of lines is refused', async () => {
+test('rejects a --tail value that is not a number', async () => {
   const { exitCode, stderr } = await covey(['logs', 'shop', '--tail', 'all']);
   expect({ exitCode, stderr }).toMatchObject({
     exitCode: 64,

@@ -11,29 +11,29 @@ const apps = [
   { name: 'wordpress-old_master.11111' },
 ];
 
-/** A cluster that tells which app a command asks for. */
-async function asking() {
-  const asked: string[] = [];
+/** Starts a peer that records which apps the commands request. */
+async function startRecordingPeer() {
+  const requested: string[] = [];
   const served = await start({
     Apps: async () => ({ apps }),
     async *Logs({ app }) {
-      asked.push(app);
+      requested.push(app);
       yield { line: Buffer.from('hello'), service: 'web' };
     },
     async *Snapshot({ app }) {
-      asked.push(app);
+      requested.push(app);
       yield { plan };
     },
     async *Migrate({ source, target }) {
-      asked.push(source?.name ?? '', target?.name ?? '');
+      requested.push(source?.name ?? '', target?.name ?? '');
       yield { plan };
     },
     History: async ({ app }) => {
-      if (app !== '') asked.push(app);
+      if (app !== '') requested.push(app);
       return {};
     },
   });
-  return { asked, run: (...args: string[]) => covey([...args, ...at(served)]) };
+  return { requested, run: (...args: string[]) => covey([...args, ...at(served)]) };
 }
 
 test.each([
@@ -46,12 +46,12 @@ test.each([
     ['migrate', 'shop_master', 'shop_qualif', '--plan'],
     ['shop_master.ddb14', 'shop_qualif.4f94d'],
   ],
-  // It may be the name of one that was destroyed.
+  // An unknown name is passed on, because it may belong to a destroyed app.
   [['history', 'blog'], ['blog']],
-])('covey %j is about %j', async (args, names) => {
-  const { asked, run } = await asking();
+])('covey %j resolves to %j', async (args, names) => {
+  const { requested, run } = await startRecordingPeer();
   expect(await run(...args)).toMatchObject({ exitCode: 0 });
-  expect(asked).toEqual(names);
+  expect(requested).toEqual(names);
 });
 
 test.each([
@@ -63,21 +63,21 @@ test.each([
     'wrodpress',
     'wordpress, shop_master, shop_qualif, guestbook-my3ynqjp, wordpress-old',
   ],
-])('covey %j names those that may be meant', async (args, typed, names) => {
-  const { asked, run } = await asking();
+])('covey %j fails and suggests app names', async (args, typed, names) => {
+  const { requested, run } = await startRecordingPeer();
   expect(await run(...args)).toMatchObject({
     exitCode: 66,
     stderr: `covey: There is no app ${typed}.\nCheck the name against these apps: ${names}.`,
   });
-  expect(asked).toEqual([]);
+  expect(requested).toEqual([]);
 });
 
 test('an ambiguous name is an error that lists the full names', async () => {
-  const { asked, run } = await asking();
+  const { requested, run } = await startRecordingPeer();
   expect(await run('logs', 'shop')).toMatchObject({
     exitCode: 66,
     stderr:
       'covey: The name "shop" matches more than one app.\nUse one of these names: `shop_master.ddb14`, `shop_qualif.4f94d`.',
   });
-  expect(asked).toEqual([]);
+  expect(requested).toEqual([]);
 });

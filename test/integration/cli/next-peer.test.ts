@@ -19,17 +19,17 @@ afterEach(async () => {
   await rm(state, { recursive: true });
 });
 
-/** As the peer keeps them. */
-const remember = (members: object[]) =>
+/** Writes the members as a peer caches them. */
+const writeCache = (members: object[]) =>
   writeFile(join(state, 'routes.json'), JSON.stringify({ apps: [], maintenance: [], members }));
 
-test("where the node's own peer is down the next one that it knows is asked, by its name", async () => {
-  // The port is the same on all nodes: these are addresses of loopback.
+test('if the local peer is down, the CLI uses the next cached peer and verifies its name', async () => {
+  // All nodes use the same port, so each one gets its own loopback address.
   const tls = await certificates.of('node2');
   const config = { listen: { host: '127.0.0.3', port: 7700 }, insecure: false };
   const served = await startServer(tls, { Cluster: { Apps: async () => ({ apps: [] }) } }, { config });
   cleanup.add(() => served.stop(0));
-  await remember([
+  await writeCache([
     { name: 'node1', address: '127.0.0.2' },
     { name: 'node2', address: '127.0.0.3' },
   ]);
@@ -39,21 +39,21 @@ test("where the node's own peer is down the next one that it knows is asked, by 
   });
   const named = await covey(['apps', '--peer', '127.0.0.2:7700'], { COVEY_STATE: state });
   expect(named).toMatchObject({ exitCode: 69, stderr: expect.not.stringContaining('127.0.0.3') });
-  // Another one at that address is not taken for it.
-  await remember([{ name: 'node9', address: '127.0.0.3' }]);
+  // A different node at the cached address is rejected.
+  await writeCache([{ name: 'node9', address: '127.0.0.3' }]);
   expect((await covey(['apps'], { COVEY_STATE: state })).stderr).toContain('not "node9"');
 });
 
-test('a machine that is off does not keep the command, which has its answer from another one', async () => {
+test('the CLI exits promptly after it falls back from a machine that does not respond', async () => {
   const tls = await certificates.of('node3');
   const served = await startServer(tls, { Cluster: { Apps: async () => ({ apps: [] }) } });
   cleanup.add(() => served.stop(0));
   const off = `127.0.0.1:${await silentPort(cleanup)}`;
-  const asked = await covey(['apps', '--peer', off, '--peer', `127.0.0.1:${served.port}`]);
-  expect(asked).toMatchObject({ exitCode: 0, stdout: 'No apps.', timedOut: false });
+  const result = await covey(['apps', '--peer', off, '--peer', `127.0.0.1:${served.port}`]);
+  expect(result).toMatchObject({ exitCode: 0, stdout: 'No apps.', timedOut: false });
 });
 
-test('nobody is known where there is no such file, or it cannot be read', async () => {
+test('there are no cached peers if the cache file is missing or unreadable', async () => {
   expect(await knownPeers(state)).toEqual([]);
   await writeFile(join(state, 'routes.json'), '{"members": [{"name"');
   expect(await knownPeers(state)).toEqual([]);

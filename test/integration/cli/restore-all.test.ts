@@ -5,20 +5,22 @@ import { at, covey, start, useCertificates } from './runs.ts';
 
 useCertificates();
 
-const then = Date.UTC(2026, 2, 1, 9);
+const backupTime = Date.UTC(2026, 2, 1, 9);
 const earlier = Date.UTC(2026, 0, 31, 9);
 const backup = (app: string, node: string) => ({
   app,
   node,
-  at: then,
+  at: backupTime,
   id: 'i',
   bytes: 2 ** 30,
   volumes: ['db'],
 });
 
-/** A new cluster of n1 and n2, where somebody has deployed `wiki` again. `blog` does not come. */
-async function cluster() {
-  const asked: Pick<RestoreRequest, 'app' | 'master' | 'fromBackup' | 'at'>[] = [];
+/**
+ * Starts a new cluster of n1 and n2, on which `wiki` is already deployed. Restoring `blog` fails.
+ */
+async function startCluster() {
+  const requests: Pick<RestoreRequest, 'app' | 'master' | 'fromBackup' | 'at'>[] = [];
   const served = await start({
     Apps: async () => ({ apps: [{ name: 'wiki', master: 'n2' }] }),
     Nodes: async () => ({
@@ -35,18 +37,18 @@ async function cluster() {
           : [backup('blog', 'n3'), backup('chat', 'lost'), backup('shop', 'n2'), backup('wiki', 'n1')],
     }),
     async *Restore({ app, master, fromBackup, at }) {
-      asked.push({ app, master, fromBackup, at });
+      requests.push({ app, master, fromBackup, at });
       if (app === 'blog') throw new CoveyError('failed', 'It does not build.');
       yield { outcome: { app, generation: 7 } };
     },
   });
-  return { peer: at(served), asked };
+  return { peer: at(served), requests };
 }
 
-test('all apps that are gone come back, also where one does not', async () => {
-  const { peer, asked } = await cluster();
+test('restores all missing apps, even if one of them fails', async () => {
+  const { peer, requests } = await startCluster();
   const { exitCode, stdout } = await covey(['restore', '--all', '--from-backup', '--yes', ...peer]);
-  expect([exitCode, asked]).toEqual([
+  expect([exitCode, requests]).toEqual([
     1,
     [
       { app: 'blog', master: 'n1', fromBackup: true, at: '' },
@@ -59,31 +61,31 @@ test('all apps that are gone come back, also where one does not', async () => {
   expect(stdout).toMatch(/Restored 2 of 3 apps[.]$/);
 });
 
-test('a plan says what would come, and brings nothing', async () => {
-  const { peer, asked } = await cluster();
+test('--plan lists the apps and restores nothing', async () => {
+  const { peer, requests } = await startCluster();
   const args = ['restore', '--all', '--from-backup', '--plan', '--master', 'n2', '--json'];
   const { exitCode, stdout } = await covey([...args, ...peer]);
-  expect([exitCode, asked]).toEqual([0, []]);
+  expect([exitCode, requests]).toEqual([0, []]);
   const { coming } = JSON.parse(stdout) as { coming: { app: string; node: string }[] };
   expect(coming.map(({ app, node }) => `${app} ${node}`)).toEqual(['blog n2', 'chat n2', 'shop n2']);
 });
 
-test('the time is that of the backup which it takes', async () => {
-  const { peer, asked } = await cluster();
+test("--at selects the backup, and the plan shows that backup's time", async () => {
+  const { peer, requests } = await startCluster();
   const args = ['restore', '--all', '--from-backup', '--at', '2026-02-01', '--yes'];
   const { stdout } = await covey([...args, ...peer]);
   expect(stdout).toMatch(/^APP +BACKUP OF +SIZE +TO\nshop +2026-01-31T09:00:00Z +1G +n2\n/);
-  expect(asked).toEqual([{ app: 'shop', master: 'n2', fromBackup: true, at: '2026-02-01' }]);
+  expect(requests).toEqual([{ app: 'shop', master: 'n2', fromBackup: true, at: '2026-02-01' }]);
 });
 
-test("Consul's data comes back as the plan has shown it, and what differs only if asked for", async () => {
-  const asked: { id: string; planOnly: boolean; overwrite: boolean }[] = [];
+test('--consul restores the planned backup, and replaces differing entries only with --overwrite', async () => {
+  const requests: { id: string; planOnly: boolean; overwrite: boolean }[] = [];
   const part = { kind: 'user', name: 'anna', differs: true, about: 'viewer' };
   const served = await start({
     RestoreCluster: async ({ id, planOnly, overwrite }) => {
-      asked.push({ id, planOnly, overwrite });
+      requests.push({ id, planOnly, overwrite });
       const parts = [part, { ...part, name: 'bob', differs: false }, { kind: 'app', name: 'shop' }];
-      return { id: 'abc', at: then, node: 'n1', parts, warnings: planOnly ? [] : ['user bob stays'] };
+      return { id: 'abc', at: backupTime, node: 'n1', parts, warnings: planOnly ? [] : ['user bob stays'] };
     },
   });
   const restore = (...args: string[]) =>
@@ -94,7 +96,7 @@ test("Consul's data comes back as the plan has shown it, and what differs only i
   expect(stdout).toMatch(/Restore them with `covey restore --all --from-backup`:\n +shop\n/);
   expect(stdout).toMatch(/Restored the cluster data[.]\nuser bob stays$/);
   expect((await restore('--overwrite', '--plan')).stdout).toMatch(/user +anna +will be overwritten/);
-  expect(asked).toEqual([
+  expect(requests).toEqual([
     { id: '', planOnly: true, overwrite: false },
     { id: 'abc', planOnly: false, overwrite: false },
     { id: '', planOnly: true, overwrite: true },
@@ -111,7 +113,7 @@ test.each([
     ['restore', '--all', '--from-backup', '--to', 'x'],
     'cannot be used with `--volume`, `--snapshot` or `--to`',
   ],
-])('%j is refused', async (args, text) => {
+])('%j is a usage error', async (args, text) => {
   const { exitCode, stderr } = await covey([...args, '--yes', '--peer', '127.0.0.1:9']);
   expect([exitCode, stderr]).toEqual([64, expect.stringContaining(text)]);
 });

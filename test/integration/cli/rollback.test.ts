@@ -6,10 +6,10 @@ import type { Handlers } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 
-// Every test starts processes, which takes a while on a busy machine.
+// Every test starts processes, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-const main = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
+const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 let node1: TlsMaterial;
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 beforeAll(async () => {
@@ -21,22 +21,23 @@ afterAll(() => certificates.remove());
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-/** The command's arguments that ask this cluster. */
-async function start(Cluster: Partial<Handlers['Cluster']>): Promise<string[]> {
+/** Starts a fake peer, and returns the CLI arguments that connect to it. */
+async function startPeer(Cluster: Partial<Handlers['Cluster']>): Promise<string[]> {
   const served = await startServer(node1, { Cluster });
   cleanup.add(() => served.stop(0));
   return ['--peer', `127.0.0.1:${served.port}`];
 }
-const settings = (more: object) => ({
+const execaOptions = (overrides: object) => ({
   env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
   extendEnv: false,
   reject: false as const,
   timeout: 20_000,
-  ...more,
+  ...overrides,
 });
-const covey = (...args: string[]) => execa(process.execPath, [main, ...args], settings({ stdin: 'ignore' }));
+const covey = (...args: string[]) =>
+  execa(process.execPath, [cliPath, ...args], execaOptions({ stdin: 'ignore' }));
 
-const nothing = {
+const defaults = {
   app: 'shop',
   to: '',
   codeOnly: false,
@@ -47,9 +48,9 @@ const nothing = {
   requestId: '',
 };
 
-async function rolling() {
+async function startRollbackPeer() {
   const requests: RollbackRequest[] = [];
-  const peer = await start({
+  const peer = await startPeer({
     async *Rollback(request) {
       requests.push(request);
       yield {
@@ -68,7 +69,7 @@ async function rolling() {
 }
 
 test('rollback sends all options', async () => {
-  const { peer, requests } = await rolling();
+  const { peer, requests } = await startRollbackPeer();
   const done = await covey(
     'rollback',
     'shop',
@@ -84,8 +85,8 @@ test('rollback sends all options', async () => {
   expect(done).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('shop: done') });
   await covey('rollback', 'shop', '--data-only', '--plan', ...peer);
   expect(requests).toEqual([
-    { ...nothing, to: 'fi', codeOnly: true, wait: true, requestId: 'r1' },
-    { ...nothing, dataOnly: true, planOnly: true },
+    { ...defaults, to: 'fi', codeOnly: true, wait: true, requestId: 'r1' },
+    { ...defaults, dataOnly: true, planOnly: true },
   ]);
   expect(await covey('rollback', 'shop', '--data-only', '--code-only', '--yes', ...peer)).toMatchObject({
     exitCode: 65,
@@ -93,33 +94,37 @@ test('rollback sends all options', async () => {
   });
 });
 
-test('rollback shows what is given up, asks, and then for just what it has shown', async () => {
-  const { peer, requests } = await rolling();
+test('rollback prints the plan, asks for confirmation, and then requests exactly that plan', async () => {
+  const { peer, requests } = await startRollbackPeer();
   expect(await covey('rollback', 'shop', ...peer)).toMatchObject({
     exitCode: 65,
     stderr: expect.stringMatching(/Cannot ask for confirmation/),
   });
-  const command = [process.execPath, main, 'rollback', 'shop', ...peer].join(' ');
-  const onTerminal = (input: string) => execa('script', ['-qec', command, '/dev/null'], settings({ input }));
+  const command = [process.execPath, cliPath, 'rollback', 'shop', ...peer].join(' ');
+  const onTerminal = (input: string) =>
+    execa('script', ['-qec', command, '/dev/null'], execaOptions({ input }));
   const { stdout } = await onTerminal('n\n');
   expect(stdout).toContain('warning: db goes back');
   expect(stdout).toContain('Roll back the app? [y/N]');
-  expect(requests.splice(0)).toEqual([{ ...nothing, planOnly: true }]);
+  expect(requests.splice(0)).toEqual([{ ...defaults, planOnly: true }]);
   await onTerminal('y\n');
   expect(requests).toEqual([
-    { ...nothing, planOnly: true },
-    { ...nothing, to: 'first', from: 'second' },
+    { ...defaults, planOnly: true },
+    { ...defaults, to: 'first', from: 'second' },
   ]);
 });
 
-test('releases are a table or JSON, and a master that is away is a problem', async () => {
+test('releases prints a table or JSON, and exits with 1 if the master is unreachable', async () => {
   const release = { deployId: 'first', commit: '0123456789abcdef', master: 'node1', hasImages: true };
   let problem = '';
-  const peer = await start({ Releases: async () => ({ releases: [release], problem }) });
-  const well = await covey('releases', 'shop', ...peer);
-  expect(well).toMatchObject({ exitCode: 0, stdout: expect.stringMatching(/first .*0123456789 .*live$/) });
+  const peer = await startPeer({ Releases: async () => ({ releases: [release], problem }) });
+  const reachable = await covey('releases', 'shop', ...peer);
+  expect(reachable).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringMatching(/first .*0123456789 .*live$/),
+  });
   problem = 'node1: away';
-  const ill = await covey('releases', 'shop', '--json', ...peer);
-  expect(ill.exitCode).toBe(1);
-  expect(JSON.parse(ill.stdout)).toMatchObject({ releases: [release], problem });
+  const unreachable = await covey('releases', 'shop', '--json', ...peer);
+  expect(unreachable.exitCode).toBe(1);
+  expect(JSON.parse(unreachable.stdout)).toMatchObject({ releases: [release], problem });
 });

@@ -18,7 +18,7 @@ export async function start(Cluster: Partial<Handlers['Cluster']>): Promise<Serv
   return served;
 }
 
-/** Runs covey as alice, with nothing of our own environment that it would look at. */
+/** Runs the CLI as alice, without inheriting any variable from the test's environment. */
 export function covey(args: string[], env: Record<string, string> = {}) {
   return execa(process.execPath, [main, ...args], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), ...env },
@@ -58,9 +58,9 @@ export const messages: Progress[] = [
   { outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] } },
 ];
 
-/** For a file of tests: certificates for all; what a test started ends after it. */
+/** Creates certificates for a test file, and stops the peers that each test has started. */
 export function useCertificates(): void {
-  // Every test starts processes, which takes a while on a busy machine.
+  // Every test starts processes, which is slow on a busy machine.
   vi.setConfig({ testTimeout: 60_000 });
   beforeAll(async () => {
     certificates = await createCertificates();

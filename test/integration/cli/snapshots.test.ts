@@ -5,22 +5,22 @@ import { at, certificates, covey, main, plan, start, useCertificates } from './r
 
 useCertificates();
 
-describe('snapshots of an app', () => {
+describe('snapshot commands', () => {
   const chosen = ['shop_db@2026-03-01T10:00:03.214159'];
-  const shown = { ...plan, operation: 'restore', snapshots: chosen };
-  async function restoring() {
+  const restorePlan = { ...plan, operation: 'restore', snapshots: chosen };
+  async function startRestorePeer() {
     const requests: RestoreRequest[] = [];
     const served = await start({
       async *Restore(request) {
         requests.push(request);
-        yield { plan: shown };
+        yield { plan: restorePlan };
         if (!request.planOnly)
           yield { outcome: { app: 'shop', generation: 7, snapshots: ['shop_db@x@+before-restore'] } };
       },
     });
     return { served, requests };
   }
-  const nothing = {
+  const defaults = {
     app: 'shop',
     volumes: [],
     at: '',
@@ -32,8 +32,8 @@ describe('snapshots of an app', () => {
     master: '',
   };
 
-  test('restore sends all options, and names what was put aside', async () => {
-    const { served, requests } = await restoring();
+  test('restore sends all options, and prints the safety snapshot', async () => {
+    const { served, requests } = await startRestorePeer();
     const options = [
       '--volume',
       'db',
@@ -51,19 +51,19 @@ describe('snapshots of an app', () => {
     expect(stdout.split('\n').at(-1)).toBe('saved snapshot shop_db@x@+before-restore');
     await covey(['restore', 'shop', '--snapshot', 'a@1', '--snapshot', 'b@2', '--yes', ...at(served)]);
     expect(requests).toEqual([
-      { ...nothing, volumes: ['db', 'files'], at: '2h', to: 'rescue', wait: true },
-      { ...nothing, snapshots: ['a@1', 'b@2'] },
+      { ...defaults, volumes: ['db', 'files'], at: '2h', to: 'rescue', wait: true },
+      { ...defaults, snapshots: ['a@1', 'b@2'] },
     ]);
   });
 
-  test('restore asks, and then for just what it has shown', async () => {
-    const { served, requests } = await restoring();
+  test('restore asks for confirmation, and then requests exactly the planned snapshots', async () => {
+    const { served, requests } = await startRestorePeer();
     expect(await covey(['restore', 'shop', ...at(served)])).toMatchObject({
       exitCode: 65,
       stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
     await covey(['restore', 'shop', '--plan', ...at(served)]);
-    expect(requests.splice(0)).toEqual([{ ...nothing, planOnly: true }]);
+    expect(requests.splice(0)).toEqual([{ ...defaults, planOnly: true }]);
     const command = [process.execPath, main, 'restore', 'shop', '--volume', 'db', ...at(served)].join(' ');
     const onTerminal = (input: string) =>
       execa('script', ['-qec', command, '/dev/null'], {
@@ -74,11 +74,11 @@ describe('snapshots of an app', () => {
         timeout: 20_000,
       });
     expect((await onTerminal('n\n')).stdout).toContain('Restore the data? [y/N]');
-    expect(requests.splice(0)).toEqual([{ ...nothing, volumes: ['db'], planOnly: true }]);
+    expect(requests.splice(0)).toEqual([{ ...defaults, volumes: ['db'], planOnly: true }]);
     await onTerminal('y\n');
     expect(requests).toEqual([
-      { ...nothing, volumes: ['db'], planOnly: true },
-      { ...nothing, snapshots: chosen },
+      { ...defaults, volumes: ['db'], planOnly: true },
+      { ...defaults, snapshots: chosen },
     ]);
   });
 
@@ -119,7 +119,7 @@ describe('snapshots of an app', () => {
     ]);
   });
 
-  test('are listed; exits with 1 where a node did not answer', async () => {
+  test('snapshots prints a table or JSON, and exits with 1 if a node is unreachable', async () => {
     const requests: unknown[] = [];
     const row = {
       node: 'node1',
@@ -135,16 +135,16 @@ describe('snapshots of an app', () => {
         return { snapshots: [{ ...row, kind: 'plain' }], problems };
       },
     });
-    const well = await covey(['snapshots', 'shop', ...at(served)]);
-    expect(well).toMatchObject({ exitCode: 0, stderr: '' });
-    expect(well.stdout.split('\n')).toEqual([
+    const reachable = await covey(['snapshots', 'shop', ...at(served)]);
+    expect(reachable).toMatchObject({ exitCode: 0, stderr: '' });
+    expect(reachable.stdout.split('\n')).toEqual([
       'NODE   VOLUME   SNAPSHOT   DATE                  KIND',
       'node1  shop_db  shop_db@x  2026-03-01T00:00:00Z  plain, newest',
     ]);
     problems.push('node2: it is not alive');
-    const ill = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...at(served)]);
-    expect(ill.exitCode).toBe(1);
-    expect(JSON.parse(ill.stdout)).toMatchObject({ snapshots: [row], problems });
+    const unreachable = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...at(served)]);
+    expect(unreachable.exitCode).toBe(1);
+    expect(JSON.parse(unreachable.stdout)).toMatchObject({ snapshots: [row], problems });
     expect(requests).toEqual([
       { app: 'shop', node: '' },
       { app: 'shop', node: 'node2' },

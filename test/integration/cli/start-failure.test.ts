@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => rm(state, { recursive: true }));
 
 /** Runs a peer that cannot start, and whose sockets and ports all belong to this test. */
-async function failToStart(more: object): Promise<number | undefined> {
+async function failToStart(overrides: object): Promise<number | undefined> {
   const file = join(state, 'covey.yml');
   const settings = {
     node: 'node1',
@@ -28,7 +28,7 @@ async function failToStart(more: object): Promise<number | undefined> {
     consul: { port: await freePort(), tokenFile: join(state, 'token') },
     listen: { host: '127.0.0.1', port: await freePort() },
     metrics: { enabled: false },
-    ...more,
+    ...overrides,
   };
   await writeFile(file, JSON.stringify(settings));
   const env = { COVEY_CONFIG: file, COVEY_STATE: state };
@@ -48,7 +48,7 @@ it('doctor reports that the peer cannot start because the store is not mounted',
   );
   expect(stderr).toContain(`\`mount ${state}/store\``);
   expect(exitCode).toBe(unreachable);
-  // The file says nothing about another node's peer.
+  // The file does not apply to another node's peer.
   expect((await doctor('127.0.0.2')).stderr).not.toContain('failed to start');
 }, 60_000);
 

@@ -18,14 +18,16 @@ interface Operation {
   error?: { code: string; message: string };
 }
 
-/** The pages of a cluster that answers so, as somebody has them who has opened the address. */
-async function opened(Cluster: Partial<Handlers['Cluster']>, more: string[] = []) {
+/**
+ * Runs `covey ui` against a fake peer, and returns functions that call its API as a browser does.
+ */
+async function startUi(Cluster: Partial<Handlers['Cluster']>, extraArgs: string[] = []) {
   const served = await start({ async *Watch() {}, ...Cluster });
-  const running = covey(['ui', '--url', ...at(served), ...more]);
+  const running = covey(['ui', '--url', ...at(served), ...extraArgs]);
   onTestFinished(() => void running.kill('SIGKILL'));
   const address = new URL(String((await running[Symbol.asyncIterator]().next()).value));
   const key = address.hash.slice(1);
-  const ask = async (
+  const post = async (
     path: string,
     body: object,
     headers: Record<string, string> = { 'x-covey-key': key },
@@ -34,31 +36,33 @@ async function opened(Cluster: Partial<Handlers['Cluster']>, more: string[] = []
     return fetch(new URL(`/api/${path}`, address), options);
   };
   const lines = async (path: string, body: object) =>
-    (await (await ask(path, body)).text())
+    (await (await post(path, body)).text())
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-  /** What the pages are told of operations, until something is found in it. */
-  const told = async <Found>(look: (operations: Operation[]) => Found | undefined): Promise<Found> => {
-    const response = await ask('live', {});
+  /** Reads the live stream of operations until `select` returns a value. */
+  const watchOperations = async <Found>(
+    select: (operations: Operation[]) => Found | undefined,
+  ): Promise<Found> => {
+    const response = await post('live', {});
     let rest = '';
     for await (const part of response.body?.pipeThrough(new TextDecoderStream()) ?? []) {
       const parts = (rest + part).split('\n');
       rest = parts.pop() ?? '';
       for (const line of parts) {
-        const found = look(JSON.parse(line).reply.operations);
+        const found = select(JSON.parse(line).reply.operations);
         if (found) return found;
       }
     }
     throw new Error('it ended');
   };
-  const until = (isSo: (operation: Operation) => boolean) => told((all) => all.find(isSo));
-  const idsOf = () => told((all) => all.map(({ id }) => id));
-  return { running, served, address, ask, lines, until, idsOf };
+  const until = (matches: (operation: Operation) => boolean) => watchOperations((all) => all.find(matches));
+  const idsOf = () => watchOperations((all) => all.map(({ id }) => id));
+  return { running, served, address, post, lines, until, idsOf };
 }
 
-test('the pages ask the cluster, and an error comes as covey says it', async () => {
-  const { lines, until } = await opened({
+test('forwards calls and their errors, and rejects unsupported calls and oversized requests', async () => {
+  const { lines, until } = await startUi({
     Apps: async () => ({ apps: [{ name: plan.app }] }),
     async *Logs() {
       for (const line of ['one', 'zwei ü']) yield { line: Buffer.from(line) };
@@ -70,7 +74,7 @@ test('the pages ask the cluster, and an error comes as covey says it', async () 
     { reply: { line: 'zwei ü' } },
   ]);
   expect(await lines('App', { app: 'nobody' })).toMatchObject([{ error: { code: expect.any(String) } }]);
-  // A terminal is no page, and neither is what every object has. Secrets are not theirs.
+  // The web UI cannot run commands, set secrets, or reach inherited properties or other services.
   for (const path of ['Exec', 'SetSecret', 'constructor', 'Peer/Hello'])
     expect(await lines(path, {})).toMatchObject([
       { error: { message: `The web UI does not support the call ${path}.` } },
@@ -84,20 +88,20 @@ test('the pages ask the cluster, and an error comes as covey says it', async () 
   });
 });
 
-test('only who has the address gets anything, and no page of somebody else', async () => {
-  const { address, ask } = await opened({ Apps: async () => ({ apps: [] }) });
+test('rejects API requests without the key, and requests for another host name', async () => {
+  const { address, post } = await startUi({ Apps: async () => ({ apps: [] }) });
   const page = await fetch(new URL('/', address));
   expect(page.headers.get('content-security-policy')).toContain("default-src 'none'");
   expect(await page.text()).toContain('<title>covey</title>');
   expect((await fetch(new URL('/../package.json', address))).status).toBe(404);
-  expect((await ask('Apps', {}, {})).status).toBe(403);
-  const other = await ask('Apps', {}, { 'x-covey-key': 'x'.repeat(32) });
+  expect((await post('Apps', {}, {})).status).toBe(403);
+  const other = await post('Apps', {}, { 'x-covey-key': 'x'.repeat(32) });
   expect(other.status).toBe(403);
   expect(await other.json()).toMatchObject({
     error: { message: 'This key belongs to another `covey ui` process.' },
   });
   expect((await fetch(new URL('/api/Apps', address))).status).toBe(405);
-  // A name of his that leads to this machine.
+  // An attacker's host name that resolves to this machine.
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
   const headers = { host: 'evil.example' };
   request(address, { headers }, (response) => {
@@ -109,26 +113,26 @@ test('only who has the address gets anything, and no page of somebody else', asy
   expect(await promise).toBe(421);
 });
 
-test('the browser is started with a page that its user alone may read, not with the key', async () => {
+test('opens the browser with a page that only the user can read, not with the key', async () => {
   const served = await start({ async *Watch() {} });
   const home = await mkdtemp(join(tmpdir(), 'covey-home-'));
   onTestFinished(() => rm(home, { recursive: true }));
-  // As a browser that stays open: covey neither waits for it nor ends it.
+  // Like a browser that stays open: covey must neither wait for it nor stop it.
   const browser = '#!/bin/sh\necho "$@ $$" >$HOME/asked.new; mv $HOME/asked.new $HOME/asked; exec sleep 60\n';
   await writeFile(join(home, 'xdg-open'), browser, { mode: 0o755 });
   const running = covey(['ui', ...at(served)], { HOME: home, PATH: `${home}:/usr/bin:/bin` });
   onTestFinished(() => void running.kill('SIGKILL'));
   const address = String((await running[Symbol.asyncIterator]().next()).value);
   const page = join(home, `covey-ui-${new URL(address).port}.html`);
-  const asked = () => readFile(join(home, 'asked'), 'utf8').catch(() => ''); // not started yet
-  await expect.poll(asked, { timeout: 10_000 }).toMatch(/ \d+\n$/);
-  const [given, pid] = (await asked()).trim().split(' ');
-  expect(given).toBe(page);
+  const browserCall = () => readFile(join(home, 'asked'), 'utf8').catch(() => ''); // not started yet
+  await expect.poll(browserCall, { timeout: 10_000 }).toMatch(/ \d+\n$/);
+  const [argument, pid] = (await browserCall()).trim().split(' ');
+  expect(argument).toBe(page);
   expect(await readFile(page, 'utf8')).toContain(`url=${address}"`);
   expect((await stat(page)).mode & 0o777).toBe(0o600);
-  // Somebody who connects and says nothing does not keep it from ending.
-  const silent = connect(Number(new URL(address).port), '127.0.0.1');
-  await once(silent, 'connect');
+  // An idle connection does not prevent the shutdown.
+  const idleSocket = connect(Number(new URL(address).port), '127.0.0.1');
+  await once(idleSocket, 'connect');
   running.kill('SIGINT');
   expect((await running).exitCode).toBe(0);
   await expect(stat(page)).rejects.toThrow('ENOENT');
@@ -137,23 +141,23 @@ test('the browser is started with a page that its user alone may read, not with 
 
 test.each([
   [
-    'covey is to end',
+    'covey ui receives Ctrl-C',
     'SIGINT',
     'covey: Waiting for running operations to finish. Press Ctrl-C again to cancel them.',
   ],
-  ['its terminal is closed', 'SIGHUP', ''],
-] as const)('an operation goes on when the page is closed, and when %s', async (_, signal, stderr) => {
-  let asked: string | undefined;
-  const goOn = Promise.withResolvers<void>();
-  const { lines, until, running } = await opened({
+  ['the terminal is closed', 'SIGHUP', ''],
+] as const)('an operation continues after the tab is closed and %s', async (_, signal, stderr) => {
+  let receivedId: string | undefined;
+  const resume = Promise.withResolvers<void>();
+  const { lines, until, running } = await startUi({
     Apps: async () => ({ apps: [] }),
     App: async () => {
       throw new CoveyError('unavailable', 'node2 does not answer');
     },
     async *Deploy({ requestId }) {
-      asked = requestId;
+      receivedId = requestId;
       yield messages[0] ?? {};
-      await goOn.promise;
+      await resume.promise;
       yield* messages.slice(1);
     },
   });
@@ -162,25 +166,26 @@ test.each([
     id: reply.id,
     plan: { app: plan.app },
   });
-  expect(asked).toBe(reply.id);
-  // This looks for another peer for what is asked next, and leaves the deploy where it is.
+  expect(receivedId).toBe(reply.id);
+  // This error switches later calls to another peer, but does not affect the running deploy.
   expect(await lines('App', { app: plan.app })).toMatchObject([{ error: { code: 'unavailable' } }]);
   const ended = until(({ outcome }) => outcome !== undefined);
   running.kill(signal);
-  // Pages begin nothing more, which would keep it from ending, and go on showing the cluster.
+  // During shutdown, new operations are rejected, but the web UI can still read the cluster's
+  // state.
   const late = async () => {
     const [{ reply: next }] = await lines('begin', { method: 'Destroy', request: {} });
     return (await until(({ id, error }) => id === next.id && error !== undefined)).error?.message;
   };
   await expect.poll(late).toBe('Cannot start the operation: `covey ui` is shutting down.');
   expect(await lines('Apps', {})).toMatchObject([{ reply: { apps: [] } }]);
-  goOn.resolve();
+  resume.resolve();
   expect(await ended).toMatchObject({ outcome: { deployId: 'id-1' }, output: ['Step 1'] });
   expect(await running).toMatchObject({ exitCode: 0, stderr });
 });
 
-test('it is undone where somebody gives it up, and says why it did not work', async () => {
-  const { lines, until, idsOf } = await opened({
+test('cancels an operation on request, and lists it with its error until it is dismissed', async () => {
+  const { lines, until, idsOf } = await startUi({
     async *Deploy(_, { signal }) {
       yield messages[0] ?? {};
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
@@ -192,16 +197,17 @@ test('it is undone where somebody gives it up, and says why it did not work', as
   expect(await until(({ ended }) => ended !== undefined)).toMatchObject({
     error: { code: 'cancelled', message: 'The operation was cancelled.' },
   });
-  // Until somebody has read it, on whichever page.
+  // A finished operation stays listed until any tab dismisses it. A running one cannot be
+  // dismissed.
   const [{ reply: next }] = await lines('begin', { method: 'Deploy', request: {} });
   await lines('forget', { id: reply.id });
   await lines('forget', { id: next.id });
   expect(await idsOf()).toEqual([next.id]);
 });
 
-test('another peer answers where the one that was asked is gone', async () => {
+test('switches to another peer if the current one stops', async () => {
   const other = await start({ Apps: async () => ({ apps: [{ name: 'by-the-other' }] }) });
-  const { lines, served } = await opened({ Apps: async () => ({ apps: [] }) }, at(other));
+  const { lines, served } = await startUi({ Apps: async () => ({ apps: [] }) }, at(other));
   expect(await lines('Apps', {})).toMatchObject([{ reply: { apps: [] } }]);
   await served.stop(0);
   await expect
@@ -209,8 +215,8 @@ test('another peer answers where the one that was asked is gone', async () => {
     .toMatchObject([{ reply: { apps: [{ name: 'by-the-other' }] } }]);
 });
 
-test('a port that is taken, and pages that nobody has made, are told', async () => {
-  const { address, served } = await opened({});
+test('reports a port that is in use or invalid', async () => {
+  const { address, served } = await startUi({});
   const { exitCode, stderr } = await covey(['ui', '--url', '--port', address.port, ...at(served)]);
   expect({ exitCode, stderr }).toEqual({
     exitCode: 69,
@@ -219,26 +225,26 @@ test('a port that is taken, and pages that nobody has made, are told', async () 
   expect((await covey(['ui', '--port', '0', ...at(served)])).stderr).toContain('"0" is not a valid port');
 });
 
-test('an operation of somebody else is followed by its id, up to how it ends', async () => {
-  const asked: object[] = [];
-  const { lines } = await opened({
+test("follows another user's operation by its ID until it fails", async () => {
+  const requests: object[] = [];
+  const { lines } = await startUi({
     async *Steps(request) {
-      asked.push(request);
+      requests.push(request);
       yield* messages;
       throw new CoveyError('failed', 'The build fails');
     },
   });
-  const said = await lines('follow', { app: plan.app, id: 'id-1' });
-  expect(asked).toEqual([{ app: plan.app, id: 'id-1' }]);
-  expect(said.at(-2)).toMatchObject({
+  const replies = await lines('follow', { app: plan.app, id: 'id-1' });
+  expect(requests).toEqual([{ app: plan.app, id: 'id-1' }]);
+  expect(replies.at(-2)).toMatchObject({
     reply: { id: 'id-1', plan: { app: plan.app }, steps: { 'build@node1': { state: 'DONE' } } },
   });
-  expect(said.at(-1)).toMatchObject({ error: { code: 'failed', message: 'The build fails' } });
+  expect(replies.at(-1)).toMatchObject({ error: { code: 'failed', message: 'The build fails' } });
 });
 
-test('what sites were asked comes as numbers, also where nobody has counted', async () => {
+test('returns traffic counts as numbers, including -1 for periods without data', async () => {
   const site = { host: 'shop.example.com', requests: [-1, 4], errors: [-1, 0], slowMs: [-1, 12] };
-  const { lines } = await opened({ Traffic: async () => ({ sites: [site], since: 1_800_000_000_000 }) });
+  const { lines } = await startUi({ Traffic: async () => ({ sites: [site], since: 1_800_000_000_000 }) });
   expect(await lines('Traffic', { app: plan.app })).toEqual([
     {
       reply: {

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Handlers } from '../../../src/rpc/handler.ts';
 import { at, covey, messages, plan, shop, start } from './runs.ts';
 
-/** A verb with what the peer answers, and the last line that has to come of it. */
+/** A command's arguments, the fake peer's handlers, and the expected last line of JSON output. */
 interface Case {
   readonly args: readonly string[];
   readonly answers: Partial<Handlers['Cluster']>;
@@ -14,7 +14,7 @@ async function* operation() {
 }
 export const done = { outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] } };
 
-/** The verbs that ask a peer. */
+/** A test case for each command that calls a peer. */
 export const asking: Record<string, Case> = {
   deploy: { args: [...shop, '--master', 'node1'], answers: { Deploy: operation }, last: done },
   destroy: { args: [...shop, '--yes'], answers: { Destroy: operation }, last: done },
@@ -177,11 +177,11 @@ export const asking: Record<string, Case> = {
   },
 };
 
-/** What a verb says, and how it ends, where the peer refuses. */
-export async function expectErrorAsJson(verb: string): Promise<void> {
+/** Asserts that a command prints a JSON error and exits with 72 if the peer rejects the call. */
+export async function expectErrorAsJson(command: string): Promise<void> {
   const served = await start({});
-  const args = asking[verb]?.args ?? [];
-  const { stdout, stderr, exitCode } = await covey([verb, ...args, '--json', ...at(served)]);
+  const args = asking[command]?.args ?? [];
+  const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...at(served)]);
   expect({ stdout, exitCode }).toEqual({ stdout: '', exitCode: 72 });
   expect(JSON.parse(stderr)).toEqual({ error: { code: 'refused', message: 'not in this test' } });
 }

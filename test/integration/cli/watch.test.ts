@@ -15,8 +15,8 @@ const lost: Occurrence = {
   text: 'node3 is \u001b[31mlost\u001b[0m:\nno node reaches its peer',
 };
 
-/** A peer that tells this and then nothing more, until the call ends; what it was asked. */
-async function telling() {
+/** Starts a peer that sends one event, keeps the stream open, and records its requests. */
+async function startWatchPeer() {
   const requests: WatchRequest__Output[] = [];
   const served = await start({
     async *Watch(request, { signal }) {
@@ -28,8 +28,8 @@ async function telling() {
   return { served, requests };
 }
 
-test('a line each, in which nothing steers a terminal, until Ctrl-C', async () => {
-  const { served, requests } = await telling();
+test('prints one line per event, without control sequences, until Ctrl-C', async () => {
+  const { served, requests } = await startWatchPeer();
   const args = ['shop', '--node', 'node3', '--kind', 'node', '--kind', 'app.gone'];
   const watching = covey(['watch', ...args, ...at(served)]);
   await once(watching.stdout, 'data');
@@ -42,16 +42,16 @@ test('a line each, in which nothing steers a terminal, until Ctrl-C', async () =
   expect(requests).toEqual([{ app: 'shop', node: 'node3', kinds: ['node', 'app.gone'] }]);
 });
 
-test('with --json each is a document', async () => {
-  const { served } = await telling();
+test('--json prints each event as a JSON document', async () => {
+  const { served } = await startWatchPeer();
   const watching = covey(['watch', '--json', ...at(served)]);
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(JSON.parse((await watching).stdout)).toEqual({ ...lost, app: '' });
 });
 
-test('a peer that goes away is an error with its exit status', async () => {
-  const { served } = await telling();
+test('exits with 69 if the peer stops', async () => {
+  const { served } = await startWatchPeer();
   const watching = covey(['watch', ...at(served)]);
   await once(watching.stdout, 'data');
   await served.stop(0);

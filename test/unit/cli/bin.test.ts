@@ -5,34 +5,38 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { root } from '../../../lab/settings.ts';
 
-/** What is installed, with a command that says that it was started. */
-let folder: string;
+/** An installed package whose CLI only prints "started". */
+let directory: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-bin-'));
-  await cp(join(root, 'bin'), join(folder, 'bin'), { recursive: true });
-  await cp(join(root, 'package.json'), join(folder, 'package.json'));
-  await mkdir(join(folder, 'dist'));
-  await writeFile(join(folder, 'dist/covey.js'), 'console.log("started")');
+  directory = await mkdtemp(join(tmpdir(), 'covey-bin-'));
+  await cp(join(root, 'bin'), join(directory, 'bin'), { recursive: true });
+  await cp(join(root, 'package.json'), join(directory, 'package.json'));
+  await mkdir(join(directory, 'dist'));
+  await writeFile(join(directory, 'dist/covey.js'), 'console.log("started")');
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-/** Runs it by this Node, which says that it is another one. */
-async function startedBy(version: string) {
+/** Runs the launcher with the current Node, which pretends to be another version. */
+async function startWithNodeVersion(version: string) {
   const versions = JSON.stringify({ ...process.versions, node: version });
-  const as = join(folder, `${version}.cjs`);
-  await writeFile(as, `Object.defineProperty(process, 'versions', { value: ${versions} });`);
-  const { exitCode, all } = await execa(process.execPath, ['--require', as, join(folder, 'bin/covey')], {
-    all: true,
-    reject: false,
-  });
+  const preload = join(directory, `${version}.cjs`);
+  await writeFile(preload, `Object.defineProperty(process, 'versions', { value: ${versions} });`);
+  const { exitCode, all } = await execa(
+    process.execPath,
+    ['--require', preload, join(directory, 'bin/covey')],
+    {
+      all: true,
+      reject: false,
+    },
+  );
   return { exitCode, all };
 }
 
 it.each(['20.12.0', '22.0.0', '24.1.0'])('starts with Node %s', async (version) => {
-  expect(await startedBy(version)).toEqual({ exitCode: 0, all: 'started' });
+  expect(await startWithNodeVersion(version)).toEqual({ exitCode: 0, all: 'started' });
 });
 
-it.each(['18.20.4', '20.11.1'])('says that Node %s is too old', async (version) => {
-  const said = `covey needs Node 20.12 or later, and this is ${version}: install a newer one`;
-  expect(await startedBy(version)).toEqual({ exitCode: 1, all: said });
+it.each(['18.20.4', '20.11.1'])('reports that Node %s is too old', async (version) => {
+  const message = `covey needs Node 20.12 or later, and this is ${version}: install a newer one`;
+  expect(await startWithNodeVersion(version)).toEqual({ exitCode: 1, all: message });
 });

@@ -13,8 +13,8 @@ beforeEach(async () => {
 afterEach(() => rm(bin, { recursive: true }));
 
 /**
- * As Docker does it: what runs in the container gets none of the signals of `docker exec`, but what
- * is typed on a terminal of its own.
+ * A fake `docker`. As with the real one, the process in the container receives no signals from
+ * `docker exec`, except for keys typed on its own terminal.
  */
 const docker = `#!/bin/sh
 [ "$1" != inspect ] || { echo running; exit; }
@@ -38,12 +38,12 @@ read -r line && echo "read: $line"
 while :; do sleep 0.1; done
 `;
 
-it('Ctrl-C reaches a command whose output is piped, and its last words and exit status are heard', async () => {
+it('Ctrl-C reaches a command whose output is piped, and its final output and exit status are passed on', async () => {
   for (const [name, script] of Object.entries({ docker, covey }))
     await writeFile(join(bin, name), script, { mode: 0o755 });
   const shell = spawn('sh', ['node/covey', 'move', 'a b', '--to', 'node2'], {
     env: { PATH: `${bin}:/usr/bin:/bin` },
-    // A group of its own, which Ctrl-C of a terminal reaches as a whole.
+    // A separate process group, so that the signal reaches all of it, as Ctrl-C on a terminal does.
     detached: true,
   });
   const errors = text(shell.stderr);
@@ -54,55 +54,55 @@ it('Ctrl-C reaches a command whose output is piped, and its last words and exit 
     if (out.includes('read:')) break;
   }
   expect(out).toBe('begins: move a b --to node2\nread: typed\n');
-  const ended = once(shell, 'exit');
+  const exited = once(shell, 'exit');
   process.kill(-(shell.pid ?? 0), 'SIGINT');
-  expect(await ended).toEqual([69, null]);
+  expect(await exited).toEqual([69, null]);
   expect(await errors).toBe('it was undone\n');
 });
 
 it.each([
   ['check', '/work'],
   ['push', '/work/my shop'],
-])('covey %s has the current folder, as %s', async (verb, place) => {
-  const folder = join(bin, 'my shop');
-  await mkdir(folder);
+])('covey %s mounts the current directory as %s', async (command, mountPoint) => {
+  const directory = join(bin, 'my shop');
+  await mkdir(directory);
   await writeFile(join(bin, 'docker'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 });
-  const shell = spawn('sh', [resolve('node/covey'), verb, '--name', 'a b'], {
-    cwd: folder,
-    env: { PATH: `${bin}:/usr/bin:/bin`, PWD: folder },
+  const shell = spawn('sh', [resolve('node/covey'), command, '--name', 'a b'], {
+    cwd: directory,
+    env: { PATH: `${bin}:/usr/bin:/bin`, PWD: directory },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const words = (await text(shell.stdout)).split('\n');
-  expect(words).toContain(`${folder}:${place}`);
-  expect(words[words.indexOf('-w') + 1]).toBe(place);
-  expect(words.slice(-4)).toEqual([verb, '--name', 'a b', '']);
+  const args = (await text(shell.stdout)).split('\n');
+  expect(args).toContain(`${directory}:${mountPoint}`);
+  expect(args[args.indexOf('-w') + 1]).toBe(mountPoint);
+  expect(args.slice(-4)).toEqual([command, '--name', 'a b', '']);
 });
 
-it.each(['push', 'check'])('covey %s in a subdirectory has the whole repository', async (verb) => {
-  const top = join(bin, 'my repo');
-  const cwd = join(top, 'apps/shop');
-  for (const each of [cwd, join(top, '.git')]) await mkdir(each, { recursive: true });
+it.each(['push', 'check'])('covey %s in a subdirectory mounts the entire repository', async (command) => {
+  const repoRoot = join(bin, 'my repo');
+  const cwd = join(repoRoot, 'apps/shop');
+  for (const each of [cwd, join(repoRoot, '.git')]) await mkdir(each, { recursive: true });
   await writeFile(join(bin, 'docker'), `#!/bin/sh\nprintf '%s\\n' "$@"\n`, { mode: 0o755 });
   const env = { PATH: `${bin}:/usr/bin:/bin`, PWD: cwd };
-  const shell = spawn('sh', [resolve('node/covey'), verb], {
+  const shell = spawn('sh', [resolve('node/covey'), command], {
     cwd,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const words = (await text(shell.stdout)).split('\n');
-  expect(words).toContain(`${top}:/work/my repo`);
-  expect(words[words.indexOf('-w') + 1]).toBe('/work/my repo/apps/shop');
+  const args = (await text(shell.stdout)).split('\n');
+  expect(args).toContain(`${repoRoot}:/work/my repo`);
+  expect(args[args.indexOf('-w') + 1]).toBe('/work/my repo/apps/shop');
 });
 
 it.each([
   ['whoami', 'running'],
   ['whoami', 'exited'],
   ['push', 'running'],
-])('covey %s receives COVEY_TOKEN and COVEY_PEERS by name while the peer is %s', async (verb, state) => {
+])('covey %s receives COVEY_TOKEN and COVEY_PEERS by name while the peer is %s', async (command, state) => {
   const script = `#!/bin/sh\n[ "$1" != inspect ] || { echo ${state}; exit; }\necho "$@"\n`;
   await writeFile(join(bin, 'docker'), script, { mode: 0o755 });
   const env = { PATH: `${bin}:/usr/bin:/bin`, PWD: bin, COVEY_TOKEN: 'secret', COVEY_PEERS: 'node2' };
-  const shell = spawn('sh', [resolve('node/covey'), verb], {
+  const shell = spawn('sh', [resolve('node/covey'), command], {
     cwd: bin,
     env,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -9,7 +9,7 @@ import { render } from '../../../src/cli/status/render.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Target } from '../../../src/rpc/dial.ts';
 
-/** A node whose own peer is down, beside node2, with which all is well. */
+/** Simulates a node whose own peer is down, and a healthy node2. */
 vi.mock('../../../src/rpc/connection.ts', () => ({
   connect: ({ name }: Target) => ({
     call: async () => {
@@ -20,7 +20,7 @@ vi.mock('../../../src/rpc/connection.ts', () => ({
   }),
 }));
 
-async function run(...words: string[]): Promise<void> {
+async function run(...args: string[]): Promise<void> {
   const state = await mkdtemp(join(tmpdir(), 'covey-own-peer-'));
   onTestFinished(() => rm(state, { recursive: true }));
   await writeFile(join(state, 'routes.json'), '{"members": [{"name": "node2", "address": "10.0.0.2"}]}');
@@ -33,16 +33,16 @@ async function run(...words: string[]): Promise<void> {
     onTestFinished(() => silenced.mockRestore());
   }
   const program = addGlobalOptions(new Command()).addCommand(doctor()).addCommand(render());
-  await program.parseAsync(['--insecure', ...words], { from: 'user' });
+  await program.parseAsync(['--insecure', ...args], { from: 'user' });
 }
 
-it.each(['doctor', 'render --diff'])('no other node answers for this one: covey %s', async (words) => {
-  await expect(run(...words.split(' '))).rejects.toMatchObject({ code: 'unavailable' });
+it.each(['doctor', 'render --diff'])("covey %s does not fall back to another node's peer", async (line) => {
+  await expect(run(...line.split(' '))).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 it.each(['doctor node1', 'doctor --all', 'render --diff --node node1'])(
-  'any node can be asked for one that is named: covey %s',
-  async (words) => {
-    await run(...words.split(' '));
+  'covey %s falls back to another peer, because it names the nodes',
+  async (line) => {
+    await run(...line.split(' '));
   },
 );

@@ -17,16 +17,16 @@ describe('parseTarget', () => {
     ['10.0.0.1', { host: '10.0.0.1', port: 7700 }],
     ['[fd00::1]', { host: 'fd00::1', port: 7700 }],
     ['[::1]:80', { host: '::1', port: 80 }],
-  ])('%s', (text, target) => {
+  ])('parses %s', (text, target) => {
     expect(parseTarget(text)).toEqual(target);
   });
 
-  test.each(['', 'fd00::1', 'a:b', 'a:0', 'a:65536', 'http://a', 'a b', '[x]:1'])('refuses "%s"', (text) => {
+  test.each(['', 'fd00::1', 'a:b', 'a:0', 'a:65536', 'http://a', 'a b', '[x]:1'])('rejects "%s"', (text) => {
     expect(() => parseTarget(text)).toThrow(/is not a valid peer address/);
   });
 });
 
-test('a table is aligned, without trailing blanks and control characters', () => {
+test('a table is aligned, and has no trailing spaces or control characters', () => {
   expect(
     table(
       ['A', 'LONG', 'C'],
@@ -44,7 +44,7 @@ test.each([
   ['a\r\nb', 'a b'],
   ['\u001b]0;title\u0007x', 'x'],
   ['  ok ', 'ok'],
-])('plain(%j)', (text, clean) => {
+])('reduces %j to one line without control sequences', (text, clean) => {
   expect(plain(text)).toBe(clean);
 });
 
@@ -58,11 +58,11 @@ describe('progress', () => {
       '[  3.2s] node1  build  running 40%: layer 2',
     ],
     [{ ...step, state: 'FAILED' as const, detail: 'no space' }, '[  3.2s] node1  build  failed: no space'],
-  ])('%#', (progress, line) => {
+  ])('formats a step as a line: case %#', (progress, line) => {
     expect(stepLine(progress, 3210)).toBe(line);
   });
 
-  test('a terminal shows what runs, no wider than it is, and how far the plan has come', () => {
+  test('the live view cuts running steps to the terminal width, and counts the finished steps', () => {
     const running = { ...step, state: 'RUNNING' as const, percent: 40, detail: 'layer 2 of many' };
     const undoing = { ...step, id: 'stop@n2', node: 'n2', title: 'stop', state: 'UNDOING' as const };
     const both = [
@@ -78,7 +78,7 @@ describe('progress', () => {
     expect(frame([], 3, 17, 3200, 40)).toEqual([]);
   });
 
-  test('a plan shows where it commits', () => {
+  test('a plan marks the point of its commit', () => {
     const steps = [
       { id: '1', node: 'node1', title: 'build', afterCommit: false },
       { id: '2', node: 'n2', title: 'write the record', afterCommit: true },
@@ -120,21 +120,28 @@ describe('progress', () => {
     [{ bytes: 0, holdMs: -1 }, 'about 0.0 MB to transfer'],
     [{ bytes: -1, holdMs: 200 }, 'requests held for about 1 s, as measured last time'],
     [{ bytes: -1, holdMs: -1 }, undefined],
-  ])('the plan of a move says what it will take: %j', (expected, line) => {
-    const about = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
-    const [, told] = planText(
-      { ...about, steps: [], warnings: [], warningDetails: [], expected },
+  ])('the plan of a move shows its estimates: %j', (expected, line) => {
+    const planFields = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
+    const [, estimateLine] = planText(
+      { ...planFields, steps: [], warnings: [], warningDetails: [], expected },
       5,
       createWarningPrinter(),
     ).split('\n');
-    expect(told).toBe(line && `Expected: ${line}`);
+    expect(estimateLine).toBe(line && `Expected: ${line}`);
   });
 
   test("an older peer's warning is shown once for each app that it concerns", () => {
-    const about = { operation: 'deploy', steps: [], snapshots: [], target: '', from: '', expected: null };
+    const planFields = {
+      operation: 'deploy',
+      steps: [],
+      snapshots: [],
+      target: '',
+      from: '',
+      expected: null,
+    };
     const printer = createWarningPrinter();
     const show = (app: string) =>
-      planText({ ...about, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
+      planText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
     expect(['shop', 'blog', 'shop'].map(show)).toEqual([
       'Plan: deploy shop\nwarning: n2 is down.',
       'Plan: deploy blog\nwarning: n2 is down.',
@@ -150,13 +157,13 @@ describe('progress', () => {
   });
 });
 
-test('exit codes are distinct, and all are explained', () => {
+test('exit statuses are distinct, and the help explains each one', () => {
   const codes = Object.values(exitCodes);
   expect(new Set([0, 1, 64, ...codes]).size).toBe(codes.length + 3);
   for (const code of Object.keys(exitCodes)) expect(exitHelp()).toContain(`(${code})`);
 });
 
-test('volumes are a table, and what else there is to say', () => {
+test('volumes are printed as a table, followed by errors and diverged data', () => {
   const at = Date.UTC(2026, 0, 2, 3, 4, 5);
   const row = {
     app: 'shop',
@@ -195,7 +202,7 @@ test('volumes are a table, and what else there is to say', () => {
   expect(volumesText([])).toBe('No replicated volumes.');
 });
 
-test('retention is a table, then why nothing goes, and what does', () => {
+test('retention is printed as a table, followed by the snapshots to remove or the reason for none', () => {
   const row = {
     app: 'shop',
     volume: 'db',
@@ -218,7 +225,7 @@ test('retention is a table, then why nothing goes, and what does', () => {
   );
 });
 
-test('snapshots are a table with what each is good for, and the nodes of which nothing is known', () => {
+test('snapshots are printed with their kind, followed by the unreachable nodes', () => {
   const at = Date.UTC(2026, 2, 1, 10, 0, 3);
   const row = { node: 'node1', volume: 'db', name: 'db@x', at, kind: 'plain', mark: '', newest: false };
   const rows = [
@@ -244,9 +251,9 @@ test('snapshots are a table with what each is good for, and the nodes of which n
   expect(snapshotsText([], [])).toBe('No snapshots.');
 });
 
-test('the releases of an app, and what is there of each', () => {
+test('releases are printed with the availability of their images and data', () => {
   const at = Date.UTC(2026, 2, 1, 9);
-  const row = (deployId: string, more: Partial<PastRelease> = {}): PastRelease => ({
+  const row = (deployId: string, overrides: Partial<PastRelease> = {}): PastRelease => ({
     app: 'shop',
     deployId,
     deployedAt: at,
@@ -258,7 +265,7 @@ test('the releases of an app, and what is there of each', () => {
     hasImages: true,
     imagesFrom: '',
     movedTo: '',
-    ...more,
+    ...overrides,
   });
   const rows = [
     row('a'),

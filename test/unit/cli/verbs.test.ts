@@ -72,7 +72,7 @@ it('an invalid value for a former flag prints a usage error', async () => {
   expect(printed).toContain("option '--longest <time>' argument '2d' is invalid");
 });
 
-it('each command is listed under the name that it gives itself', () => {
+it('each command is registered under its own name', () => {
   expect(commands.map((command) => command.name())).toEqual(commandNames);
 });
 

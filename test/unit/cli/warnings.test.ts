@@ -70,7 +70,7 @@ it('prints a second failure of the same step if it has another cause', async () 
   expect(await printed([failed('One.'), failed('Two.')])).toEqual(['warning: One.', 'warning: Two.']);
 });
 
-it('does not repeat the loss of the slave with the outcome', async () => {
+it('does not repeat the removal of the slave with the outcome', async () => {
   const removed = createWarning('slave-removed', { app, message: 'No slave.' });
   const outcome = { app, deployId: '', silentNodes: [], snapshots: [], formerSlave: 'n2' };
   expect(await printed([[plan(removed), { outcome }]])).toEqual(['warning: No slave.', 'shop: done']);

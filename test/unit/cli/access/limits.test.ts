@@ -18,29 +18,29 @@ const limits: Limits = {
 };
 const unlimited = { ...limits, apps: 0, cpus: 0, memoryBytes: 0, diskBytes: 0, imageBytes: 0 };
 const disk = { node: 'n1', tenant: 'agency', diskBytes: 3.2 * GIB, imageBytes: GIB };
-const use = {
+const usage = {
   cpus: 1.5,
   memoryBytes: 0.75 * GIB,
   disks: [disk, { ...disk, node: 'n2', diskBytes: GIB, imageBytes: 0 }],
 };
 
-const amounts = (...about: Parameters<typeof limitRows>) => {
-  const rows = Object.fromEntries(limitRows(...about));
-  return ['apps', 'cpus', 'memory', 'disk', 'images'].map((what) => rows[what]);
+const amounts = (...args: Parameters<typeof limitRows>) => {
+  const rows = Object.fromEntries(limitRows(...args));
+  return ['apps', 'cpus', 'memory', 'disk', 'images'].map((label) => rows[label]);
 };
 
-test('of each limit how much is used', () => {
-  expect(amounts(limits, ['shop'], use)).toEqual([
+test('shows the usage next to each limit', () => {
+  expect(amounts(limits, ['shop'], usage)).toEqual([
     ...['1 of 5', '1.5 of 4', '768M of 8G'],
     ...['50G on each node, used: n1 3.2G, n2 1G', '20G on each node, used: n1 1G'],
   ]);
-  expect(amounts(unlimited, ['shop'], use)).toEqual([
+  expect(amounts(unlimited, ['shop'], usage)).toEqual([
     ...['1, no limit', '1.5, no limit', '768M, no limit'],
     ...['no limit, used: n1 3.2G, n2 1G', 'no limit, used: n1 1G'],
   ]);
 });
 
-test('what an older peer does not tell is left out', () => {
+test('omits the usage if an older peer does not report it', () => {
   expect(amounts(limits, ['shop'], null)).toEqual([
     ...['1 of 5', '4', '8G', '50G on each node', '20G on each node'],
   ]);

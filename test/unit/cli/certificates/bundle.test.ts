@@ -16,26 +16,26 @@ CERTIFICATES=internal
 INSECURE=
 `;
 
-let folder: string;
+let directory: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-bundle-test-'));
-  await initCa({ dir: folder });
+  directory = await mkdtemp(join(tmpdir(), 'covey-bundle-test-'));
+  await initCa({ dir: directory });
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-/** A bundle for node4 of a cluster whose node1 has these settings. */
-async function bundled(env: string, options: { address?: string; out?: string; force?: boolean } = {}) {
-  const like = join(folder, 'node1.env');
+/** Writes a bundle for node4, using these settings of node1. */
+async function writeBundle(env: string, options: { address?: string; out?: string; force?: boolean } = {}) {
+  const like = join(directory, 'node1.env');
   await writeFile(like, env);
   const { address = '10.0.0.4', out = 'node4.join', force = true } = options;
-  return makeBundle({ name: 'node4', address, like, dir: folder, out: join(folder, out), force });
+  return makeBundle({ name: 'node4', address, like, dir: directory, out: join(directory, out), force });
 }
 
 const settingsOf = (text: string) =>
   Object.fromEntries([...text.matchAll(/^([A-Z]+)=(.*)$/gm)].map(([, key, value]) => [key, value]));
 
-it('is all that a new node joins with, and nobody else may read it', async () => {
-  const file = await bundled(ENV);
+it('a bundle contains the settings, certificates and key, and only its owner can read it', async () => {
+  const file = await writeBundle(ENV);
   const text = await readFile(file, 'utf8');
   expect(settingsOf(text)).toEqual({
     NAME: 'node4',
@@ -56,35 +56,41 @@ it('is all that a new node joins with, and nobody else may read it', async () =>
   expect((await stat(file)).mode & 0o777).toBe(0o600);
 });
 
-it('of a cluster of one lets the new node wait for it, not elect itself', async () => {
+it('a bundle for a one-node cluster makes the new node join instead of electing itself', async () => {
   const text = await readFile(
-    await bundled('NAME=node1\nADDRESS=10.0.0.1\nJOIN=\nEXPECT=\nENCRYPT=\n'),
+    await writeBundle('NAME=node1\nADDRESS=10.0.0.1\nJOIN=\nEXPECT=\nENCRYPT=\n'),
     'utf8',
   );
   expect(settingsOf(text)).toMatchObject({ JOIN: '10.0.0.1', EXPECT: '2', ENCRYPT: '', CERTIFICATES: '' });
 });
 
-it('is not made over one that is there', async () => {
-  await bundled(ENV, { out: 'once' });
-  await expect(bundled(ENV, { out: 'once', force: false })).rejects.toMatchObject({ code: 'conflict' });
+it('an existing bundle is not overwritten without force', async () => {
+  await writeBundle(ENV, { out: 'once' });
+  await expect(writeBundle(ENV, { out: 'once', force: false })).rejects.toMatchObject({ code: 'conflict' });
 });
 
-it('is not made of what is no settings of a node, and their key is in no error', async () => {
-  await expect(bundled('hello')).rejects.toMatchObject({
+it('invalid settings or addresses are rejected, and the error does not contain the gossip key', async () => {
+  await expect(writeBundle('hello')).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringMatching(/node1.env is not a valid node.env file: ADDRESS: /),
   });
   const secret = 'no base64!';
-  const error: unknown = await bundled(ENV.replace(KEY, secret)).catch((thrown: unknown) => thrown);
+  const error: unknown = await writeBundle(ENV.replace(KEY, secret)).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ code: 'invalid', message: expect.stringContaining('ENCRYPT: ') });
   expect(String(error)).not.toContain(secret);
-  await expect(bundled(ENV, { address: 'node4' })).rejects.toMatchObject({
+  await expect(writeBundle(ENV, { address: 'node4' })).rejects.toMatchObject({
     code: 'invalid',
     message: '"node4" is not a valid IPv4 address.',
   });
-  const options = { name: 'node4', address: '10.0.0.4', dir: folder, out: join(folder, 'x'), force: false };
-  await expect(makeBundle({ ...options, like: join(folder, 'none') })).rejects.toMatchObject({
+  const options = {
+    name: 'node4',
+    address: '10.0.0.4',
+    dir: directory,
+    out: join(directory, 'x'),
+    force: false,
+  };
+  await expect(makeBundle({ ...options, like: join(directory, 'none') })).rejects.toMatchObject({
     code: 'not-found',
-    message: `The file ${join(folder, 'none')} does not exist.`,
+    message: `The file ${join(directory, 'none')} does not exist.`,
   });
 });

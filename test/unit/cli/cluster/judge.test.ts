@@ -3,7 +3,7 @@ import { type Facts, parseFacts } from '../../../../src/cli/cluster/facts.ts';
 import { judge, type Wanted } from '../../../../src/cli/cluster/judge.ts';
 
 const GIB = 1024 ** 3;
-/** As look.sh prints it on a fresh machine. */
+/** The output of look.sh on a fresh machine. */
 const FRESH = `clock=1000
 user=0
 system=debian
@@ -22,7 +22,7 @@ nodeAddress=
 listens=22 sshd
 `;
 const fresh = parseFacts('root@server1', FRESH);
-const wanted: Wanted = {
+const options: Wanted = {
   name: undefined,
   address: undefined,
   storeSize: undefined,
@@ -33,7 +33,7 @@ const wanted: Wanted = {
 };
 const node = { name: 'server1', address: '10.0.0.1' };
 
-it('reads what a machine tells of itself', () => {
+it('parses the output of look.sh, and rejects other output', () => {
   expect(fresh).toEqual({
     clock: 1000,
     isRoot: true,
@@ -62,9 +62,9 @@ it('reads what a machine tells of itself', () => {
   );
 });
 
-it('takes a fresh machine by its own name, and the address by which SSH came', () => {
-  expect(judge(fresh, wanted)).toEqual({ ...node, isNode: false, problems: [] });
-  expect(judge(fresh, { ...wanted, name: 'a', address: '192.0.2.1' })).toEqual({
+it('defaults to the host name and the address that SSH connected to', () => {
+  expect(judge(fresh, options)).toEqual({ ...node, isNode: false, problems: [] });
+  expect(judge(fresh, { ...options, name: 'a', address: '192.0.2.1' })).toEqual({
     name: 'a',
     address: '192.0.2.1',
     isNode: false,
@@ -72,7 +72,7 @@ it('takes a fresh machine by its own name, and the address by which SSH came', (
   });
 });
 
-it('lets a node of the cluster be what it is, with its own ports in use', () => {
+it('accepts an existing node of the cluster although its ports and disk are in use', () => {
   const facts = {
     ...fresh,
     node,
@@ -80,7 +80,7 @@ it('lets a node of the cluster be what it is, with its own ports in use', () => 
     listening: [{ port: 7700, program: 'node' }],
     free: GIB,
   };
-  expect(judge(facts, wanted)).toEqual({ ...node, isNode: true, problems: [] });
+  expect(judge(facts, options)).toEqual({ ...node, isNode: true, problems: [] });
 });
 
 const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
@@ -128,18 +128,18 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
   ['Docker uses `userns-remap`', { dockerVariant: 'userns-remap' }, {}],
   ['The machine cannot reach the node at 10.0.0.9:8300', { unreached: ['10.0.0.9:8300'] }, {}],
 ];
-test.each(cases)('says of a machine: %s', (problem, facts, want) => {
-  const { problems } = judge({ ...fresh, ...facts }, { ...wanted, ...want });
+test.each(cases)('reports the problem: %s', (problem, facts, overrides) => {
+  const { problems } = judge({ ...fresh, ...facts }, { ...options, ...overrides });
   expect(problems).toEqual([expect.stringContaining(problem)]);
 });
 
 it.each([
   ['a clock that is 30 s off', { clock: 1031 }, {}],
-  ['a small disk with a store on it', { free: 5 * GIB, hasStore: true }, {}],
+  ['a small disk that already has a volume store', { free: 5 * GIB, hasStore: true }, {}],
   ['a small store on a small disk', { free: 5 * GIB }, { storeSize: GIB }],
   ['a port that no node needs', { listening: [{ port: 5432, program: 'postgres' }] }, {}],
-  ['an Ubuntu, and what is made of one', { systems: ['linuxmint', 'ubuntu', 'debian'] }, {}],
-  ['itself, where it is to be a node again', { unreached: ['10.0.0.1:7700'] }, { nodes: [node] }],
-])('minds nothing about %s', (_, facts, want) => {
-  expect(judge({ ...fresh, ...facts }, { ...wanted, ...want }).problems).toEqual([]);
+  ['a distribution that is derived from Ubuntu', { systems: ['linuxmint', 'ubuntu', 'debian'] }, {}],
+  ['a rejoining node that cannot reach its own port', { unreached: ['10.0.0.1:7700'] }, { nodes: [node] }],
+])('reports no problem for %s', (_, facts, overrides) => {
+  expect(judge({ ...fresh, ...facts }, { ...options, ...overrides }).problems).toEqual([]);
 });

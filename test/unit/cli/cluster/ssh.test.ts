@@ -9,7 +9,7 @@ it.each([
   ['ssh://root@server1:2222', 'server1'],
   ['root@10.0.0.1', '10.0.0.1'],
   ['root@fd00::1', 'fd00::1'],
-])('takes %s for a machine', (target, host) => {
+])('accepts the SSH destination %s', (target, host) => {
   expect(machineAt(target).target).toBe(target);
   expect(hostOf(target)).toBe(host);
 });
@@ -23,7 +23,7 @@ it.each([
   'root@[fd00::1]',
   'root@ab:22',
   '',
-])('takes %j for none', (target) => {
+])('rejects the SSH destination %j', (target) => {
   expect(() => machineAt(target)).toThrow('is not a valid SSH destination.');
 });
 
@@ -34,19 +34,19 @@ it.each([
   ['ssh: Could not resolve hostname a: Name or service not known', 'use the IP address'],
   ['ssh: connect to host a port 22: Connection refused', 'its firewall allows SSH'],
   ['', 'run the command again to resume'],
-])('says what to do where ssh says %j', (said, hint) => {
-  const error = noWayIn('root@a', said);
+])('gives a hint for the ssh error %j', (output, hint) => {
+  const error = noWayIn('root@a', output);
   expect(error).toMatchObject({ code: 'unavailable', hint: expect.stringContaining(hint) });
   expect(error.message).toContain('The SSH connection to root@a');
-  expect(error.message).toContain(said.split('\n')[0] || 'was interrupted.');
+  expect(error.message).toContain(output.split('\n')[0] || 'was interrupted.');
 });
 
-it('says how the file with the keys of machines calls one with another port', () => {
+it('the hint for a changed host key includes a non-default port, as known_hosts does', () => {
   const { hint } = noWayIn('ssh://root@a:2222', 'REMOTE HOST IDENTIFICATION HAS CHANGED!');
   expect(hint).toContain("ssh-keygen -R '[a]:2222'");
 });
 
-it('reads sizes as truncate does', () => {
+it('parses store sizes as truncate does, and rejects invalid ones', () => {
   expect(['5000M', '200G', '2T'].map(parseStoreSize)).toEqual([
     5000 * 1024 ** 2,
     200 * 1024 ** 3,
@@ -56,7 +56,7 @@ it('reads sizes as truncate does', () => {
     expect(() => parseStoreSize(text)).toThrow('is not a valid size for the volume store.');
 });
 
-it('is not for a node, which is not to have the key that makes others', () => {
+it('covey cluster does not run on a node, which must not have the CA key', () => {
   const { status, stderr } = spawnSync('sh', ['node/covey', 'cluster', 'add', 'root@a'], {
     encoding: 'utf8',
   });

@@ -15,8 +15,8 @@ const running = {
 const node = { name: 'a', address: '10.0.0.1' };
 const authority = { bundle: async () => 'the bundle' } as unknown as Authority;
 
-/** What a step has a machine run, and the names of the steps that are done. */
-async function planned(work: Partial<Work>) {
+/** Returns the names of the completed steps, and the commands that the `node` step runs. */
+async function planAndInstall(overrides: Partial<Work>) {
   const calls: unknown[] = [];
   const steps = stepsOf({
     cluster: 'office',
@@ -36,40 +36,41 @@ async function planned(work: Partial<Work>) {
     },
     storeSize: undefined,
     signal: new AbortController().signal,
-    ...work,
+    ...overrides,
   });
   await steps.find(({ name }) => name === 'node')?.run(authority, () => undefined);
   return { done: steps.flatMap(({ name, isDone }) => (isDone ? [name] : [])), calls };
 }
-const join = '/opt/covey/node/join.sh';
+const joinScript = '/opt/covey/node/join.sh';
 
-it('an upgrade that broke off behind the files goes on, and leaves settings and certificates alone', async () => {
-  expect(await planned({ upgrades: true })).toEqual({
+it('an upgrade that was interrupted after the copy resumes, and keeps the settings and certificates', async () => {
+  expect(await planAndInstall({ upgrades: true })).toEqual({
     done: ['files'],
-    calls: [[join, '--same --start', '']],
+    calls: [[joinScript, '--same --start', '']],
   });
 });
 
-it('what runs is a node, of whatever version; what does not gets all that it needs', async () => {
+it('a running node of any version is not installed again, but a stopped one is', async () => {
   const facts = { ...running, files: 'old' };
-  expect((await planned({ facts })).done).toEqual(['files', 'node']);
-  expect(await planned({ facts: { ...facts, containers: [] } })).toEqual({
+  expect((await planAndInstall({ facts })).done).toEqual(['files', 'node']);
+  expect(await planAndInstall({ facts: { ...facts, containers: [] } })).toEqual({
     done: [],
-    calls: [[join, '--expect 1 --start', 'the bundle']],
+    calls: [[joinScript, '--expect 1 --start', 'the bundle']],
   });
 });
 
 const known = { first: '10.0.0.1', dir: '/authority' };
 const peers = ['10.0.0.1:7700'];
-const others = [...peers, '10.0.0.2:7700'];
+const twoPeers = [...peers, '10.0.0.2:7700'];
 test.each([
   ['init', {}, { known, peers }, []],
   ['init', {}, { known: undefined, peers: [] }, []],
-  // Its access would be lost, and the machine join it with an authority that it does not know.
+  // The saved credentials would be overwritten, and the machine would get a CA that the cluster
+  // does not trust.
   ['init', {}, { known: undefined, peers }, ['was created elsewhere. To create another cluster']],
-  ['init', { isNode: false }, { known, peers: others }, ['with 10.0.0.1 as its first node']],
+  ['init', { isNode: false }, { known, peers: twoPeers }, ['with 10.0.0.1 as its first node']],
   ['init', { address: '10.0.0.3' }, { known, peers }, ['with 10.0.0.1 as its first node']],
-  // Behind a NAT the command has it by another address, and it is no other node.
+  // Behind a NAT, the CLI reaches the same node at another address.
   ['init', { isNode: false, reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700'] }, []],
   ['init', { reached: '203.0.113.1' }, { known, peers: ['203.0.113.1:7700', '203.0.113.2:7700'] }, []],
   [
@@ -82,13 +83,25 @@ test.each([
   ['upgrade', { files: 'other' }, { known, peers }, ['installed from a clone of covey']],
   ['add', { files: 'other' }, { known, peers }, []],
   ['add', { files: 'other', containers: [] }, { known, peers }, ['installed from a clone of covey']],
-] as const)('in the way of %s, on a machine with %j: %#', (verb, more, about, problems) => {
-  const facts = { ...running, ...more, containers: [...('containers' in more ? more.containers : services)] };
-  const found = clashes(verb, facts, { ...node, isNode: true, ...more }, { cluster: 'office', ...about });
-  expect(found).toEqual(problems.map((problem) => expect.stringContaining(problem)));
-});
+] as const)(
+  'finds the cluster conflicts for %s on a machine with %j: case %#',
+  (action, machine, context, problems) => {
+    const facts = {
+      ...running,
+      ...machine,
+      containers: [...('containers' in machine ? machine.containers : services)],
+    };
+    const conflicts = clashes(
+      action,
+      facts,
+      { ...node, isNode: true, ...machine },
+      { cluster: 'office', ...context },
+    );
+    expect(conflicts).toEqual(problems.map((problem) => expect.stringContaining(problem)));
+  },
+);
 
-it('says by which addresses a machine is not reached', () => {
+it('the problem for an unreachable API port lists the addresses that were tried', () => {
   expect(unreachedProblem(['10.0.0.1', '203.0.113.1'])).toContain(
     'The CLI cannot reach the API port 7700 at 10.0.0.1 or 203.0.113.1. Open the port',
   );

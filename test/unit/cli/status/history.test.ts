@@ -30,13 +30,13 @@ const row: PastOperation = {
 const move = { ...row, fromMaster: 'node1', fromSlave: 'node2', toMaster: 'node2', toSlave: 'node1' };
 const unchanged = { ...row, toMaster: '', commit: '' };
 
-/** Of a row all but when and of which app. */
-const told = (operation: PastOperation) => {
+/** Returns the cells of a row, without the time and the app. */
+const cellsOf = (operation: PastOperation) => {
   const [, line = ''] = historyText({ operations: [operation], problems: [], details: [] }).split('\n');
   return line.split(/ {2,}/).slice(2);
 };
 
-test('a history is a table, with the error below what failed, and what cannot be read', () => {
+test('prints a table with the error below each failed operation, and warns about unreadable histories', () => {
   const failed = {
     ...move,
     outcome: 'failed',
@@ -59,14 +59,19 @@ test('a history is a table, with the error below what failed, and what cannot be
 });
 
 test.each<[string, PastOperation, string, string]>([
-  ['a takeover', { ...move, takeover: true }, 'takeover', 'node1/node2 -> node2/node1'],
-  ['another slave', { ...row, fromMaster: 'node1', toSlave: 'node3' }, 'deploy', 'node1 -> node1/node3'],
-  ['a deploy again', { ...row, fromMaster: 'node1' }, 'deploy', 'node1'],
+  ['a failover', { ...move, takeover: true }, 'takeover', 'node1/node2 -> node2/node1'],
+  [
+    'a change of the slave',
+    { ...row, fromMaster: 'node1', toSlave: 'node3' },
+    'deploy',
+    'node1 -> node1/node3',
+  ],
+  ['a redeploy', { ...row, fromMaster: 'node1' }, 'deploy', 'node1'],
   ['a destroy', { ...unchanged, operation: 'destroy', fromMaster: 'node1' }, 'destroy', 'node1'],
   ['a migrate', { ...row, operation: 'migrate', source: 'prod' }, 'migrate from prod', 'node1'],
   ['maintenance', { ...unchanged, operation: 'maintenance on' }, 'maintenance on', '-'],
-])('%s', (_, operation, what, nodes) => {
-  expect(told(operation).slice(0, 2)).toEqual([what, nodes]);
+])('shows the operation and the nodes for %s', (_, operation, label, nodes) => {
+  expect(cellsOf(operation).slice(0, 2)).toEqual([label, nodes]);
 });
 
 test.each<[string, Partial<PastOperation>]>([
@@ -77,11 +82,11 @@ test.each<[string, Partial<PastOperation>]>([
   ['failed, not undone yet', { outcome: 'failed', pending: true }],
   ['failed, undone by node3', { outcome: 'failed', endedBy: 'node3' }],
   ['cancelled', { outcome: 'cancelled' }],
-])('%s', (outcome, more) => {
-  expect(told({ ...row, ...more }).at(-1)).toBe(outcome);
+])('shows the outcome "%s"', (outcome, overrides) => {
+  expect(cellsOf({ ...row, ...overrides }).at(-1)).toBe(outcome);
 });
 
-test('a slave that went without another one is told below what did it', () => {
+test('notes below a successful operation that it removed the slave', () => {
   const forgotten = { ...row, fromMaster: 'node1', fromSlave: 'node2' };
   const lines = (operation: PastOperation) =>
     historyText({ operations: [operation], problems: [], details: [] })

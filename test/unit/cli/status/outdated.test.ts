@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { outdatedText } from '../../../../src/cli/status/outdated.ts';
 
-const digest = (of: string) => `sha256:${of.repeat(64)}`;
+const digest = (hexDigit: string) => `sha256:${hexDigit.repeat(64)}`;
 const image = {
   app: 'shop',
   service: 'web',
@@ -15,7 +15,7 @@ const image = {
   askedAt: 1,
 };
 
-it('shows what runs beside what registries have, and how to take what is newer', () => {
+it('shows the running and the newest digest of each image, and the command to update', () => {
   const images = [
     image,
     { ...image, base: true, newest: digest('b'), outdated: true },

@@ -5,7 +5,7 @@ import { statusText } from '../../../../src/cli/status/status.ts';
 import type { App__Output as App } from '../../../../src/generated/covey/v1/App.ts';
 import type { ContainerStatus__Output as Container } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
 
-const app = (more: Partial<App>): App => ({
+const app = (overrides: Partial<App>): App => ({
   name: 'shop',
   repo: 'https://h/shop',
   branch: 'master',
@@ -29,13 +29,13 @@ const app = (more: Partial<App>): App => ({
   memoryBytes: 0,
   following: null,
   trial: null,
-  ...more,
+  ...overrides,
 });
 const shop = app({ owner: 'agency', cpus: 1.5, memoryBytes: 768 * 1024 ** 2 });
 const wiki = app({ name: 'wiki' });
 
-test('of an app: whose it is, and what it may take', () => {
-  const nothing = {
+test("covey app shows the owner and the limits only for a tenant's app", () => {
+  const emptyFields = {
     nodes: [],
     containers: [],
     volumes: [],
@@ -44,15 +44,15 @@ test('of an app: whose it is, and what it may take', () => {
     problems: [],
     details: [],
   };
-  const text = (about: App) =>
-    appText({ app: about, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
+  const text = (record: App) =>
+    appText({ app: record, ...emptyFields, quarantines: [], lock: null, lastOperation: null, outdated: [] });
   expect(text(shop)).toContain(
     '  branch      master\n  owner       agency\n  limits      1.5 CPUs, 768M of memory\n',
   );
   expect(text(wiki)).not.toMatch(/owner|limits/);
 });
 
-test('in the list of apps, where tenants have any', () => {
+test('covey apps has an OWNER column only if a tenant owns an app', () => {
   expect(appsText({ apps: [shop, wiki] }).split('\n')).toEqual([
     'APP   OWNER   MASTER  SLAVE  STATE  DEPLOYED              URLS',
     'shop  agency  n1      -      live   2026-03-01T09:00:00Z',
@@ -70,11 +70,11 @@ test.each([
   expect(appsText({ apps: [app({ state, maintenance })] })).toContain(`-      ${shown}  `);
 });
 
-test('in the status, where tenants have any', () => {
-  const container = (of: string): Container => ({
-    app: of,
+test('covey status has an OWNER column only if a tenant owns an app', () => {
+  const container = (appName: string): Container => ({
+    app: appName,
     service: 'web',
-    name: `${of}-web-1`,
+    name: `${appName}-web-1`,
     state: 'running',
     health: '',
     restarts: 0,
@@ -84,7 +84,7 @@ test('in the status, where tenants have any', () => {
     complaint: '',
     member: null,
   });
-  const nothing = {
+  const emptyFields = {
     quarantines: [],
     volumes: [],
     lacking: [],
@@ -100,7 +100,7 @@ test('in the status, where tenants have any', () => {
     error: '',
     version: '1',
     commit: '',
-    ...nothing,
+    ...emptyFields,
   };
   const reply = {
     nodes: [{ ...node, containers: [container('shop'), container('wiki')] }],
@@ -122,7 +122,7 @@ test('in the status, where tenants have any', () => {
   expect(statusText({ ...reply, owners: {} })).not.toContain('OWNER');
 });
 
-test('of an app that follows its branch: what waits, and why', () => {
+test('an app with automatic deploys shows the waiting commit and the reason', () => {
   const following = {
     by: 'alice',
     notBetween: '',
@@ -133,14 +133,14 @@ test('of an app that follows its branch: what waits, and why', () => {
     reportError: '',
   };
   const commit = 'd75f3884f7aa';
-  const waits = app({ following: { ...following, commit, why: 'the app is in maintenance' } });
-  const lost = app({ following: { ...following, why: 'no answer', failed: true } });
-  const text = appsText({ apps: [wiki, app({ following }), waits, lost] });
+  const waiting = app({ following: { ...following, commit, why: 'the app is in maintenance' } });
+  const failing = app({ following: { ...following, why: 'no answer', failed: true } });
+  const text = appsText({ apps: [wiki, app({ following }), waiting, failing] });
   expect(text.split('\n').map((line) => line.split(/ {2,}/)[5])).toEqual([
     ...['FOLLOWS', '-', 'yes', 'd75f3884f7 waiting', 'failed'],
   ]);
   expect(appsText({ apps: [wiki] })).not.toContain('FOLLOWS');
-  const nothing = {
+  const emptyFields = {
     nodes: [],
     containers: [],
     volumes: [],
@@ -149,17 +149,17 @@ test('of an app that follows its branch: what waits, and why', () => {
     problems: [],
     details: [],
   };
-  const about = (one: App) =>
-    appText({ app: one, ...nothing, quarantines: [], lock: null, lastOperation: null, outdated: [] });
-  expect(about(waits)).toContain(
+  const detailsOf = (one: App) =>
+    appText({ app: one, ...emptyFields, quarantines: [], lock: null, lastOperation: null, outdated: [] });
+  expect(detailsOf(waiting)).toContain(
     'auto-deploy as alice. Commit d75f3884f7 is waiting: the app is in maintenance.',
   );
-  expect(about(lost)).toContain('as alice. Cannot deploy now: no answer.');
-  expect(about(app({ following: { ...following, trials: '7d' } }))).toContain(
+  expect(detailsOf(failing)).toContain('as alice. Cannot deploy now: no answer.');
+  expect(detailsOf(app({ following: { ...following, trials: '7d' } }))).toContain(
     'as alice, with merge request previews for 7d',
   );
-  expect(about(app({ following: { ...following, reportError: 'it answers 403' } }))).toContain(
+  expect(detailsOf(app({ following: { ...following, reportError: 'it answers 403' } }))).toContain(
     'as alice. The git server did not accept a commit status: it answers 403',
   );
-  expect(about(wiki)).not.toContain('auto-deploy');
+  expect(detailsOf(wiki)).not.toContain('auto-deploy');
 });

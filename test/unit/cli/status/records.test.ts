@@ -12,7 +12,7 @@ const accept = (volumes: ReturnType<typeof volume>[], volumesProblem = '') =>
     volumesProblem,
   });
 
-it('says what the node that Consul names has of the data, and what to do about it', () => {
+it("describes which data the node in Consul's record has, and the next step", () => {
   expect(accept([volume('db', true)])).toMatch(
     /^shop: The app will run on n1 with the data on that node\. n2 will remove its copy/,
   );
