@@ -13,7 +13,7 @@ Examples:
   covey completion zsh > /usr/local/share/zsh/site-functions/_covey
   covey completion fish > ~/.config/fish/completions/covey.fish`;
 
-export function completion(): Command {
+export function completionCommand(): Command {
   return new Command('completion')
     .description('print a shell completion script')
     .addArgument(new Argument('<shell>', 'shell to print the script for').choices(['bash', 'zsh', 'fish']))

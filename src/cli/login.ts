@@ -19,7 +19,7 @@ Examples:
   covey login node1.example.com
   covey login 10.0.0.1,10.0.0.2:7700 --name office < token`;
 
-export function login(): Command {
+export function loginCommand(): Command {
   return new Command('login')
     .description('log in to a cluster with a token')
     .argument('<nodes>', 'comma-separated nodes as HOST or HOST:PORT, tried in order')
@@ -64,7 +64,7 @@ export function login(): Command {
     });
 }
 
-export function logout(): Command {
+export function logoutCommand(): Command {
   return new Command('logout')
     .description('log out of a cluster and delete the stored token')
     .argument(

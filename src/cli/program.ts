@@ -50,8 +50,8 @@ export async function loadProgram({ json = false, only }: ProgramOptions = {}): 
     program.addCommand(subcommand);
   }
   if (only === undefined) {
-    const { complete } = await import('./completion/complete.ts');
-    program.addCommand(complete(), { hidden: true });
+    const { completeCommand } = await import('./completion/complete.ts');
+    program.addCommand(completeCommand(), { hidden: true });
   }
   for (const command of withDescendants(program)) command.copyInheritedSettings(program);
   // Added last. Otherwise commands with subcommands would inherit the heading of `help`.

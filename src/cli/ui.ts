@@ -26,7 +26,7 @@ Examples:
   covey ui
   covey ui --url --port 7788`;
 
-export function ui(): Command {
+export function uiCommand(): Command {
   return new Command('ui')
     .description('open the web UI in a browser')
     .option('--port <port>', 'listen on this local port (default: a free port)', parsePort)

@@ -21,7 +21,7 @@ interface Versions {
   problem?: string;
 }
 
-export function version(): Command {
+export function versionCommand(): Command {
   return new Command('version')
     .description('print the versions of the CLI and of each reachable peer')
     .addHelpText('after', '\nExample:\n  covey version')

@@ -13,7 +13,7 @@ Anyone who has the token has that user's permissions.
 Example:
   covey token add agency --note CI --for 90d > token`;
 
-export function token(): Command {
+export function tokenCommand(): Command {
   const command = new Command('token').description('manage access tokens').addHelpText('after', help);
   command
     .command('add')

@@ -32,7 +32,7 @@ runtime, and allows no repositories, domains or ports.
 Example:
   covey user set agency --apps 10 --disk none`;
 
-export function user(): Command {
+export function userCommand(): Command {
   const command = new Command('user')
     .description('manage users, roles and tenant limits')
     .addHelpText('after', help);

@@ -5,7 +5,7 @@ import { ask } from '../ask.ts';
 import { listed, plain } from '../output.ts';
 import { aligned, limitRows } from './limits.ts';
 
-export function whoami(): Command {
+export function whoamiCommand(): Command {
   return new Command('whoami')
     .description('show your user name, role and limits')
     .addHelpText('after', '\nExample:\n  covey whoami')

@@ -24,7 +24,7 @@ Examples:
   covey check . --repo ssh://git@git.example.com/shop.git --branch master
   covey check --as tenant --domain '*.agency.example' --memory 4G`;
 
-export function check(): Command {
+export function checkCommand(): Command {
   const command = new Command('check')
     .description('validate an app locally, without contacting the cluster')
     .argument('[dir]', 'root directory of the repository', '.')

@@ -21,7 +21,7 @@ Examples:
 /**
  * `covey deploy`. A failover from the replicas shows the age of the data and asks for confirmation.
  */
-export function deploy(): Command {
+export function deployCommand(): Command {
   return new Command('deploy')
     .description('deploy or redeploy an app from a git server')
     .argument('<repo>', 'URL of the git repository; the nodes must be able to reach it')

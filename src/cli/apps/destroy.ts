@@ -15,7 +15,7 @@ Examples:
   covey destroy shop
   covey destroy ssh://git@git.example.com/shop.git master --yes`;
 
-export function destroy(): Command {
+export function destroyCommand(): Command {
   return new Command('destroy')
     .description('remove an app and delete its volumes')
     .argument('<app>', 'full or short name of the app, or the repository URL that it was deployed from')

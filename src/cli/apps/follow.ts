@@ -32,7 +32,7 @@ interface Options {
   asDeclared?: boolean;
 }
 
-export function follow(): Command {
+export function followCommand(): Command {
   const definition = new Command('follow')
     .description("deploy new commits of an app's branch automatically")
     .argument('<app>', APP)

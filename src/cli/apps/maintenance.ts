@@ -13,7 +13,7 @@ Examples:
   covey maintenance on shop
   covey maintenance off shop`;
 
-export function maintenance(): Command {
+export function maintenanceCommand(): Command {
   return new Command('maintenance')
     .description("turn an app's maintenance mode on or off")
     .addArgument(

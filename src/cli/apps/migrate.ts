@@ -19,7 +19,7 @@ Examples:
   covey migrate shop_master shop_staging --plan
   covey migrate https://git.example.com/shop#master shop_staging`;
 
-export function migrate(): Command {
+export function migrateCommand(): Command {
   return new Command('migrate')
     .description("replace an app's data with a copy of another app's data")
     .argument('<source>', 'app to copy from: its full or short name, or REPO#BRANCH')

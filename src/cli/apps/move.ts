@@ -29,7 +29,7 @@ Examples:
   covey move shop --to node2 --same-commit
   covey move shop --to node3 --slave node1`;
 
-export function move(): Command {
+export function moveCommand(): Command {
   return new Command('move')
     .description('move an app and its data to another node')
     .argument('<app>', APP)

@@ -36,7 +36,7 @@ Examples:
   covey push`;
 
 /** `covey push`: sends the commits to the cluster, then deploys from the cluster's copy. */
-export function push(): Command {
+export function pushCommand(): Command {
   return new Command('push')
     .description('deploy the local git repository, without a git server')
     .option(

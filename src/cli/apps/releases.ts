@@ -11,7 +11,7 @@ The oldest release is listed first. Times are in UTC.
 Example:
   covey releases shop`;
 
-export function releases(): Command {
+export function releasesCommand(): Command {
   return new Command('releases')
     .description('list the releases that an app can roll back to')
     .argument('<app>', APP)

@@ -19,7 +19,7 @@ Examples:
   covey rollback shop
   covey rollback shop --to 4f8d2c --code-only`;
 
-export function rollback(): Command {
+export function rollbackCommand(): Command {
   return new Command('rollback')
     .description("roll back an app's code and data to an earlier release")
     .argument('<app>', APP)

@@ -16,7 +16,7 @@ Examples:
   covey outdated shop
   covey update shop`;
 
-export function update(): Command {
+export function updateCommand(): Command {
   return new Command('update')
     .description('redeploy an app with the newest images')
     .argument('<app>', APP)

@@ -20,7 +20,7 @@ interface Options {
   consul?: boolean;
 }
 
-export function backup(): Command {
+export function backupCommand(): Command {
   return new Command('backup')
     .description('back up an app to the backup store now')
     .argument('[app]', APP)

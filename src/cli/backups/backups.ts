@@ -17,7 +17,7 @@ Examples:
   covey backups
   covey backups shop`;
 
-export function backups(): Command {
+export function backupsCommand(): Command {
   return new Command('backups')
     .description('list backups')
     .argument('[app]', `${APP}; it may be a removed app`)

@@ -46,7 +46,7 @@ Examples:
   covey backup-store --every 1d --between 22:00-06:00
   covey backup-store --every 6h --verify 7d`;
 
-export function backupStore(): Command {
+export function backupStoreCommand(): Command {
   const store = new Command('backup-store')
     .description('configure or show the backup store and schedule')
     .argument('[url]', 'location of the store (default: the current store)')

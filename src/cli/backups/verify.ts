@@ -13,7 +13,7 @@ affected. \`covey status\` and \`covey backups\` show the result.
 Example:
   covey verify shop`;
 
-export function verify(): Command {
+export function verifyCommand(): Command {
   return new Command('verify')
     .description("verify an app's newest backup with a test restore")
     .argument('<app>', APP)

@@ -10,7 +10,7 @@ import { caRenew } from './ca-renew.ts';
 // Imported on demand: the X.509 library takes as long to load as the rest of the CLI.
 const importCaModule = () => import('../../rpc/ca.ts');
 
-export function ca(): Command {
+export function caCommand(): Command {
   const command = new Command('ca')
     .description("manage the cluster's CA and certificates")
     .addHelpText(

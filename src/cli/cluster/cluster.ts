@@ -6,7 +6,7 @@ import { interruptible } from '../session.ts';
 import type { NodeOptions, Verb } from './set-up.ts';
 
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
-export function cluster(): Command {
+export function clusterCommand(): Command {
   return new Command('cluster')
     .description('set up and upgrade nodes over SSH, and switch clusters')
     .addHelpText('after', '\nExamples:\n  covey cluster init root@server1\n  covey cluster add root@server2')

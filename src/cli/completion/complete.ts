@@ -11,7 +11,7 @@ const LOOKUP_TIMEOUT_MS = 2_000;
  * cursor. The last word is unfinished. Prints a `VALUE<tab>DESCRIPTION` line for each candidate, or
  * `:files` or `:folders` if the shell should complete a path.
  */
-export function complete(): Command {
+export function completeCommand(): Command {
   return new Command('complete')
     .description('print the completions for a partial command line')
     .argument('[words...]')

@@ -23,7 +23,7 @@ Examples:
   covey exec shop --service web --tty -- sh`;
 
 /** `covey exec`: passes through the input, output and exit status of the remote command. */
-export function exec(): Command {
+export function execCommand(): Command {
   return new Command('exec')
     .description("run a command in one of an app's containers")
     .argument('<app>', APP)

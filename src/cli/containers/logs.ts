@@ -22,7 +22,7 @@ Examples:
   covey logs shop --follow --tail 0`;
 
 /** `covey logs`. With `--follow`, Ctrl-C is the normal way to stop it. */
-export function logs(): Command {
+export function logsCommand(): Command {
   return new Command('logs')
     .description("show the logs of an app's containers")
     .argument('<app>', APP)

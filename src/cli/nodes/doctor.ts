@@ -9,7 +9,7 @@ import { explainUnreachablePeer } from './start-failure.ts';
 // Must exceed the 8 s after which the peer times out a call to another node.
 const DOCTOR_TIMEOUT_MS = 20_000;
 
-export function doctor(): Command {
+export function doctorCommand(): Command {
   return new Command('doctor')
     .description("diagnose a node's problems and suggest fixes")
     .argument('[node]', 'node to check (default: the node that the CLI connects to)')

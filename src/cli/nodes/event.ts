@@ -27,7 +27,7 @@ Examples:
   covey event migrate '{"repo": "https://git.example.com/shop", "branch": "master", "target": {"branch": "staging"}}'
   covey event --list`;
 
-export function event(): Command {
+export function eventCommand(): Command {
   return new Command('event')
     .description('fire a Consul event, or list recent events')
     .addArgument(new Argument('[name]', 'operation to request').choices(['deploy', 'destroy', 'migrate']))

@@ -7,7 +7,7 @@ import { accessOf, isJson } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { health as check, interruptible } from '../session.ts';
 
-export function health(): Command {
+export function healthCommand(): Command {
   return new Command('health')
     .description('check whether each configured peer is serving')
     .addHelpText('after', '\nExample:\n  covey health --peer node1:7700 --peer node2:7700')

@@ -19,7 +19,7 @@ node. After \`docker compose up -d\`, it rejoins as an empty node.
 Example:
   covey drain node4 --replicas --yes && covey leave node4`;
 
-export function leave(): Command {
+export function leaveCommand(): Command {
   return new Command('leave')
     .description('remove a live node from the cluster')
     .argument('<node>', 'node to remove')

@@ -9,7 +9,7 @@ import { table } from '../output.ts';
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];
 const GIB = 1024 ** 3;
 
-export function nodes(): Command {
+export function nodesCommand(): Command {
   return new Command('nodes')
     .description('list the nodes with their state, version and load')
     .addHelpText('after', '\nExample:\n  covey nodes')

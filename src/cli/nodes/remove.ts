@@ -18,7 +18,7 @@ command again when they are back.
 Example:
   covey remove node4`;
 
-export function remove(): Command {
+export function removeCommand(): Command {
   return new Command('remove')
     .description('remove a permanently lost node from the cluster')
     .argument('<node>', 'node to remove')

@@ -21,7 +21,7 @@ Examples:
   covey secret set shop db-password
   covey secret list shop`;
 
-export function secret(): Command {
+export function secretCommand(): Command {
   return new Command('secret')
     .description('manage the secrets of apps, such as passwords and keys')
     .addHelpText('after', help)

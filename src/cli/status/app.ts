@@ -15,7 +15,7 @@ import { appStateText, containerStateText, stateText } from './apps.ts';
 import { outcomeOf, whatOf } from './history.ts';
 import { problemsText } from './problems.ts';
 
-export function app(): Command {
+export function appCommand(): Command {
   return new Command('app')
     .description("show an app's containers, volumes, releases and problems")
     .argument('<app>', APP)

@@ -8,7 +8,7 @@ import { clusterMethods } from '../../rpc/proto.ts';
 import { ask } from '../ask.ts';
 import { deployTime, table, time } from '../output.ts';
 
-export function apps(): Command {
+export function appsCommand(): Command {
   return new Command('apps')
     .description('list the apps with their nodes, state and URLs')
     .addHelpText('after', '\nExamples:\n  covey apps\n  covey apps --json | jq -r ".apps[].name"')

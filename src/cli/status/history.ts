@@ -15,7 +15,7 @@ Examples:
   covey history
   covey history shop --limit 5`;
 
-export function history(): Command {
+export function historyCommand(): Command {
   return new Command('history')
     .description('list past operations with their callers and outcomes')
     .argument('[app]', `${APP}; it may be a destroyed app (default: all apps)`)

@@ -17,7 +17,7 @@ Examples:
 /** Covers all registries, some of which may not respond. */
 const REGISTRIES_TIMEOUT_MS = 60_000;
 
-export function outdated(): Command {
+export function outdatedCommand(): Command {
   return new Command('outdated')
     .description('check the registries for newer images and base images')
     .argument('[app]', `${APP} (default: all apps)`)

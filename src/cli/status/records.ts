@@ -33,7 +33,7 @@ Examples:
   covey records restore
   covey records accept shop --plan`;
 
-export function records(): Command {
+export function recordsCommand(): Command {
   return new Command('records')
     .description("show and resolve conflicts in Consul's app records")
     .addArgument(new Argument('[action]', 'how to resolve the conflicts').choices(['restore', 'accept']))

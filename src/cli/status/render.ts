@@ -10,7 +10,7 @@ Renders the HAProxy and Caddy configuration from the app records.
 Example:
   covey render --app shop --node node2 --diff`;
 
-export function render(): Command {
+export function renderCommand(): Command {
   return new Command('render')
     .description('print the proxy configuration generated for a node')
     .option('--app <app>', 'print only the configuration of this app (full or short name) or of `swarm/KEY`')

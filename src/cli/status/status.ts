@@ -7,7 +7,7 @@ import { table } from '../output.ts';
 import { stateText as balancedState, containerStateText } from './apps.ts';
 import { noticesText, problemsText } from './problems.ts';
 
-export function status(): Command {
+export function statusCommand(): Command {
   return new Command('status')
     .description("show the cluster's nodes, containers and problems")
     .addHelpText('after', '\nExample:\n  covey status')

@@ -22,7 +22,7 @@ Examples:
   covey watch shop --kind container --kind operation.failed
   covey watch --json | jq -r 'select(.kind == "node.lost") | .node'`;
 
-export function watch(): Command {
+export function watchCommand(): Command {
   return new Command('watch')
     .description('stream cluster events')
     .argument('[app]', `${APP} (default: all events)`)

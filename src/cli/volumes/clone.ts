@@ -10,7 +10,7 @@ Creates a writable copy on the app's master. The new volume must not exist yet.
 Example:
   covey clone shop --volume data --to shop-copy`;
 
-export function clone(): Command {
+export function cloneCommand(): Command {
   return new Command('clone')
     .description('copy a replicated volume to a new volume')
     .argument('<app>', APP)

@@ -19,7 +19,7 @@ Examples:
   covey files shop data/uploads/menu.pdf --from-backup --at 2026-03-01 > menu.pdf`;
 
 /** `covey files`: reads from a live volume, a snapshot or a backup. */
-export function files(): Command {
+export function filesCommand(): Command {
   return new Command('files')
     .description('list or download files from a volume, snapshot or backup')
     .argument('<app>', `${APP}; with \`--from-backup\`, it may be a removed app`)

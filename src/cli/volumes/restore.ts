@@ -33,7 +33,7 @@ Examples:
   covey restore --all --from-backup
   covey restore --consul --from-backup`;
 
-export function restore(): Command {
+export function restoreCommand(): Command {
   return new Command('restore')
     .description("restore an app's data from snapshots or a backup")
     .argument('[app]', `${APP}; with \`--from-backup\`, it may be a removed app`)

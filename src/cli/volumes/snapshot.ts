@@ -14,7 +14,7 @@ Examples:
   covey snapshot shop
   covey snapshot shop --volume data --stop`;
 
-export function snapshot(): Command {
+export function snapshotCommand(): Command {
   return new Command('snapshot')
     .description("snapshot an app's replicated volumes")
     .argument('<app>', APP)

@@ -15,7 +15,7 @@ Example:
 /**
  * `covey snapshots`: lists the snapshots to restore from. Exits with 1 if a node is unreachable.
  */
-export function snapshots(): Command {
+export function snapshotsCommand(): Command {
   return new Command('snapshots')
     .description("list an app's snapshots on all nodes")
     .argument('<app>', `${APP}; it may be a destroyed app`)

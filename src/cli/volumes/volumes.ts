@@ -12,7 +12,7 @@ Examples:
   covey volumes
   covey volumes shop --retention`;
 
-export function volumes(): Command {
+export function volumesCommand(): Command {
   return new Command('volumes')
     .description('list replicated volumes and their replication status')
     .argument('[app]', `${APP} (default: all apps)`)

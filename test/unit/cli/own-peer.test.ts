@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { addGlobalOptions } from '../../../src/cli/global-options.ts';
-import { doctor } from '../../../src/cli/nodes/doctor.ts';
-import { render } from '../../../src/cli/status/render.ts';
+import { doctorCommand } from '../../../src/cli/nodes/doctor.ts';
+import { renderCommand } from '../../../src/cli/status/render.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Target } from '../../../src/rpc/dial.ts';
 
@@ -32,7 +32,7 @@ async function run(...args: string[]): Promise<void> {
     const silenced = vi.spyOn(stream, 'write').mockReturnValue(true);
     onTestFinished(() => silenced.mockRestore());
   }
-  const program = addGlobalOptions(new Command()).addCommand(doctor()).addCommand(render());
+  const program = addGlobalOptions(new Command()).addCommand(doctorCommand()).addCommand(renderCommand());
   await program.parseAsync(['--insecure', ...args], { from: 'user' });
 }
 
