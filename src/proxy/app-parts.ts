@@ -14,21 +14,22 @@ import type { Part } from './settle.ts';
 import { addRemoteSites } from './shared-hosts.ts';
 import { withStandInsOf } from './stand-ins.ts';
 
-/** What each app's record asks for, or why it cannot be had. */
+/** Each app's part of the two proxy configurations, or the error that prevents rendering it. */
 export interface AppParts {
-  /** Of the apps that are served here, and of those of whom it is not known. */
+  /** The parts of apps that this node serves, and the errors of apps whose node is unknown. */
   caddy: Map<string, Part<CaddyApp>>;
   haproxy: Map<string, Part<HaproxyApp>>;
   /**
-   * `<app> caddy`, `<app> haproxy`: nothing is wrong with that part, but with the app's other one.
+   * The parts, as `<app> caddy` or `<app> haproxy`, that are valid but withheld because the app's
+   * other part has an error.
    */
   heldBack: Set<string>;
 }
 
 /**
- * Writes each app's parts. A record of which one part cannot be written changes nothing that is
- * live: its other part stays as it was too, where there was one, or the two would lead to different
- * nodes. What was written of a record is not written again.
+ * Returns a function that builds each app's parts from a view, cached per record. If one part of a
+ * record cannot be rendered, the other one keeps its live version too, if it has one. Otherwise the
+ * two proxies could route the app to different nodes.
  */
 export function appParts({
   node,
@@ -41,40 +42,42 @@ export function appParts({
   caddyText: (app: CaddyApp) => string;
   haproxyText: (app: HaproxyApp) => unknown;
 }): (view: View, last: Pick<GoodParts, 'caddy' | 'haproxy'>) => AppParts {
-  const caddyOf = perRecord((name, record, { maintenance, place }) => {
-    const app = caddyApp(name, record, maintenance, node, place);
-    // of other nodes only whether it can be written: the text itself is theirs
-    const write = app.master === node ? caddyText : (other: CaddyApp) => renderCaddyPart(other, settings);
-    write(app);
+  const caddyOf = cachePerRecord((name, record, { maintenance, place: cutover }) => {
+    const app = caddyApp(name, record, maintenance, node, cutover);
+    // For an app on another node, only check that it renders. Its text is not needed here.
+    const render = app.master === node ? caddyText : (other: CaddyApp) => renderCaddyPart(other, settings);
+    render(app);
     return app;
   });
-  const haproxyOf = perRecord((name, record, { maintenance, place, replicas, spread }) => {
+  const haproxyOf = cachePerRecord((name, record, { maintenance, place: cutover, replicas, spread }) => {
     const plain = haproxyApp(name, record, maintenance);
-    const several = { ...(replicas && { replicas }), ...(spread && { spread }) };
+    const replication = { ...(replicas && { replicas }), ...(spread && { spread }) };
     const app =
-      place || replicas || spread ? { ...plain, ...several, ...(place && inCutover(plain, place)) } : plain;
+      cutover || replicas || spread
+        ? { ...plain, ...replication, ...(cutover && cutoverFields(plain, cutover)) }
+        : plain;
     haproxyText(app);
     hostsOf(name, app.domains);
     return app;
   });
   return (view, last) => {
-    const caddy = written(view, node, caddyOf);
-    const haproxy = written(view, node, haproxyOf);
+    const caddy = buildParts(view, node, caddyOf);
+    const haproxy = buildParts(view, node, haproxyOf);
     const heldBack = holdBack(view, last, { caddy, haproxy });
     addRemoteSites(caddy, view, node);
-    const here = [...caddy].filter(([, part]) => !('value' in part) || part.value.master === node);
+    const local = [...caddy].filter(([, part]) => !('value' in part) || part.value.master === node);
     const indexes = new Map(view.apps.map(({ name, index }) => [name, index]));
-    const now = here.map(([name, part]): [string, Part<CaddyApp>] => {
+    const current = local.map(([name, part]): [string, Part<CaddyApp>] => {
       if (!('value' in part)) return [name, part];
       const index = indexes.get(name) ?? 0;
       const balanced = withState(part.value, index, view.balance?.get(name));
       return [name, { value: withStandInsOf(balanced, index, view.standIns?.get(name)) }];
     });
-    return { caddy: new Map(now), haproxy, heldBack };
+    return { caddy: new Map(current), haproxy, heldBack };
   };
 }
 
-/** Where one part has an error, the other one gets it too; which ones do. */
+/** Copies the error of one part to the app's other part, and returns the parts that it withheld. */
 function holdBack(
   view: View,
   last: Pick<GoodParts, 'caddy' | 'haproxy'>,
@@ -96,32 +99,35 @@ function holdBack(
   return heldBack;
 }
 
-/** What a part is made of besides the record. */
-interface Circumstances {
+/** The inputs of a part other than the record. */
+interface PartContext {
   maintenance: boolean;
-  /** Undefined: no cutover. */
+  /** Undefined if no cutover affects this node. */
   place: Place | undefined;
-  /** Of an app whose master this node is. */
+  /** Set only if this node is the app's master. */
   replicas: HaproxyApp['replicas'];
   spread: HaproxyApp['spread'];
 }
 
-type Make<T> = (name: string, record: AppRecord, circumstances: Circumstances) => T;
+type BuildPart<T> = (name: string, record: AppRecord, context: PartContext) => T;
 
-/** Makes a part once for a record, and anew when the circumstances change. */
-function perRecord<T>(make: Make<T>): Make<T> {
-  const known = memo((_: AppRecord): { last?: { key: string; part: T } } => ({}));
-  return (name, record, circumstances) => {
-    const parts = known(record);
-    const { maintenance, place, replicas, spread } = circumstances;
-    const key = place || replicas || spread ? JSON.stringify(circumstances) : String(maintenance);
-    if (parts.last?.key !== key) parts.last = { key, part: make(name, record, circumstances) };
+/** Caches a part per record, and rebuilds it when the context changes. */
+function cachePerRecord<T>(build: BuildPart<T>): BuildPart<T> {
+  const cacheOf = memo((_: AppRecord): { last?: { key: string; part: T } } => ({}));
+  return (name, record, context) => {
+    const parts = cacheOf(record);
+    const { maintenance, place: cutover, replicas, spread } = context;
+    const key = cutover || replicas || spread ? JSON.stringify(context) : String(maintenance);
+    if (parts.last?.key !== key) parts.last = { key, part: build(name, record, context) };
     return parts.last.part;
   };
 }
 
-/** Each app's part, or why it has none. A record that cannot be read keeps what it had. */
-function written<T>(view: View, node: string, make: Make<T>): Map<string, Part<T>> {
+/**
+ * Returns each app's part or error. An unreadable record yields an error, so the app keeps its live
+ * part.
+ */
+function buildParts<T>(view: View, node: string, build: BuildPart<T>): Map<string, Part<T>> {
   const parts = new Map<string, Part<T>>();
   for (const app of view.apps) {
     if ('error' in app) {
@@ -133,8 +139,8 @@ function written<T>(view: View, node: string, make: Make<T>): Map<string, Part<T
       const replicas = record.master === node ? view.replicas?.get(name) : undefined;
       const maintenance = view.maintenance.has(name);
       const spread = spreadPorts(record, view.members);
-      const circumstances = { maintenance, place: placeOf(view, app, node), replicas, spread };
-      parts.set(name, { value: make(name, record, circumstances) });
+      const context = { maintenance, place: placeOf(view, app, node), replicas, spread };
+      parts.set(name, { value: build(name, record, context) });
     } catch (thrown) {
       const error = asCoveyError(thrown);
       if (error.code !== 'invalid') throw error;
@@ -144,24 +150,27 @@ function written<T>(view: View, node: string, make: Make<T>): Map<string, Part<T
   return parts;
 }
 
-/** @param place of this node in its cutover */
+/** @param cutover this node's state in the app's cutover, if there is one */
 export function caddyApp(
   name: string,
   record: AppRecord,
   maintenance: boolean,
   node: string,
-  place?: Place,
+  cutover?: Place,
 ): CaddyApp {
   const { master, caddyfile, ct } = record;
-  const { hasSite = false, isAside = false } = place?.standing ?? {};
+  const { hasSite = false, isAside = false } = cutover?.standing ?? {};
   const containers = Object.values(ct);
   const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance };
   const app = isAside ? { ...own, isAside } : own;
   return balancedCaddy(app, record, node);
 }
 
-/** In maintenance visitors get its page, and none waits. */
-function inCutover(app: HaproxyApp, { standing, address, longer }: Place): Partial<HaproxyApp> {
+/**
+ * Returns the HAProxy fields for a cutover. In maintenance, clients get the maintenance page and
+ * are not held.
+ */
+function cutoverFields(app: HaproxyApp, { standing, address, longer }: Place): Partial<HaproxyApp> {
   const { leadsTo, waits, ports, isAside, passesTo } = standing;
   return {
     leadsTo,
@@ -176,7 +185,7 @@ function inCutover(app: HaproxyApp, { standing, address, longer }: Place): Parti
 export function haproxyApp(name: string, record: AppRecord, maintenance: boolean): HaproxyApp {
   const { master, ip, domains, haproxy } = record;
   const app = { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) };
-  // In maintenance the master alone answers.
+  // In maintenance, only the master responds.
   const balance = maintenance ? undefined : haproxyBalance(record);
   return balance === undefined ? app : { ...app, balance };
 }

@@ -40,85 +40,93 @@ export interface ApplierDeps {
   caddy: CaddyControl;
   haproxy: HaproxyControl;
   settings: CaddySettings;
-  /** Default: a node as `docker-compose.yml` makes it. */
+  /** Default: the settings of a node that `docker-compose.yml` created. */
   haproxySettings?: HaproxySettings;
-  /** What the proxies took last, also before this peer was started. */
+  /** Stores the parts that the proxies last accepted, across peer restarts. */
   goodParts: GoodPartsStore;
-  /** Absent: no requests are led aside. */
+  /** If absent, no requests are diverted. */
   asides?: Asides;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
   haproxyFailsToStart?: () => boolean;
 }
 
-/** Makes views live on this node. */
+/** Applies views to this node's proxies. */
 export interface Applier {
   /**
-   * Renders the view and applies it; an app or swarm key that is refused keeps its last good part
-   * and is named in the result.
-   * @param outdated aborts when there is a newer view: this one then waits for no proxy's turn.
-   * Default: the signal
-   * @throws CoveyError `unavailable` when a proxy does not answer, `cancelled` when it was outdated
+   * Renders and applies the view. Returns the rejected apps and swarm keys, which keep their last
+   * good parts.
+   * @param outdated aborts when a newer view exists, so that this one stops waiting for a proxy's
+   * rate limit. Default: `signal`
+   * @throws CoveyError `unavailable` if a proxy does not respond, `cancelled` if the view became
+   * outdated
    */
   apply(view: View, signal: AbortSignal, outdated?: AbortSignal): Promise<Quarantined[]>;
   /**
-   * Judges one app's parts alone, by the node's own proxies; nothing live changes.
-   * @throws CoveyError `invalid` with the proxy's own words
+   * Validates one app's parts with this node's proxies, without changing the live configuration.
+   * @throws CoveyError `invalid` with the proxy's error message
    */
   check(name: string, record: AppRecord, view: View, signal: AbortSignal): Promise<void>;
   /**
-   * The files as the view asks for them, and as the proxies took them last; with `app`, which may
-   * be `swarm/<key>`, only what that one brings. Whose part cannot be written is in them with its
-   * last good part, and named as refused.
+   * Returns the configuration files that the view specifies (`wanted`) and those that the proxies
+   * last accepted (`live`). With `app`, which may be `swarm/<key>`, returns only its share. An app
+   * whose part cannot be rendered appears with its last good part and is listed in `refused`.
    */
   show(view: View, app?: string): Promise<{ wanted: Texts; live: Texts; refused: Quarantined[] }>;
-  /** The next apply loads everything anew: a proxy was started again. */
+  /** Makes the next `apply` load everything again. Call it after a proxy has restarted. */
   forget(): void;
 }
 
-interface HaproxyTaker extends Taker<HaproxyPart> {
+interface HaproxyTarget extends Taker<HaproxyPart> {
   domainMap(parts: ReadonlyMap<string, HaproxyPart>): DomainMap;
   /** Writes the files even if HAProxy is down, and then throws `unavailable`. */
-  applyUnvalidated(parts: ReadonlyMap<string, HaproxyPart>, refused?: boolean): Promise<void>;
+  applyUnvalidated(parts: ReadonlyMap<string, HaproxyPart>, rejected?: boolean): Promise<void>;
 }
 
-/** For people, who need not know by what nodes know each other. */
-const shownSettings = ({ proof, ...others }: HaproxySettings): HaproxySettings =>
+/** Redacts the value that nodes authenticate each other with, for output that users see. */
+const redactSettings = ({ proof, ...others }: HaproxySettings): HaproxySettings =>
   proof ? { ...others, proof: { ...proof, secret: 'SECRET' } } : others;
 
 export function createApplier(deps: ApplierDeps): Applier {
-  const { node, caddy, haproxy, settings, haproxySettings = haproxyDefaults, goodParts, asides } = deps;
+  const {
+    node,
+    caddy,
+    haproxy,
+    settings,
+    haproxySettings = haproxyDefaults,
+    goodParts,
+    asides: diversions,
+  } = deps;
   let good: GoodParts | undefined;
   let loaded: readonly string[] | undefined;
-  let taken: { parts: GoodParts; members: View['members'] } | undefined;
-  /** What HAProxy did not take of apps, at the last apply. */
-  let refusedRoutes: ReadonlyMap<string, HaproxyApp> = new Map();
-  const textSettings = { node, caddy: settings, haproxy: shownSettings(haproxySettings) };
+  let applied: { parts: GoodParts; members: View['members'] } | undefined;
+  /** The app parts that HAProxy rejected in the last `apply`. */
+  let rejectedRoutes: ReadonlyMap<string, HaproxyApp> = new Map();
+  const textSettings = { node, caddy: settings, haproxy: redactSettings(haproxySettings) };
 
-  // With thousands of apps, what takes time is to read and write the parts of those that have not
-  // changed.
+  // With thousands of apps, most of the time would go into parsing and rendering unchanged parts.
   const caddyText = memo((app: CaddyApp) => renderCaddyPart(app, settings));
   const haproxyText = memo((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
   const partsOf = appParts({ node, settings, caddyText, haproxyText });
 
-  const caddyTaker = (signal: AbortSignal, outdated: AbortSignal): Taker<CaddyApp> => {
+  const caddyTarget = (signal: AbortSignal, outdated: AbortSignal): Taker<CaddyApp> => {
     const render = (apps: ReadonlyMap<string, CaddyApp>) =>
       caddyPieces({ node, apps: [...apps.values()], settings, part: caddyText });
     return {
       judge: (apps) => caddy.validate(render(apps).join('\n'), signal),
-      apply: async (apps, refused) => {
+      apply: async (apps, rejected) => {
         const pieces = render(apps);
         if (isDeepStrictEqual(pieces, loaded)) return;
-        await caddy.load(pieces, signal, refused ? signal : outdated);
+        await caddy.load(pieces, signal, rejected ? signal : outdated);
         loaded = pieces;
       },
     };
   };
 
-  const haproxyTaker = (
+  const haproxyTarget = (
     { members }: Pick<View, 'members'>,
     signal: AbortSignal,
     outdated: AbortSignal,
-  ): HaproxyTaker => {
+  ): HaproxyTarget => {
     const { hosts: owners = new Map<string, string>(), haproxy: before = new Map() } = good ?? {};
     const domainMap = memo((parts: ReadonlyMap<string, HaproxyPart>) =>
       renderDomainMap({ ...splitParts(parts), held: nextHostOwners(owners, before, parts), hosts: hostsIn }),
@@ -126,41 +134,44 @@ export function createApplier(deps: ApplierDeps): Applier {
     const render = memo((parts: ReadonlyMap<string, HaproxyPart>) =>
       renderHaproxy({ node, members, ...splitParts(parts), settings: haproxySettings, part: haproxyText }),
     );
-    const judge = async (parts: ReadonlyMap<string, HaproxyPart>) => {
+    const validate = async (parts: ReadonlyMap<string, HaproxyPart>) => {
       refuseClashes(parts);
       await haproxy.validate(render(parts), signal);
     };
-    const applyUnvalidated: HaproxyTaker['applyUnvalidated'] = async (parts, refused) => {
+    const applyUnvalidated: HaproxyTarget['applyUnvalidated'] = async (parts, rejected) => {
       const map = new Map(domainMap(parts).entries);
-      await haproxy.apply({ config: render(parts), map }, signal, refused ? signal : outdated);
+      await haproxy.apply({ config: render(parts), map }, signal, rejected ? signal : outdated);
     };
     return {
       domainMap,
-      judge,
+      judge: validate,
       applyUnvalidated,
-      apply: async (parts, refused) => {
-        await judge(parts);
-        await applyUnvalidated(parts, refused);
+      apply: async (parts, rejected) => {
+        await validate(parts);
+        await applyUnvalidated(parts, rejected);
       },
     };
   };
 
   /**
-   * What is wanted of apps and swarm keys. A key gives way to what an app has, not to what one
-   * claims that is refused.
+   * Combines the desired parts of apps and swarm keys. A key loses a conflict to an app's accepted
+   * part, but not to a part that HAProxy rejects.
    */
-  const place = async (
+  const combineWithSwarm = async (
     view: View,
-    written: ReadonlyMap<string, Part<HaproxyApp>>,
+    appRoutes: ReadonlyMap<string, Part<HaproxyApp>>,
     last: ReadonlyMap<string, HaproxyPart>,
-    { judge }: Taker<HaproxyPart>,
+    { judge: validate }: Taker<HaproxyPart>,
   ): Promise<{ wanted: Map<string, Part<HaproxyPart>>; swarm: PlacedSwarm }> => {
-    let apps = written;
+    let apps = appRoutes;
     let swarm = placeSwarm(view, apps, last);
     const loses = ({ key }: { key: string }) => swarm.faults.has(`${SWARM_PREFIX}${key}`);
     if (view.swarm?.some((each) => 'value' in each && loses(each))) {
       const good = new Map(splitParts(last).apps.map((app) => [app.name, app]));
-      const { quarantined } = await settle(apps, good, isDeepStrictEqual, { judge, apply: judge });
+      const { quarantined } = await settle(apps, good, isDeepStrictEqual, {
+        judge: validate,
+        apply: validate,
+      });
       apps = new Map([...apps, ...[...quarantined].map(([app, error]) => [app, { error }] as const)]);
       swarm = placeSwarm(view, apps, last);
     }
@@ -176,33 +187,33 @@ export function createApplier(deps: ApplierDeps): Applier {
       await caddy.validate(renderCaddyApp(caddyApp(name, record, maintenance, node), settings), signal);
       good ??= await goodParts.load();
       const parts = new Map(good.haproxy).set(name, haproxyApp(name, record, maintenance));
-      await haproxyTaker(view, signal, signal).judge(appsFirst(parts));
+      await haproxyTarget(view, signal, signal).judge(appsFirst(parts));
     },
     show: async (view, app) => {
       const last = good ?? (await goodParts.load());
       const parts = partsOf(view, last);
-      const swarm = placeSwarm(view, withoutRefused(parts.haproxy, refusedRoutes), last.haproxy);
-      const wanted = {
+      const swarm = placeSwarm(view, withoutRefused(parts.haproxy, rejectedRoutes), last.haproxy);
+      const desired = {
         caddy: orLast(parts.caddy, last.caddy),
         haproxy: orLast(new Map<string, Part<HaproxyPart>>([...parts.haproxy, ...swarm.parts]), swarm.good),
         hosts: last.hosts,
       };
-      const write = (parts: Parts) =>
+      const renderTexts = (parts: Parts) =>
         app === undefined
           ? textsOf(parts, view.members, textSettings)
           : textsOfApp(app, parts, view.members, textSettings);
-      const refused = [
-        ...refusedOf('caddy', parts.caddy),
-        ...refusedOf('haproxy', parts.haproxy),
-        ...refusedOf('swarm', swarm.parts),
+      const rejected = [
+        ...errorsOf('caddy', parts.caddy),
+        ...errorsOf('haproxy', parts.haproxy),
+        ...errorsOf('swarm', swarm.parts),
       ].filter(({ app, part }) => !parts.heldBack.has(`${app} ${part}`));
       return {
-        wanted: write(wanted),
+        wanted: renderTexts(desired),
         live:
-          app === undefined && taken !== undefined
-            ? textsOf(taken.parts, taken.members, textSettings)
-            : write(last),
-        refused: refused.filter((each) => app === undefined || each.app === app),
+          app === undefined && applied !== undefined
+            ? textsOf(applied.parts, applied.members, textSettings)
+            : renderTexts(last),
+        refused: rejected.filter((each) => app === undefined || each.app === app),
       };
     },
     apply: async (view, signal, outdated = signal) => {
@@ -210,7 +221,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
       );
       good ??= await goodParts.load();
-      if (asides && !taken) good = { ...good, haproxy: withLed(good.haproxy, await asides.led()) };
+      if (diversions && !applied) good = { ...good, haproxy: withLed(good.haproxy, await diversions.led()) };
       if (deps.haproxyFailsToStart?.()) {
         // Another program has taken an app's port, for example. Nothing can be validated while
         // HAProxy is down, so it starts with the domains only. The HAPROXY sections are then added
@@ -219,57 +230,60 @@ export function createApplier(deps: ApplierDeps): Applier {
           ([name, part]) => [name, { ...part, haproxy: {} }] as const,
         );
         good = { ...good, haproxy: new Map(domainsOnly) };
-        await haproxyTaker(view, signal, outdated).applyUnvalidated(good.haproxy);
+        await haproxyTarget(view, signal, outdated).applyUnvalidated(good.haproxy);
       }
       const parts = partsOf(view, good);
-      await asides?.set(stillAside(good, parts));
-      const takesCaddy = caddyTaker(signal, outdated);
-      const taker = haproxyTaker(view, signal, outdated);
-      // HAProxy sends nobody any more to a site that goes.
+      await diversions?.set(stillAside(good, parts));
+      const forCaddy = caddyTarget(signal, outdated);
+      const forHaproxy = haproxyTarget(view, signal, outdated);
+      // HAProxy must stop routing to a site before Caddy removes it.
       const { caddy: sites } = good;
-      // With the members of before: what is new there needs a reload, and nothing has to wait for
-      // its turn.
-      const before = haproxyTaker({ members: taken?.members ?? view.members }, signal, outdated);
-      const isKnown = (node: string) => taken?.members.some(({ name }) => name === node) ?? true;
-      const leaves = (app: string, to: string) => isKnown(to) && sites.has(app) && !parts.caddy.has(app);
-      const turned = turning(parts.haproxy, good.haproxy, leaves);
-      const unturned = turned && (await settle(turned, good.haproxy, isDeepStrictEqual, before)).quarantined;
-      for (const [app, error] of unturned ?? []) {
+      // Use the previous members. A new member needs a reload, which could wait for the rate limit.
+      const before = haproxyTarget({ members: applied?.members ?? view.members }, signal, outdated);
+      const wasMember = (node: string) => applied?.members.some(({ name }) => name === node) ?? true;
+      const losesSite = (app: string, to: string) => wasMember(to) && sites.has(app) && !parts.caddy.has(app);
+      const rerouted = turning(parts.haproxy, good.haproxy, losesSite);
+      const rerouteErrors =
+        rerouted && (await settle(rerouted, good.haproxy, isDeepStrictEqual, before)).quarantined;
+      for (const [app, error] of rerouteErrors ?? []) {
         parts.haproxy.set(app, { error });
         parts.caddy.set(app, { error });
         parts.heldBack.add(`${app} caddy`);
       }
-      const settledCaddy = await settle(parts.caddy, sites, isDeepStrictEqual, takesCaddy).catch(behind);
-      if ('live' in settledCaddy) good = { ...good, caddy: settledCaddy.live };
-      // For a moment Caddy's old servers have the sites yet that go, and what comes to those is to
-      // be passed on.
-      const aside = asideIn(good.haproxy);
-      if (aside.some(({ name }) => sites.has(name) && !good?.caddy.has(name))) await caddy.idle();
+      const caddyResult = await settle(parts.caddy, sites, isDeepStrictEqual, forCaddy).catch(
+        deferCaddyError,
+      );
+      if ('live' in caddyResult) good = { ...good, caddy: caddyResult.live };
+      // Caddy's old servers still have the removed sites for a moment, and requests that reach them
+      // must still be forwarded.
+      const diverted = asideIn(good.haproxy);
+      if (diverted.some(({ name }) => sites.has(name) && !good?.caddy.has(name))) await caddy.idle();
       const lastRoutes = fallbackRoutes(parts.haproxy, good.haproxy, view.holds);
-      const { wanted, swarm } = await place(view, parts.haproxy, lastRoutes, taker);
-      await asides?.set(asideBefore(node, good.haproxy, wanted), changedSites(sites, good.caddy));
-      const settledHaproxy = await settle(wanted, swarm.good, isDeepStrictEqual, taker);
-      good = { ...good, haproxy: settledHaproxy.live, hosts: taker.domainMap(settledHaproxy.live).owners };
-      await asides?.set(asideIn(good.haproxy));
-      await asides?.clear(splitParts(good.haproxy).apps);
-      const opening = opened(good.haproxy);
-      if (opening) taker.judge(opening).catch(() => undefined); // it is judged again when its time comes
-      refusedRoutes = new Map(
+      const { wanted: desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
+      await diversions?.set(asideBefore(node, good.haproxy, desired), changedSites(sites, good.caddy));
+      const haproxyResult = await settle(desired, swarm.good, isDeepStrictEqual, forHaproxy);
+      good = { ...good, haproxy: haproxyResult.live, hosts: forHaproxy.domainMap(haproxyResult.live).owners };
+      await diversions?.set(asideIn(good.haproxy));
+      await diversions?.clear(splitParts(good.haproxy).apps);
+      const nextParts = opened(good.haproxy);
+      // only warms the cache; validated again on apply
+      if (nextParts) forHaproxy.judge(nextParts).catch(() => undefined);
+      rejectedRoutes = new Map(
         [...parts.haproxy].flatMap(([app, part]) =>
-          'value' in part && settledHaproxy.quarantined.has(app) ? [[app, part.value]] : [],
+          'value' in part && haproxyResult.quarantined.has(app) ? [[app, part.value]] : [],
         ),
       );
-      taken = { parts: good, members: view.members };
+      applied = { parts: good, members: view.members };
       await goodParts.save(good);
-      if (!('live' in settledCaddy)) throw settledCaddy;
+      if (!('live' in caddyResult)) throw caddyResult;
 
-      // A record that cannot be read has no parts: it is told once, as what it is.
+      // An unreadable record has no parts, so report it only once, as a record error.
       const unreadable = new Set(quarantined.map(({ app }) => app));
-      for (const [part, settled] of [
-        ['caddy', settledCaddy],
-        ['haproxy', settledHaproxy],
+      for (const [part, result] of [
+        ['caddy', caddyResult],
+        ['haproxy', haproxyResult],
       ] as const) {
-        for (const [app, error] of settled.quarantined)
+        for (const [app, error] of result.quarantined)
           if (!unreadable.has(app) && !parts.heldBack.has(`${app} ${part}`))
             quarantined.push({ app, part: swarm.faults.has(app) ? 'swarm' : part, error });
       }
@@ -279,15 +293,15 @@ export function createApplier(deps: ApplierDeps): Applier {
 }
 
 /**
- * A Caddy that does not answer, or takes nothing at all, keeps no route of other nodes' apps from
- * HAProxy.
+ * Returns a Caddy error instead of throwing it, unless it is `cancelled`. A Caddy that is down or
+ * rejects everything must not block HAProxy's routes to apps on other nodes.
  */
-function behind(thrown: unknown): CoveyError {
+function deferCaddyError(thrown: unknown): CoveyError {
   const error = asCoveyError(thrown);
   if (error.code === 'cancelled') throw error;
   return error;
 }
 
-function refusedOf(part: Quarantined['part'], parts: ReadonlyMap<string, Part<unknown>>): Quarantined[] {
+function errorsOf(part: Quarantined['part'], parts: ReadonlyMap<string, Part<unknown>>): Quarantined[] {
   return [...parts].flatMap(([app, each]) => ('error' in each ? [{ app, part, error: each.error }] : []));
 }

@@ -1,13 +1,13 @@
 import { connect } from 'node:net';
 import { checkHost, TLS_CHECK } from '../render/haproxy/balance.ts';
 
-/** Longest wait for an answer, in milliseconds: a check of HAProxy's waits no longer. */
-const DEADLINE = 750;
+/** The same timeout as HAProxy's health check. */
+const PROBE_TIMEOUT_MS = 750;
 
 /**
- * Whether Caddy's check site of an app says that the app answers here: asked as HAProxy asks it.
- * @param socket where Caddy takes HTTP
- * @param scheme of the requests: over TLS there has to be a certificate for each host too
+ * Probes the app's check site in Caddy as HAProxy does. Returns true if the app is up on this node.
+ * @param socket Caddy's HTTP socket
+ * @param scheme with `https`, every host must also have a certificate
  */
 export async function askCheck(
   socket: string,
@@ -17,30 +17,31 @@ export async function askCheck(
 ): Promise<boolean> {
   const paths = Array.from({ length: checks }, (_, index) => `/${index}`);
   for (const path of scheme === 'https' ? [TLS_CHECK, ...paths] : paths) {
-    if (!(await isAnswered(socket, checkHost(app), path, signal))) return false;
+    if (!(await respondsWith204(socket, checkHost(app), path, signal))) return false;
   }
   return true;
 }
 
-function isAnswered(path: string, host: string, url: string, signal: AbortSignal): Promise<boolean> {
+function respondsWith204(path: string, host: string, url: string, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
-    let said = '';
+    let response = '';
     const connection = connect(path);
-    const end = (isUp: boolean) => {
+    const finish = (isUp: boolean) => {
       connection.destroy();
       signal.removeEventListener('abort', stop);
       resolve(isUp);
     };
-    const stop = () => end(false);
+    const stop = () => finish(false);
     signal.addEventListener('abort', stop, { once: true });
-    connection.setTimeout(DEADLINE, stop);
+    connection.setTimeout(PROBE_TIMEOUT_MS, stop);
     connection.on('error', stop);
     connection.on('end', stop);
     connection.on('data', (data) => {
-      said += data;
-      if (said.includes('\r\n')) end(/^HTTP\/1\.1 204 /.test(said));
+      response += data;
+      if (response.includes('\r\n')) finish(/^HTTP\/1\.1 204 /.test(response));
     });
-    // Whoever connects says by the PROXY protocol for whom: here for nobody else.
+    // Caddy requires a PROXY header. UNKNOWN means that the connection has no other client behind
+    // it.
     connection.write(`PROXY UNKNOWN\r\nHEAD ${url} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
   });
 }

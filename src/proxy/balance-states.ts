@@ -1,17 +1,17 @@
 import { appIn, type BalanceState, type View } from '../cluster/view.ts';
 
-/** What this node knows better than the records, added to each view. */
+/** This node's local load balancing state of apps, which overrides their records. */
 export interface BalanceStates {
-  /** Undefined: nothing. */
+  /** Sets the state of an app. Undefined clears it. */
   set(app: string, state: BalanceState | undefined): void;
-  /** The view with it; what is of no use any more is forgotten. */
+  /** Returns the view with the states added, and drops the states that no longer apply. */
   added(view: View): View;
 }
 
 export function createBalanceStates(node: string): BalanceStates {
   const states = new Map<string, BalanceState>();
 
-  const isOfUse = (view: View, name: string, state: BalanceState): boolean => {
+  const stillApplies = (view: View, name: string, state: BalanceState): boolean => {
     const app = appIn(view, name);
     if (app === undefined || !('record' in app)) return app !== undefined;
     const isHere = app.record.balanced?.nodes.includes(node) ?? false;
@@ -24,7 +24,7 @@ export function createBalanceStates(node: string): BalanceStates {
       else states.set(app, state);
     },
     added: (view) => {
-      for (const [name, state] of states) if (!isOfUse(view, name, state)) states.delete(name);
+      for (const [name, state] of states) if (!stillApplies(view, name, state)) states.delete(name);
       const { balance: before, ...rest } = view;
       const plain: View = before === undefined ? view : rest;
       return states.size === 0 ? plain : { ...rest, balance: new Map(states) };

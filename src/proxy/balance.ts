@@ -7,23 +7,25 @@ import type { CaddyApp } from '../render/caddy.ts';
 import type { Balance } from '../render/haproxy/balance.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 
-/** Whether this node takes part in the balance of apps, for all that ask its proxies. */
+/** Controls whether this node receives load-balanced requests for an app. */
 export interface BalanceControl {
-  /** Resolves once Caddy serves so. Undefined: as the record says. */
+  /**
+   * Sets the local state and resolves once Caddy has applied it. Undefined reverts to the record.
+   */
   set(app: string, state: BalanceState | undefined, signal: AbortSignal): Promise<void>;
   /**
-   * Whether this node's check site says that the app answers; for `https` also, that there are
-   * certificates for all of its hosts.
+   * Whether this node's check site reports the app as up. With `https`, all of the app's hosts must
+   * also have certificates.
    */
   answers(app: string, scheme: 'http' | 'https', signal: AbortSignal): Promise<boolean>;
 }
 
-/** The balance of a record that names several nodes for some of its sites. */
+/** Returns the record's `balanced` field if it has several nodes and at least one host. */
 function balancedIn({ balanced }: AppRecord): Balanced | undefined {
   return balanced && balanced.nodes.length > 1 && balanced.hosts.length > 0 ? balanced : undefined;
 }
 
-/** Where the ports lead of services that run on several nodes without a site. */
+/** Returns the targets for the ports of services that run on several nodes and have no site. */
 export function spreadPorts({ balanced, ct }: AppRecord, members: View['members']): HaproxyApp['spread'] {
   const { ports = [], nodes = [] } = balanced ?? {};
   if (ports.length === 0) return undefined;
@@ -40,13 +42,15 @@ function upstreams({ balanced, caddyfile, ct }: AppRecord): string[] {
   );
 }
 
-/** Those of the hosts that several nodes have that are served over TLS. */
+/** Returns those of the load-balanced hosts that are served over TLS. */
 function tlsHosts(record: AppRecord, hosts: readonly string[]): string[] {
   const secure = siteUrls(record).flatMap((url) => /^https:\/\/([^:/]+)/.exec(url)?.[1] ?? []);
   return [...new Set(secure)].filter((host) => hosts.includes(host));
 }
 
-/** For HAProxy of each node; undefined where the app runs on its master alone. */
+/**
+ * Returns the app's load balancing for HAProxy, or undefined if its sites run only on the master.
+ */
 export function haproxyBalance(record: AppRecord): Balance | undefined {
   const balanced = balancedIn(record);
   if (balanced === undefined) return undefined;
@@ -55,8 +59,8 @@ export function haproxyBalance(record: AppRecord): Balance | undefined {
 }
 
 /**
- * The app as Caddy of the node has it: on one of several nodes as its own, with the sites that all
- * of them have.
+ * Adds load balancing to an app for this node's Caddy. Each of the app's nodes serves the balanced
+ * sites as if it were the master.
  */
 export function balancedCaddy(app: CaddyApp, record: AppRecord, node: string): CaddyApp {
   const balanced = balancedIn(record);
@@ -69,12 +73,15 @@ export function balancedCaddy(app: CaddyApp, record: AppRecord, node: string): C
     upstreams: upstreams(record),
     isMaster,
   };
-  // Where requests wait, or are passed on, nothing new is to come; who waits already is not to be
-  // cut off.
+  // A node that holds or forwards requests must get no new ones, but must not cut off those that it
+  // holds.
   return { ...app, master: node, balance: app.isAside ? { ...balance, out: 'leaving' } : balance };
 }
 
-/** The same with what the node knows better, if that is of this generation of the record. */
+/**
+ * Applies the node's local state to an app. A state with a record applies only to the generation
+ * that it was set for.
+ */
 export function withState(app: CaddyApp, index: number, state: BalanceState | undefined): CaddyApp {
   const { balance } = app;
   if (balance === undefined || state === undefined) return app;
@@ -82,12 +89,11 @@ export function withState(app: CaddyApp, index: number, state: BalanceState | un
   const { record } = state;
   if (state.index !== index || !record.balanced) return app;
   const { hosts } = record.balanced;
-  // Nobody asks for a host that is new before it is recorded: its certificate may be missing till
-  // then.
-  const asked = tlsHosts(record, hosts).filter((host) => balance.tlsHosts.includes(host));
+  // A new host gets no requests before the commit, so its certificate may be missing until then.
+  const checkedHosts = tlsHosts(record, hosts).filter((host) => balance.tlsHosts.includes(host));
   return {
     ...app,
     caddyfile: record.caddyfile,
-    balance: { ...balance, hosts, tlsHosts: asked, upstreams: upstreams(record) },
+    balance: { ...balance, hosts, tlsHosts: checkedHosts, upstreams: upstreams(record) },
   };
 }

@@ -7,18 +7,21 @@ import type { CaddyApp } from '../render/caddy.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
 import { type HaproxyPart, nameOf, splitParts } from './swarm.ts';
 
-/** The parts that the proxies took last, by app. */
+/** The parts that the proxies last accepted, by app. */
 export interface GoodParts {
   caddy: ReadonlyMap<string, CaddyApp>;
-  /** By name; of swarm keys by `swarm/<key>`. */
+  /** Keyed by app name or `swarm/<key>`. */
   haproxy: ReadonlyMap<string, HaproxyPart>;
-  /** Which app has each host: it keeps it where another claims it too. */
+  /** The app that owns each host. It retains the host if another app claims it too. */
   hosts: ReadonlyMap<string, string>;
 }
 
-/** Keeps the good parts over a restart: an app in quarantine must not lose what it has live. */
+/**
+ * Persists the good parts across restarts, so that a quarantined app does not lose its live
+ * configuration.
+ */
 export interface GoodPartsStore {
-  /** Empty where nothing was kept, or where it cannot be read, which is logged. */
+  /** Returns empty maps if nothing is stored or the file is unreadable. The latter is logged. */
   load(): Promise<GoodParts>;
   save(parts: GoodParts): Promise<void>;
 }
@@ -33,7 +36,7 @@ const balance = z
     isMaster: z.boolean(),
   })
   .optional();
-const stored = z.object({
+const storedSchema = z.object({
   caddy: z.array(
     z.object({
       ...named,
@@ -66,7 +69,7 @@ const stored = z.object({
       replicas: z.record(z.string(), z.int()).optional(),
     }),
   ),
-  // earlier versions kept neither of these
+  // Earlier versions stored neither of the following fields.
   swarm: z
     .array(
       z.object({
@@ -80,15 +83,15 @@ const stored = z.object({
   hosts: z.array(z.tuple([z.string(), z.string()])).default([]),
 });
 
-export function goodPartsIn(folder: string, logger: Logger): GoodPartsStore {
-  const path = join(folder, 'good-parts.json');
+export function goodPartsIn(directory: string, logger: Logger): GoodPartsStore {
+  const path = join(directory, 'good-parts.json');
   return {
     load: async () => {
-      const kept = await loadState(path, {
-        schema: stored,
+      const state = await loadState(path, {
+        schema: storedSchema,
         loss: mayBeLost(logger, 'apps in quarantine lose their last working proxy configuration'),
       });
-      const { caddy = [], haproxy = [], swarm = [], hosts = [] } = kept ?? {};
+      const { caddy = [], haproxy = [], swarm = [], hosts = [] } = state ?? {};
       return {
         caddy: new Map(caddy.map((part) => [part.name, part])),
         haproxy: new Map([...haproxy, ...swarm].map((part) => [nameOf(part), part])),
@@ -97,8 +100,8 @@ export function goodPartsIn(folder: string, logger: Logger): GoodPartsStore {
     },
     save: async ({ caddy, haproxy, hosts }) => {
       const { apps, swarm } = splitParts(haproxy);
-      const kept = { caddy: [...caddy.values()], haproxy: apps, swarm, hosts: [...hosts] };
-      await writeIfChanged(path, JSON.stringify(kept));
+      const state = { caddy: [...caddy.values()], haproxy: apps, swarm, hosts: [...hosts] };
+      await writeIfChanged(path, JSON.stringify(state));
     },
   };
 }

@@ -1,14 +1,14 @@
 /**
- * What `make` gives for an object, made once: it is kept for as long as the object itself. The
- * object must never change. What throws is tried again each time.
+ * Caches the result of `make` per object, for the lifetime of that object. The object must be
+ * immutable. A call that throws is not cached.
  */
 export function memo<K extends object, V>(make: (key: K) => V): (key: K) => V {
-  const known = new WeakMap<K, V>();
+  const cache = new WeakMap<K, V>();
   return (key) => {
-    const before = known.get(key);
-    if (before !== undefined || known.has(key)) return before as V;
+    const cached = cache.get(key);
+    if (cached !== undefined || cache.has(key)) return cached as V;
     const value = make(key);
-    known.set(key, value);
+    cache.set(key, value);
     return value;
   };
 }

@@ -4,7 +4,7 @@ import { deployFolder } from '../app/record.ts';
 import { hasUpstreamName, upstreamName } from '../app/stand-ins.ts';
 import type { StandIns, View } from '../cluster/view.ts';
 
-/** What is read of a container to send requests to it. */
+/** The fields of a container that are needed to route requests to it. */
 export interface Replica {
   id: string;
   name: string;
@@ -15,13 +15,13 @@ export interface Replica {
   oneOff: boolean;
   state: string;
   health: string;
-  /** Network -> further names there. */
+  /** Network -> aliases on that network. */
   aliases: Readonly<Record<string, readonly string[]>>;
 }
 
 /**
- * The containers of projects in which a name may not lead to all that is meant, and to nothing
- * else; and the names that others have too.
+ * The containers of the projects in which a container name does not identify exactly the containers
+ * of its service. `taken` has the names that other projects use as an alias.
  */
 export interface Ambiguous {
   projects: ReadonlyMap<string, readonly Replica[]>;
@@ -29,27 +29,28 @@ export interface Ambiguous {
 }
 
 /**
- * A service may run several containers, one that is left may have another number, and a name that
- * its app has chosen (`container_name`) may be that of others' services on the network. Of most
- * projects nothing is so: they cost a look at each change of a container, and no more.
+ * Finds the projects with ambiguous container names. A service can have several containers, its
+ * only container can have a number other than 1, and a `container_name` can equal another app's
+ * service name on the network. Most projects have none of these, and cost only this scan on each
+ * container change.
  */
 export function ambiguousIn(containers: readonly Replica[]): Ambiguous {
   const services = new Set<string>();
   const found = new Set<string>();
-  const chosen = new Map<string, Replica>();
+  const customNames = new Map<string, Replica>();
   for (const each of containers) {
     const { name, project, service, number, oneOff } = each;
     if (project === '' || oneOff) continue;
     const key = `${project}/${service}`;
     if (number > 1 || services.has(key)) found.add(project);
     services.add(key);
-    if (!name.startsWith(project)) chosen.set(name.toLowerCase(), each);
+    if (!name.startsWith(project)) customNames.set(name.toLowerCase(), each);
   }
   const taken = new Set<string>();
-  for (const { project, aliases } of chosen.size > 0 ? containers : [])
+  for (const { project, aliases } of customNames.size > 0 ? containers : [])
     for (const [network, names] of Object.entries(aliases))
       for (const alias of names) {
-        const own = chosen.get(alias.toLowerCase());
+        const own = customNames.get(alias.toLowerCase());
         if (own === undefined || own.project === project || !(network in own.aliases)) continue;
         taken.add(own.name);
         found.add(own.project);
@@ -58,11 +59,11 @@ export function ambiguousIn(containers: readonly Replica[]): Ambiguous {
   return { projects: Map.groupBy(all, ({ project }) => project), taken };
 }
 
-/** The containers of apps on this node, by the names that the records know. */
+/** The containers of the apps on this node, by the container names in their records. */
 export interface Replicas {
-  /** What stands in for them, by app. */
+  /** The hosts to use instead of those names, by app. */
   standIns: Map<string, StandIns>;
-  /** How many there are of a service, well or not, by app; of those that have several. */
+  /** The number of containers, healthy or not, of each service that has several, by app. */
   counts: Map<string, Readonly<Record<string, number>>>;
 }
 
@@ -76,9 +77,9 @@ export function replicasOf({ apps }: Pick<View, 'apps'>, { projects, taken }: Am
     const counts: Record<string, number> = {};
     for (const [service, name] of Object.entries(app.record.ct)) {
       const all = containers.filter((each) => each.service === service);
-      const own = ofRelease(all, { release, name });
+      const own = containersOfRelease(all, { release, name });
       if (own.length > 1) counts[name] = own.length;
-      const hosts = hostsOf(own, { name, isOthers: taken.has(name) });
+      const hosts = hostsOf(own, { name, isShared: taken.has(name) });
       if (hosts.length > 1 || (hosts.length === 1 && hosts[0] !== name)) names[name] = hosts;
     }
     if (Object.keys(names).length > 0) found.standIns.set(app.name, { names, after: -1 });
@@ -87,25 +88,31 @@ export function replicasOf({ apps }: Pick<View, 'apps'>, { projects, taken }: Am
   return found;
 }
 
-/** Of a release that comes up beside the one before, nobody is to see anything yet. */
-function ofRelease(
+/**
+ * Returns the containers of the current release. A release that is starting next to it must get no
+ * requests yet.
+ */
+function containersOfRelease(
   containers: readonly Replica[],
   { release, name }: { release: string; name: string },
 ): readonly Replica[] {
   const recorded = containers.filter(({ workingDir }) => basename(workingDir) === release);
   if (recorded.length > 0) return recorded;
-  const known = containers.find((each) => each.name === name) ?? containers[0];
-  return containers.filter(({ workingDir }) => workingDir === known?.workingDir);
+  const named = containers.find((each) => each.name === name) ?? containers[0];
+  return containers.filter(({ workingDir }) => workingDir === named?.workingDir);
 }
 
-/** By which Caddy asks for them, but for those that can't answer now, as long as others can. */
+/**
+ * Returns the hosts that Caddy uses for the containers. Omits stopped and unhealthy containers
+ * while better ones exist.
+ */
 function hostsOf(
   containers: readonly Replica[],
-  { name, isOthers }: { name: string; isOthers: boolean },
+  { name, isShared }: { name: string; isShared: boolean },
 ): string[] {
   const [only] = containers;
-  // Its name changes soon, or is not its own: its id is, as long as it is there.
-  if (only && containers.length === 1 && (isOthers || only.name !== name))
+  // The container is about to be renamed, or its name is ambiguous. Its ID is stable and unique.
+  if (only && containers.length === 1 && (isShared || only.name !== name))
     return [hasUpstreamName(only.id) ? upstreamName(only.id) : only.name];
   const running = containers.filter(({ state }) => state === 'running');
   const healthy = running.filter(({ health }) => health === 'none' || health === 'healthy');

@@ -1,36 +1,33 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 
-/** A `save` that does not wait for the disk. */
+/** Saves values in the background. */
 export interface Saving<T> {
-  /** Takes note of the value: of those that come before it is written, the newest is. */
+  /** Queues the value without waiting for the disk. Only the newest queued value is written. */
   save(value: T): Promise<void>;
-  /** Writes what is not on disk yet, without a wait. */
+  /** Writes the queued value immediately. */
   flush(): Promise<void>;
 }
 
-/**
- * From the first value that is not on disk yet to its write, from one write to the next, and from
- * one that failed to the next try, in milliseconds.
- */
-const TIMES = { delay: 200, interval: 1_000, retry: 10_000 };
+/** The delay before the first write, the interval between writes, and the delay before a retry. */
+const DEFAULT_TIMES_MS = { delay: 200, interval: 1_000, retry: 10_000 };
 
 /**
- * Writes by `save`, but in its own time: with thousands of apps a write takes longer than a change
- * of the routes. What cannot be written is told, and tried again.
+ * Calls `save` in the background, because with thousands of apps a write takes longer than a route
+ * change. A failed write is reported to `onError` and retried.
  */
 export function saveSoon<T>(
   save: (value: T) => Promise<void>,
   onError: (error: CoveyError) => void,
-  times = TIMES,
+  times = DEFAULT_TIMES_MS,
 ): Saving<T> {
   let next: { value: T } | undefined;
   let running: Promise<void> | undefined;
-  let hurry = new AbortController();
+  let flushing = new AbortController();
 
   const write = async (): Promise<void> => {
-    const { signal } = hurry;
-    await rest(times.delay, signal);
+    const { signal } = flushing;
+    await waitUnlessFlushed(times.delay, signal);
     while (next !== undefined) {
       const { value } = next;
       next = undefined;
@@ -39,11 +36,11 @@ export function saveSoon<T>(
         await save(value);
       } catch (thrown) {
         onError(asCoveyError(thrown));
-        // A peer that stops waits for no disk.
+        // Do not retry during a flush, so that a failing disk cannot block the peer's shutdown.
         if (!signal.aborted) next ??= { value };
         wait = times.retry;
       }
-      await rest(wait, signal);
+      await waitUnlessFlushed(wait, signal);
     }
     running = undefined;
   };
@@ -54,15 +51,15 @@ export function saveSoon<T>(
       running ??= write();
     },
     flush: async () => {
-      hurry.abort();
+      flushing.abort();
       await running;
-      hurry = new AbortController();
+      flushing = new AbortController();
     },
   };
 }
 
-/** A wait that a hurry ends. */
-async function rest(ms: number, signal: AbortSignal): Promise<void> {
+/** Waits for `ms`, or until a flush aborts the signal. */
+async function waitUnlessFlushed(ms: number, signal: AbortSignal): Promise<void> {
   await pause(ms, undefined, { signal }).catch((thrown: unknown) => {
     if (!signal.aborted) throw thrown;
   });

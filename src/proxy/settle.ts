@@ -1,77 +1,80 @@
 import { asCoveyError } from '../lib/errors.ts';
 
-/** What one app brings to a configuration: rendered from its record, or why it could not be. */
+/** One app's part of a configuration, or the error that prevented rendering it from the record. */
 export type Part<T> = { value: T } | { error: string };
 
 export interface Settled<T> {
-  /** What is live now, by app. */
+  /** The live parts, by app. */
   live: ReadonlyMap<string, T>;
-  /** Why an app's newest part is not live, by app. Its last good part, if it had one, still is. */
+  /**
+   * The reason why an app's newest part is not live, by app. Its last good part, if any, stays
+   * live.
+   */
   quarantined: Map<string, string>;
 }
 
 /**
- * A proxy that takes a whole or refuses it, with CoveyError `invalid`; any other error ends the
- * settling.
+ * A proxy that accepts or rejects a complete configuration. It rejects with CoveyError `invalid`.
+ * Any other error aborts `applyWithQuarantine`.
  */
 export interface Taker<T> {
-  /** Would it take the whole, as far as can be told without making it live? */
+  /** Validates the configuration as far as possible without applying it. */
   judge(parts: ReadonlyMap<string, T>): Promise<void>;
   /**
-   * Makes the whole live; what is refused leaves live what was.
-   * @param refused something was refused already. Who is to blame is found out to the end, even if
-   * something newer is wanted meanwhile: else what comes often enough would keep the sound parts of
-   * all others from ever being live
+   * Applies the configuration. If it is rejected, the previous one stays live.
+   * @param isBisecting true after a rejection. The search for the faulty parts must finish even if
+   * a newer configuration exists, or frequent changes could prevent the valid parts from ever going
+   * live.
    */
-  apply(parts: ReadonlyMap<string, T>, refused: boolean): Promise<void>;
+  apply(parts: ReadonlyMap<string, T>, isBisecting: boolean): Promise<void>;
 }
 
 /**
- * Brings all parts into one configuration so that no app can break another. The whole is tried
- * first; where it is refused, each changed part is judged alone on top of what was good, and one
- * that is refused stays out.
- * @param good what was live before, by app
- * @param same whether two parts are the same
+ * Applies all parts as one configuration, so that no app can break another. If the proxy rejects
+ * it, the changed parts are bisected on top of the last good ones, and the faulty parts are
+ * quarantined.
+ * @param good the previously live parts, by app
+ * @param same whether two parts are equal
  */
 export async function settle<T>(
-  wanted: ReadonlyMap<string, Part<T>>,
+  desired: ReadonlyMap<string, Part<T>>,
   good: ReadonlyMap<string, T>,
   same: (a: T, b: T) => boolean,
-  taker: Taker<T>,
+  target: Taker<T>,
 ): Promise<Settled<T>> {
   const quarantined = new Map<string, string>();
-  const whole = new Map<string, T>();
-  for (const [app, part] of wanted) {
+  const combined = new Map<string, T>();
+  for (const [app, part] of desired) {
     const last = good.get(app);
-    if ('value' in part) whole.set(app, part.value);
+    if ('value' in part) combined.set(app, part.value);
     else {
       quarantined.set(app, part.error);
-      if (last !== undefined) whole.set(app, last);
+      if (last !== undefined) combined.set(app, last);
     }
   }
-  const first = await refusal(whole, (parts) => taker.apply(parts, false));
-  if (first === undefined) return { live: whole, quarantined };
+  const first = await rejectionOf(combined, (parts) => target.apply(parts, false));
+  if (first === undefined) return { live: combined, quarantined };
 
   const base = new Map<string, T>();
   const changed = new Map<string, T>();
-  for (const [app, part] of whole) {
+  for (const [app, part] of combined) {
     const last = good.get(app);
     if (last !== undefined) base.set(app, last);
     if (last === undefined || !same(last, part)) changed.set(app, part);
   }
-  const again = (parts: ReadonlyMap<string, T>) => taker.apply(parts, true);
+  const reapply = (parts: ReadonlyMap<string, T>) => target.apply(parts, true);
   const before = quarantined.size;
-  const sound = await add(base, changed, taker.judge, quarantined);
-  const second = quarantined.size === before ? first : await refusal(sound, again);
-  if (second === undefined) return { live: sound, quarantined };
-  // Something that only shows when it is live, such as a port that another program has.
+  const valid = await addByBisection(base, changed, target.judge, quarantined);
+  const second = quarantined.size === before ? first : await rejectionOf(valid, reapply);
+  if (second === undefined) return { live: valid, quarantined };
+  // The fault appears only on apply, such as a port that another program uses.
   for (const app of quarantined.keys()) changed.delete(app);
-  const live = await add(base, changed, again, quarantined, second);
-  await again(live);
+  const live = await addByBisection(base, changed, reapply, quarantined, second);
+  await reapply(live);
   return { live, quarantined };
 }
 
-/** Each part as it is wanted, or where it cannot be had as it was last. */
+/** Returns each app's desired part, or its last one if the desired part has an error. */
 export function orLast<T>(parts: ReadonlyMap<string, Part<T>>, last: ReadonlyMap<string, T>): Map<string, T> {
   const found = new Map<string, T>();
   for (const [app, part] of parts) {
@@ -82,34 +85,34 @@ export function orLast<T>(parts: ReadonlyMap<string, Part<T>>, last: ReadonlyMap
 }
 
 /**
- * `base` with all of the parts that are not refused; the others are quarantined. What is refused is
- * halved, since few are to blame and each attempt costs.
- * @param known why the whole is refused, where that is known
+ * Returns `base` plus all accepted parts, and quarantines the others. Uses bisection, because few
+ * parts are faulty and each attempt is expensive.
+ * @param knownError the error for all of `parts` together, if they were already rejected
  */
-async function add<T>(
+async function addByBisection<T>(
   base: ReadonlyMap<string, T>,
   parts: ReadonlyMap<string, T>,
   attempt: Taker<T>['judge'],
   quarantined: Map<string, string>,
-  known?: string,
+  knownError?: string,
 ): Promise<ReadonlyMap<string, T>> {
   const [app, ...others] = parts.keys();
   if (app === undefined) return base;
-  const whole = new Map([...base, ...parts]);
-  const error = known ?? (await refusal(whole, attempt));
-  if (error === undefined) return whole;
+  const combined = new Map([...base, ...parts]);
+  const error = knownError ?? (await rejectionOf(combined, attempt));
+  if (error === undefined) return combined;
   if (others.length === 0) {
     quarantined.set(app, error);
     return base;
   }
   const middle = Math.ceil(parts.size / 2);
   const entries = [...parts];
-  const first = await add(base, new Map(entries.slice(0, middle)), attempt, quarantined);
-  return add(first, new Map(entries.slice(middle)), attempt, quarantined);
+  const first = await addByBisection(base, new Map(entries.slice(0, middle)), attempt, quarantined);
+  return addByBisection(first, new Map(entries.slice(middle)), attempt, quarantined);
 }
 
-/** Why the whole was refused; undefined when it was taken. */
-async function refusal<T>(
+/** Returns the proxy's error message, or undefined if it accepted the parts. */
+async function rejectionOf<T>(
   parts: ReadonlyMap<string, T>,
   attempt: Taker<T>['judge'],
 ): Promise<string | undefined> {

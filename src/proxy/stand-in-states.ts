@@ -2,16 +2,18 @@ import type { AppRecord } from '../app/record.ts';
 import { recordedIn, type StandIns, type View } from '../cluster/view.ts';
 import { ambiguousIn, type Replica, replicasOf } from './replicas.ts';
 
-/** What stands in for containers on this node, added to each view. */
+/** Tracks the hosts that replace container names on this node. */
 export interface StandInStates {
-  /** Undefined: nothing. */
+  /** Sets the replacements of an app. Undefined clears them. */
   set(app: string, standIns: StandIns | undefined): void;
   /**
-   * The containers of this node, as they are now. Where an app has none of its own by `set`, it
-   * goes by these.
+   * Updates the list of this node's containers. Apps without replacements from `set` derive theirs
+   * from it.
    */
   see(containers: readonly Replica[]): void;
-  /** The view with it; that of apps which are not here any more is forgotten. */
+  /**
+   * Returns the view with the replacements added, and drops those of apps that have left this node.
+   */
   added(view: View): View;
 }
 
@@ -19,26 +21,26 @@ type Counts = Readonly<Record<string, number>>;
 
 export function createStandIns(node: string): StandInStates {
   const all = new Map<string, StandIns>();
-  /** By its record, how many containers services of an app have had at a time. */
-  const most = new WeakMap<AppRecord, Counts>();
+  /** The highest number of containers that each service has had, per record. */
+  const peaks = new WeakMap<AppRecord, Counts>();
   /**
-   * Containers that are made anew go one by one and come back: HAProxy keeps their servers
-   * meanwhile, or each would be a reload, and the next change would wait for its turn.
+   * Returns the peak counts. Recreated containers disappear and return one by one. HAProxy keeps
+   * their servers meanwhile, because each removal would cause a reload and delay the next change.
    */
-  const kept = (view: View, now: ReadonlyMap<string, Counts>): Map<string, Counts> =>
+  const peakCounts = (view: View, now: ReadonlyMap<string, Counts>): Map<string, Counts> =>
     new Map(
       recordedIn(view).flatMap(({ name, record }): [string, Counts][] => {
-        const [before, counts] = [most.get(record), now.get(name)];
+        const [before, counts] = [peaks.get(record), now.get(name)];
         if (before === undefined && counts === undefined) return [];
         const found: Record<string, number> = { ...before };
         for (const [container, count] of Object.entries(counts ?? {}))
           found[container] = Math.max(count, found[container] ?? 0);
-        most.set(record, found);
+        peaks.set(record, found);
         return [[name, found]];
       }),
     );
   let containers = ambiguousIn([]);
-  const isOfUse = (view: View, name: string) =>
+  const stillApplies = (view: View, name: string) =>
     view.apps.some((app) => app.name === name && (!('record' in app) || app.record.master === node));
   return {
     set: (app, standIns) => {
@@ -49,11 +51,11 @@ export function createStandIns(node: string): StandInStates {
       containers = ambiguousIn(now);
     },
     added: (view) => {
-      for (const name of all.keys()) if (!isOfUse(view, name)) all.delete(name);
+      for (const name of all.keys()) if (!stillApplies(view, name)) all.delete(name);
       const { standIns: _, replicas: __, ...rest } = view;
       const found = replicasOf(view, containers);
       const standIns = new Map([...found.standIns, ...all]);
-      const replicas = kept(view, found.counts);
+      const replicas = peakCounts(view, found.counts);
       const isPlain = !view.standIns && !view.replicas && standIns.size === 0 && replicas.size === 0;
       if (isPlain) return view;
       return {

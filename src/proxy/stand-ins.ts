@@ -3,13 +3,13 @@ import type { StandIns } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 
 /**
- * Says what stands in for containers of an app on this node, and resolves once Caddy goes by it.
- * Nobody keeps it: a peer that starts anew goes by names. Undefined: the containers have their
- * names.
+ * Sets the hosts that replace an app's container names on this node, and resolves once Caddy uses
+ * them. Undefined reverts to the names. The setting is not persisted, so a restarted peer uses the
+ * names too.
  */
 export type StandIn = (app: string, standIns: StandIns | undefined, signal: AbortSignal) => Promise<void>;
 
-/** The app as Caddy has it while others stand in for its containers. */
+/** Returns the app for Caddy, with its container names replaced. */
 export function withStandInsOf(app: CaddyApp, index: number, standIns: StandIns | undefined): CaddyApp {
   if (standIns === undefined || index <= standIns.after) return app;
   const names = Object.fromEntries(
@@ -21,13 +21,16 @@ export function withStandInsOf(app: CaddyApp, index: number, standIns: StandIns 
     caddyfile: withStandIns(caddyfile, names),
     containers: [...new Set([...containers, ...Object.values(names).flat()])],
     ...(balance && {
-      balance: { ...balance, upstreams: balance.upstreams.map((each) => oneOf(each, names)) },
+      balance: { ...balance, upstreams: balance.upstreams.map((each) => firstReplacement(each, names)) },
     }),
   };
 }
 
-/** Whether a service answers one of its containers says. */
-function oneOf(upstream: string, names: StandIns['names']): string {
+/**
+ * Picks the first replacement of an upstream. One container is enough to check whether a service is
+ * up.
+ */
+function firstReplacement(upstream: string, names: StandIns['names']): string {
   const at = upstream.lastIndexOf(':');
   const [host] = names[upstream.slice(0, at).toLowerCase()] ?? [];
   return host === undefined ? upstream : `${host}${upstream.slice(at)}`;

@@ -8,14 +8,14 @@ import { hostsOf } from '../render/haproxy/domains.ts';
 import { memo } from './memo.ts';
 import type { Part } from './settle.ts';
 
-/** What HAProxy is given: of apps by their name, of swarm keys by `swarm/<key>`. */
+/** A part of HAProxy's configuration. Maps key it by app name or `swarm/<key>`. */
 export type HaproxyPart = HaproxyApp | HaproxySwarm;
 
 export function isSwarm(part: HaproxyPart): part is HaproxySwarm {
   return 'key' in part;
 }
 
-/** Apps and swarm keys apart. */
+/** Separates the parts of apps from those of swarm keys. */
 export function splitParts(parts: ReadonlyMap<string, HaproxyPart>): {
   apps: HaproxyApp[];
   swarm: HaproxySwarm[];
@@ -24,78 +24,85 @@ export function splitParts(parts: ReadonlyMap<string, HaproxyPart>): {
   return { apps: all.filter((part): part is HaproxyApp => !isSwarm(part)), swarm: all.filter(isSwarm) };
 }
 
-/** A part's name, as `status` tells it. */
+/** Returns a part's name as `covey status` shows it. */
 export function nameOf(part: HaproxyPart): string {
   return isSwarm(part) ? `${SWARM_PREFIX}${part.key}` : part.name;
 }
 
 export interface PlacedSwarm {
   parts: Map<string, Part<HaproxySwarm>>;
-  /** Why a key is not served as it is written: the same on every node. */
+  /** The reason why a key is not served as written. It is the same on every node. */
   faults: Map<string, string>;
-  /** What was good, without the last good parts of keys that now claim what somebody else has. */
+  /** The last good parts, except those of keys that now conflict with an app or another key. */
   good: Map<string, HaproxyPart>;
 }
 
 /**
- * The parts of the swarm keys beside those of the apps. An app wins over a key, and of two keys the
- * one that was written first: so whoever makes a clash sees it on his own key. A key that is at
- * fault keeps its last good part, unless that clashes too.
+ * Builds the parts of the swarm keys and resolves their conflicts. An app takes precedence over a
+ * key, and an older key over a newer one, so the error appears on the key that introduced the
+ * conflict. A faulty key keeps its last good part unless that conflicts too.
  */
 export function placeSwarm(
   { swarm = [], maintenance }: Pick<View, 'swarm' | 'maintenance'>,
   apps: ReadonlyMap<string, Part<HaproxyApp>>,
   good: ReadonlyMap<string, HaproxyPart>,
 ): PlacedSwarm {
-  const placed: PlacedSwarm = { parts: new Map(), faults: new Map(), good: new Map(good) };
-  if (swarm.length === 0) return placed;
+  const resolved: PlacedSwarm = { parts: new Map(), faults: new Map(), good: new Map(good) };
+  if (swarm.length === 0) return resolved;
   const claimed: Claimant[] = [...apps].flatMap(([name, part]) => {
     const live = 'value' in part ? part.value : good.get(name);
     return live ? [claimant(live)] : [];
   });
   for (const each of swarm.toSorted((a, b) => a.index - b.index)) {
     const name = `${SWARM_PREFIX}${each.key}`;
-    const wanted = 'error' in each ? undefined : { ...each.value, maintenance: maintenance.has(each.key) };
-    const fault = 'error' in each ? each.error : wanted && faultOf(claimant(wanted), claimed);
+    const desired = 'error' in each ? undefined : { ...each.value, maintenance: maintenance.has(each.key) };
+    const fault = 'error' in each ? each.error : desired && describeConflicts(claimant(desired), claimed);
     const last = good.get(name);
-    const lastClashes = last !== undefined && faultOf(claimant(last), claimed) !== undefined;
-    if (lastClashes) placed.good.delete(name);
-    if (wanted && fault === undefined) {
-      placed.parts.set(name, { value: wanted });
-      claimed.push(claimant(wanted));
+    const lastClashes = last !== undefined && describeConflicts(claimant(last), claimed) !== undefined;
+    if (lastClashes) resolved.good.delete(name);
+    if (desired && fault === undefined) {
+      resolved.parts.set(name, { value: desired });
+      claimed.push(claimant(desired));
       continue;
     }
     const error = fault ?? '';
-    placed.faults.set(name, error);
-    placed.parts.set(name, { error });
+    resolved.faults.set(name, error);
+    resolved.parts.set(name, { error });
     if (last && !lastClashes) claimed.push(claimant(last));
   }
-  return placed;
+  return resolved;
 }
 
-/** The parts, without those that HAProxy is known to refuse: what they claim they do not get. */
+/**
+ * Replaces the parts that HAProxy has already rejected with errors, so that their claims do not
+ * apply.
+ */
 export function withoutRefused(
   parts: ReadonlyMap<string, Part<HaproxyApp>>,
-  refused: ReadonlyMap<string, HaproxyApp>,
+  rejected: ReadonlyMap<string, HaproxyApp>,
 ): Map<string, Part<HaproxyApp>> {
-  const isRefused = (app: string, part: Part<HaproxyApp>) =>
-    'value' in part && refused.has(app) && isDeepStrictEqual(part.value, refused.get(app));
+  const isRejected = (app: string, part: Part<HaproxyApp>) =>
+    'value' in part && rejected.has(app) && isDeepStrictEqual(part.value, rejected.get(app));
   return new Map(
     [...parts].map(([app, part]) => [
       app,
-      isRefused(app, part) ? { error: 'HAProxy rejected the configuration.' } : part,
+      isRejected(app, part) ? { error: 'HAProxy rejected the configuration.' } : part,
     ]),
   );
 }
 
-/** The parts without the swarm keys that claim what an app has. */
+/** Removes the swarm keys that conflict with an app. */
 export function appsFirst(parts: ReadonlyMap<string, HaproxyPart>): Map<string, HaproxyPart> {
   const apps = splitParts(parts).apps.map(claimant);
-  const stays = (part: HaproxyPart) => !isSwarm(part) || faultOf(claimant(part), apps) === undefined;
+  const stays = (part: HaproxyPart) =>
+    !isSwarm(part) || describeConflicts(claimant(part), apps) === undefined;
   return new Map([...parts].filter(([, part]) => stays(part)));
 }
 
-/** What a part claims for itself alone; the site addresses of apps are the deploy's affair. */
+/**
+ * Returns a part's exclusive claims. The site addresses of apps are omitted, because the deploy
+ * checks them.
+ */
 function claimant(part: HaproxyPart): Claimant {
   return {
     name: nameOf(part),
@@ -106,28 +113,31 @@ function claimant(part: HaproxyPart): Claimant {
   };
 }
 
-/** As `hostsOf` a part's domains. */
+/** A cached `hostsOf` for a part's domains. */
 export const hostsIn = memo((part: HaproxyPart) => hostsOf(nameOf(part), part.domains));
 
-/** What it claims that another one has; undefined where nothing is. */
-function faultOf(mine: Claimant, claimed: readonly Claimant[]): string | undefined {
+/** Describes the claims that conflict with existing ones. Returns undefined if there are none. */
+function describeConflicts(mine: Claimant, claimed: readonly Claimant[]): string | undefined {
   const clashes = findClashes([...claimed, mine]).filter(({ apps }) => apps.includes(mine.name));
-  return clashes.length === 0 ? undefined : `${mine.name} claims ${clashes.map(told(mine.name)).join('; ')}.`;
+  return clashes.length === 0
+    ? undefined
+    : `${mine.name} claims ${clashes.map(describeClash(mine.name)).join('; ')}.`;
 }
 
-const told =
+const describeClash =
   (own: string) =>
   ({ kind, value, apps }: Clash): string =>
     `${kind === 'bind' ? 'port' : kind} ${value}, which is already used by ${apps.filter((name) => name !== own).join(', ')}`;
 
 /**
- * HAProxy itself lets two frontends have the same port, and shares the visitors out between them.
- * @throws CoveyError `invalid` naming both apps or swarm keys
+ * Rejects conflicting claims. HAProxy itself would let two frontends bind the same port and
+ * distribute the clients between them.
+ * @throws CoveyError `invalid`, naming both apps or swarm keys
  */
 export function refuseClashes(parts: ReadonlyMap<string, HaproxyPart>): void {
   const [clash] = findClashes([...parts.values()].map(claimant));
   if (clash === undefined) return;
-  const what = clash.kind === 'bind' ? 'port' : clash.kind;
-  const claim = `${what} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;
+  const label = clash.kind === 'bind' ? 'port' : clash.kind;
+  const claim = `${label} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;
   throw new CoveyError('invalid', clash.kind === 'domain' ? `The ${claim}.` : `HAPROXY: the ${claim}`);
 }

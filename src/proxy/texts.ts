@@ -8,15 +8,15 @@ import { section } from '../render/haproxy/parts.ts';
 import type { HaproxySettings } from '../render/haproxy/settings.ts';
 import { type HaproxyPart, isSwarm, splitParts } from './swarm.ts';
 
-/** What each app, and each swarm key, brings to the proxies of a node, by name. */
+/** The parts of all apps and swarm keys for a node's proxies, by name. */
 export interface Parts {
   caddy: ReadonlyMap<string, CaddyApp>;
   haproxy: ReadonlyMap<string, HaproxyPart>;
-  /** Which app has each host now. */
+  /** The app that currently owns each host. */
   hosts?: ReadonlyMap<string, string>;
 }
 
-/** The files of a node's proxies by their names, or one app's share of them. */
+/** The configuration files of a node's proxies by file name, or one app's share of them. */
 export interface Texts {
   'haproxy.cfg': string;
   'domains.map': string;
@@ -29,7 +29,7 @@ export interface TextSettings {
   haproxy: HaproxySettings;
 }
 
-/** The whole files. */
+/** Renders the complete files. */
 export function textsOf(parts: Parts, members: View['members'], settings: TextSettings): Texts {
   const { node } = settings;
   const routed = splitParts(parts.haproxy);
@@ -41,8 +41,8 @@ export function textsOf(parts: Parts, members: View['members'], settings: TextSe
 }
 
 /**
- * Only what one app, or `swarm/<key>`, brings: its rules of the built-in frontends, its sections,
- * where its hosts lead, its sites.
+ * Renders the share of one app or `swarm/<key>`: its rules in the built-in frontends, its sections,
+ * its map entries and its sites.
  */
 export function textsOfApp(
   app: string,
@@ -76,31 +76,31 @@ export function textsOfApp(
   };
 }
 
-/**
- * Longest time to look for the smallest difference, in milliseconds: nothing else runs meanwhile.
- */
-const LOOK = 1_000;
+/** The time limit for finding a minimal diff. The search blocks the event loop. */
+const DIFF_TIMEOUT_MS = 1_000;
 
 /**
- * A unified diff of a file, what is live against what the records ask for; empty where both are the
- * same.
+ * Returns a unified diff from the live file to the one that the records specify, or an empty string
+ * if they are equal.
  */
-export function difference(name: keyof Texts, live: string, wanted: string): string {
-  if (live === wanted) return '';
+export function difference(name: keyof Texts, live: string, desired: string): string {
+  if (live === desired) return '';
   const names = [`live/${name}`, `records/${name}`] as const;
   const options = { context: 3, headerOptions: FILE_HEADERS_ONLY };
-  const found = createTwoFilesPatch(...names, live, wanted, undefined, undefined, {
+  const found = createTwoFilesPatch(...names, live, desired, undefined, undefined, {
     ...options,
-    timeout: LOOK,
+    timeout: DIFF_TIMEOUT_MS,
   });
-  // two files with next to nothing in common: all of one goes, all of the other comes
+  // The search timed out on two very different files, so show all lines as replaced.
   return (
     found ??
-    [`--- ${names[0]}`, `+++ ${names[1]}`, ...marked('-', live), ...marked('+', wanted), ''].join('\n')
+    [`--- ${names[0]}`, `+++ ${names[1]}`, ...prefixLines('-', live), ...prefixLines('+', desired), ''].join(
+      '\n',
+    )
   );
 }
 
-function marked(sign: string, text: string): string[] {
+function prefixLines(sign: string, text: string): string[] {
   return text
     .replace(/\n$/, '')
     .split('\n')

@@ -1,6 +1,7 @@
 /**
- * Both, each to its end: nothing of one goes on behind the back of whoever hears that the other has
- * failed. @throws what the first of them throws
+ * Waits for both promises to settle, so that neither is still running when the caller handles the
+ * other's error.
+ * @throws the error of `one`, or else that of `other`
  */
 export async function together<One, Other>(one: Promise<One>, other: Promise<Other>): Promise<[One, Other]> {
   await Promise.allSettled([one, other]);

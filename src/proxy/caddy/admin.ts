@@ -3,21 +3,21 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
-/** What Caddy's admin API answers. */
+/** A response of Caddy's admin API. */
 export interface Answer {
   status: number;
   body: string;
 }
 
 /**
- * Asks Caddy's admin API by its unix socket.
- * @throws CoveyError `unavailable` when it does not answer
+ * Sends a request to Caddy's admin API through its unix socket.
+ * @throws CoveyError `unavailable` if Caddy does not respond
  */
 export function askCaddy(
   socketPath: string,
   path: string,
   signal: AbortSignal,
-  sent?: { type: string; text: string },
+  payload?: { type: string; text: string },
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
@@ -30,13 +30,14 @@ export function askCaddy(
     const call = request(
       {
         socketPath,
-        // Caddy opens its admin socket anew with each configuration, and closes the connections
-        // that it had.
+        // Caddy reopens its admin socket for each configuration and closes the existing
+        // connections.
         agent: false,
         path,
-        method: sent ? 'POST' : 'GET',
-        // Caddy checks the host of admin requests; over a unix socket it expects none of its own.
-        headers: { ...(sent && { 'content-type': sent.type }), host: '' },
+        method: payload ? 'POST' : 'GET',
+        // Caddy checks the Host header of admin requests, and expects an empty one on a unix
+        // socket.
+        headers: { ...(payload && { 'content-type': payload.type }), host: '' },
         signal,
       },
       (response) => {
@@ -49,11 +50,11 @@ export function askCaddy(
       },
     );
     call.on('error', fail);
-    call.end(sent?.text);
+    call.end(payload?.text);
   });
 }
 
-/** @throws CoveyError `invalid` with Caddy's own words where it has refused */
+/** @throws CoveyError `invalid` with Caddy's error message if Caddy rejected the request */
 export function assertTaken({ status, body }: Answer): void {
   if (status >= 300) throw rejectedByCaddy(reason(body));
 }
@@ -63,31 +64,31 @@ export function rejectedByCaddy(why: string): CoveyError {
   return new CoveyError('invalid', joinSentences([`Caddy rejected the configuration: ${why}`]));
 }
 
-/** Caddy answers `{"error": "..."}`. */
+/** Extracts the message from a response of the form `{"error": "..."}`. */
 function reason(body: string): string {
   try {
     const parsed: unknown = JSON.parse(body);
     if (typeof parsed === 'object' && parsed !== null && 'error' in parsed) return String(parsed.error);
   } catch {
-    // not JSON: its text is the best we have
+    // The body is not JSON, so return it as text.
   }
   return body.trim();
 }
 
 /**
- * Caddy's own words in what its command prints: `Error: …` of older versions, a line of its log of
- * newer ones; where there is neither, all that is no log.
+ * Extracts the error from the output of the `caddy` command. Older versions print `Error: …`, and
+ * newer ones log a JSON line. If there is neither, returns all lines that are not log entries.
  */
-export function refusalIn(printed: string): string {
-  const lines = printed.split('\n').filter((line) => line.trim() !== '');
-  const read = lines.map((line) => ({ line, logged: logged(line) }));
-  const said = read.flatMap(({ line, logged }) => {
+export function refusalIn(output: string): string {
+  const lines = output.split('\n').filter((line) => line.trim() !== '');
+  const entries = lines.map((line) => ({ line, logged: logged(line) }));
+  const errors = entries.flatMap(({ line, logged }) => {
     if (line.startsWith('Error:')) return [line];
     if (logged?.level !== 'error') return [];
     return [[logged.msg, logged.error].filter(Boolean).join(': ')];
   });
-  const others = read.flatMap(({ line, logged }) => (logged ? [] : [line.trim()]));
-  return [...new Set(said.length > 0 ? said : others)].join('; ') || 'no reason was given';
+  const others = entries.flatMap(({ line, logged }) => (logged ? [] : [line.trim()]));
+  return [...new Set(errors.length > 0 ? errors : others)].join('; ') || 'no reason was given';
 }
 
 const logLine = z.object({ level: z.string(), msg: z.string().default(''), error: z.string().default('') });
@@ -96,6 +97,6 @@ function logged(line: string): z.output<typeof logLine> | undefined {
   try {
     return logLine.safeParse(JSON.parse(line)).data;
   } catch {
-    return undefined; // it is no JSON, and so no line of the log
+    return undefined; // not JSON, so not a log entry
   }
 }

@@ -2,15 +2,15 @@ import { ASIDE_MARK } from '../../render/caddy.ts';
 import { GOES_ON, holdSocket, passSocket } from '../../render/haproxy/hold.ts';
 import { asideName, stayName } from '../cutover/asides.ts';
 
-/** What a configuration has of it besides its sites. */
+/** The directories that the routes for request holding use. */
 export interface AsidePaths {
-  /** Folder of the sockets, as Caddy sees it. */
+  /** The socket directory, as Caddy sees it. */
   run: string;
-  /** Folder of the maintenance page. */
+  /** The directory of the maintenance page. */
   pages: string;
 }
 
-/** A JSON object of Caddy's. */
+/** An object in Caddy's JSON configuration. */
 interface Json {
   readonly handler?: unknown;
   readonly handle?: unknown;
@@ -19,67 +19,72 @@ interface Json {
 }
 
 /**
- * Tells how often a request was passed on, a `1` for each time that it left a site: two nodes that
- * believe each other the one that serves must not play with it. Three times is well: it may have
- * waited, and a connection that is kept may still be at what a node served before.
+ * Counts how often a request was forwarded, with one `1` per time. The limit stops a loop between
+ * two nodes that each consider the other the master. Three times is legitimate: the request may
+ * have been held, and a keep-alive connection may still reach a node's previous configuration.
  */
-const PASSED = 'Covey-Passed-On';
-const TOO_OFTEN = '1111*';
+const FORWARDED_HEADER = 'Covey-Passed-On';
+const FORWARDED_TOO_OFTEN = '1111*';
 
 /**
- * Whatever a request is, the same is asked for it, without a body, and with a query that is empty
- * instead of its own.
+ * The subrequest is the same for every request. It has no body, and an empty query replaces the
+ * original one.
  */
-const QUESTION = { method: 'HEAD', uri: `/{http.vars.${ASIDE_MARK}}?` };
+const SUBREQUEST = { method: 'HEAD', uri: `/{http.vars.${ASIDE_MARK}}?` };
 
 /**
- * HAProxy listens before requests are led there; its old process may let go of the socket a moment
- * before the new one has it.
+ * HAProxy listens before requests are diverted to it, but on a reload the old process may release
+ * the socket just before the new one binds it.
  */
-const UNTIL_HAPROXY_LISTENS = { try_duration: '2s', try_interval: '50ms' };
+const RETRY_UNTIL_HAPROXY_LISTENS = { try_duration: '2s', try_interval: '50ms' };
 
 /**
- * How often a request asks, a `1` for each time: while it waits so many peers less one may be
- * started anew.
+ * Counts the subrequests of a held request, with one `1` per attempt. A held request survives one
+ * peer restart fewer than the maximum number of attempts.
  */
-const ASKED = 'covey_asked';
-const OFTEN_ENOUGH = '1111';
+const ATTEMPTS_VARIABLE = 'covey_asked';
+const MAX_ATTEMPTS = '1111';
 
-/** The route by which requests leave a site. */
-const ASIDE = { handler: 'invoke', name: 'covey-aside' };
+/** Invokes the named route that diverts requests from a site. */
+const DIVERT = { handler: 'invoke', name: 'covey-aside' };
 
 /**
- * Routes that it leads to. Each part is written once: Caddy makes them all anew at each load, and
- * reads what is nested once for each level.
+ * These handlers invoke further named routes. Each route is defined once, because Caddy provisions
+ * every handler on each load and parses nested configuration once per level.
  */
 const WAIT = { handler: 'invoke', name: 'covey-wait' };
 const UNAVAILABLE = { handler: 'invoke', name: 'covey-unavailable' };
 
 /**
- * Puts a way out in front of an app's site: where there is a file of the app's that says so
- * (`proxy/cutover/asides.ts`), requests are led aside. Caddy looks for each request, so it takes
- * neither a load to begin with it nor one to end it, and nobody's connections are closed for it.
+ * Inserts the diversion at the start of an app's site. Requests are diverted while the app's marker
+ * file exists (`proxy/cutover/diversions.ts`). Caddy checks the file on each request, so starting
+ * or ending a hold needs no reload and closes no connections.
  */
 export function withWayOut(route: object): object {
   if (!isObject(route) || !Array.isArray(route.handle)) return route;
-  return { ...route, handle: listOf(route.handle).map(withAside) };
+  return { ...route, handle: listOf(route.handle).map(withDiversionFirst) };
 }
 
-/** Where the ways out of a server's sites lead, among its named routes. */
+/** Returns the named routes that a server needs to divert, hold and forward requests. */
 export const asideRoutes = (
   scheme: 'http' | 'https',
   paths: AsidePaths,
 ): Readonly<Record<string, unknown>> => ({
-  [ASIDE.name]: aside(paths),
-  [WAIT.name]: { handle: [{ handler: 'vars', [ASKED]: `{http.vars.${ASKED}}1` }, waiting(scheme, paths)] },
-  [UNAVAILABLE.name]: { handle: [{ handler: 'subroute', routes: unavailable(paths.pages) }] },
+  [DIVERT.name]: divertRoute(paths),
+  [WAIT.name]: {
+    handle: [
+      { handler: 'vars', [ATTEMPTS_VARIABLE]: `{http.vars.${ATTEMPTS_VARIABLE}}1` },
+      holdHandler(scheme, paths),
+    ],
+  },
+  [UNAVAILABLE.name]: { handle: [{ handler: 'subroute', routes: unavailableRoutes(paths.pages) }] },
 });
 
 /**
- * The mark of its app may stand anywhere among what a site does; it goes to the front, and the way
- * out comes next.
+ * Moves the app's marker handler, which can be anywhere in the site, to the front, followed by the
+ * diversion.
  */
-function withAside(site: Json): Json {
+function withDiversionFirst(site: Json): Json {
   const inner = listOf(site.routes);
   const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isMark);
   if (mark === undefined) return site;
@@ -87,45 +92,49 @@ function withAside(site: Json): Json {
     ...route,
     handle: listOf(route.handle).filter((one) => one !== mark),
   }));
-  const first = { handle: [mark, ASIDE] };
+  const first = { handle: [mark, DIVERT] };
   return { ...site, routes: [first, ...others.filter(({ handle }) => handle.length > 0)] };
 }
 
-/** Whether it is the mark of a site's app, and nothing else. */
+/** Whether the handler sets the variable that identifies a site's app. */
 export const isMark = (handler: Json): boolean => handler.handler === 'vars' && ASIDE_MARK in handler;
 
-/** Whether it leads to the way out. */
-export const isAside = ({ handler, name }: Json): boolean => handler === ASIDE.handler && name === ASIDE.name;
+/** Whether the handler invokes the diversion route. */
+export const isAside = ({ handler, name }: Json): boolean =>
+  handler === DIVERT.handler && name === DIVERT.name;
 
-/** What comes before a site: a request that was passed on is made again what it was at first. */
-function aside({ run }: AsidePaths): Json {
-  const wasPassedOn = { header: { [PASSED]: ['1*'] } };
+/**
+ * Returns the route that runs before every site. It restores the headers of a forwarded request,
+ * and holds the request if the marker file exists.
+ */
+function divertRoute({ run }: AsidePaths): Json {
+  const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
   const routes = [
-    { match: [wasPassedOn], handle: [{ handler: 'subroute', routes: asItCame }] },
-    { match: [isThere(run, asideName(ID))], handle: [WAIT] },
-    { match: [wasPassedOn], handle: [{ handler: 'headers', request: { delete: [PASSED] } }] },
+    { match: [wasForwarded], handle: [{ handler: 'subroute', routes: stripForwardingHeaders }] },
+    { match: [fileExists(run, asideName(HOLD_ID))], handle: [WAIT] },
+    { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
   ];
   return { handle: [{ handler: 'subroute', routes }] };
 }
 
-/** The app whose site it is. */
-const ID = `{http.vars.${ASIDE_MARK}}`;
+/** The placeholder for the hold ID of the site's app. */
+const HOLD_ID = `{http.vars.${ASIDE_MARK}}`;
 
-const isThere = (run: string, name: string) => ({ file: { root: run, try_files: [`/${name}`] } });
+const fileExists = (run: string, name: string) => ({ file: { root: run, try_files: [`/${name}`] } });
 
 /**
- * Here a request waits, or is passed on once more, as long as the app is led aside. It waits by a
- * question, which the peer answers; then it goes on to its site as if nothing had been, with its
- * connection, the visitor's certificate, and a body that nobody has touched.
+ * Returns the handler that holds a request, or forwards it again, while the app is diverted. The
+ * request waits for the peer's response to a subrequest. It then continues to its site unmodified,
+ * with its connection, client certificate and unread body.
  */
-function waiting(scheme: 'http' | 'https', paths: AsidePaths): Json {
+function holdHandler(scheme: 'http' | 'https', paths: AsidePaths): Json {
   const { run } = paths;
-  const hasAskedEnough = { vars: { [`{http.vars.${ASKED}}`]: [OFTEN_ENOUGH] } };
+  const hasReachedLimit = { vars: { [`{http.vars.${ATTEMPTS_VARIABLE}}`]: [MAX_ATTEMPTS] } };
   return {
     handler: 'reverse_proxy',
-    upstreams: [{ dial: `unix/${holdSocket(run, ID, scheme)}` }],
-    load_balancing: { ...UNTIL_HAPROXY_LISTENS, retry_match: [{ method: [QUESTION.method] }] },
-    rewrite: QUESTION,
+    upstreams: [{ dial: `unix/${holdSocket(run, HOLD_ID, scheme)}` }],
+    load_balancing: { ...RETRY_UNTIL_HAPROXY_LISTENS, retry_match: [{ method: [SUBREQUEST.method] }] },
+    rewrite: SUBREQUEST,
     headers: { request: { delete: ['*'], set: { Host: ['covey'] } } },
     transport: { protocol: 'http', keep_alive: { enabled: false }, versions: ['1.1'], compression: false },
     handle_response: [
@@ -133,16 +142,17 @@ function waiting(scheme: 'http' | 'https', paths: AsidePaths): Json {
         match: { status_code: [GOES_ON] },
         routes: [
           {
-            match: [{ not: [isThere(run, stayName(ID))] }],
-            handle: [passing(scheme, paths)],
+            match: [{ not: [fileExists(run, stayName(HOLD_ID))] }],
+            handle: [forwardHandler(scheme, paths)],
             terminal: true,
           },
         ],
       },
       {
         match: { status_code: [502] },
-        // The end comes first: what stands behind the question would be asked after it, too.
-        routes: [{ match: [hasAskedEnough], handle: [UNAVAILABLE], terminal: true }, { handle: [WAIT] }],
+        // Check the limit first. A route placed after the retry would also run once the retry has
+        // succeeded.
+        routes: [{ match: [hasReachedLimit], handle: [UNAVAILABLE], terminal: true }, { handle: [WAIT] }],
       },
       { routes: [{ handle: [UNAVAILABLE] }] },
     ],
@@ -150,11 +160,11 @@ function waiting(scheme: 'http' | 'https', paths: AsidePaths): Json {
 }
 
 /**
- * Takes away what `passing` has added. Anybody may say that he was passed on, so it is nothing that
- * a balancer has said of him: of the addresses that a request went by only the very one that it
- * comes from.
+ * Removes the headers that `forwardHandler` added. Any client can claim to have been forwarded, so
+ * this must not remove an address that a load balancer added. It removes the last address of
+ * X-Forwarded-For only if the request comes from that address.
  */
-const asItCame: Json[] = [
+const stripForwardingHeaders: Json[] = [
   {
     handle: [
       {
@@ -173,26 +183,29 @@ const asItCame: Json[] = [
   })),
 ];
 
-/** Brings a request to the node that serves the app, or to this one's Caddy as it is now. */
-function passing(scheme: 'http' | 'https', { run }: AsidePaths): Json {
+/**
+ * Returns the handler that forwards a request to the node that serves the app, or to the current
+ * configuration of this node's Caddy.
+ */
+function forwardHandler(scheme: 'http' | 'https', { run }: AsidePaths): Json {
   const proxy = {
     handler: 'reverse_proxy',
-    upstreams: [{ dial: `unix/${passSocket(run, ID, scheme)}` }],
-    load_balancing: UNTIL_HAPROXY_LISTENS,
-    // Whom the site trusts it knows itself, by the same address.
+    upstreams: [{ dial: `unix/${passSocket(run, HOLD_ID, scheme)}` }],
+    load_balancing: RETRY_UNTIL_HAPROXY_LISTENS,
+    // The receiving site sees the same address and decides whether to trust it.
     trusted_proxies: ['0.0.0.0/0', '::/0'],
     headers: {
       request: {
         set: {
-          // For an upstream with TLS Caddy would name that one.
+          // For a TLS upstream, Caddy would otherwise send the upstream's address as the Host.
           Host: ['{http.request.hostport}'],
-          [PASSED]: [`{http.request.header.${PASSED}}1`],
+          [FORWARDED_HEADER]: [`{http.request.header.${FORWARDED_HEADER}}1`],
           Via: ['{http.request.header.Via}'],
         },
       },
     },
-    // It comes back by the scheme that the visitor has, so that the app's own site sees the same
-    // one; the PROXY protocol tells it the same client.
+    // Use the client's scheme, so that the receiving site sees the same one. The PROXY protocol
+    // preserves the client's address.
     transport: {
       protocol: 'http',
       proxy_protocol: 'v2',
@@ -204,24 +217,23 @@ function passing(scheme: 'http' | 'https', { run }: AsidePaths): Json {
       }),
     },
   };
-  // The PROXY protocol tells it this one: who has brought the request, and not for whom. Else a
-  // balancer would not be believed there what it says.
+  // The PROXY header carries `client_ip`, so set it to the direct sender, not the original client.
+  // Otherwise the receiver would not trust the headers of a load balancer.
   const asSender = { handler: 'vars', client_ip: '{http.request.remote.host}' };
   const tooOften = { handler: 'error', error: 'passed on too often', status_code: 503 };
   const routes = [
-    ...(scheme === 'https' ? [withCertificate] : []),
-    { match: [{ header: { [PASSED]: [TOO_OFTEN] } }], handle: [tooOften] },
+    ...(scheme === 'https' ? [rejectClientCertificate] : []),
+    { match: [{ header: { [FORWARDED_HEADER]: [FORWARDED_TOO_OFTEN] } }], handle: [tooOften] },
     { handle: [asSender, proxy] },
   ];
   return { handler: 'subroute', routes, errors: { routes: [{ handle: [UNAVAILABLE] }] } };
 }
 
 /**
- * Nobody but the visitor can show his certificate, and without it the app would take him for
- * somebody else. So he is told to come by a new connection, which leads to where the app is:
- * browsers do so by themselves.
+ * A client certificate cannot be forwarded, and the app would misidentify the client without it.
+ * Status 421 makes browsers retry on a new connection, which reaches the app's current node.
  */
-const withCertificate = {
+const rejectClientCertificate = {
   match: [{ not: [{ vars: { '{http.request.tls.client.certificate_der_base64}': [''] } }] }],
   handle: [
     {
@@ -236,12 +248,12 @@ const withCertificate = {
 };
 
 /**
- * What visitors get where there is nobody, or who have waited for too long: the maintenance page,
- * or words where that is missing.
+ * Returns the routes for a request that cannot be forwarded or was held too long. They serve the
+ * maintenance page, or plain text if the page is missing.
  */
-function unavailable(pages: string): Json[] {
-  const comeBack = { set: { 'Retry-After': ['60'], 'Cache-Control': ['no-store'] } };
-  // A file server would answer these with 304, 412 or 206.
+function unavailableRoutes(pages: string): Json[] {
+  const retryHeaders = { set: { 'Retry-After': ['60'], 'Cache-Control': ['no-store'] } };
+  // The file server would respond to these headers with 304, 412 or 206.
   const conditional = ['If-Modified-Since', 'If-None-Match', 'If-Match', 'If-Unmodified-Since', 'Range'];
   const page = [
     { handler: 'headers', request: { delete: conditional } },
@@ -249,7 +261,7 @@ function unavailable(pages: string): Json[] {
     { handler: 'file_server', root: pages, status_code: 503 },
   ];
   return [
-    { handle: [{ handler: 'headers', response: comeBack }] },
+    { handle: [{ handler: 'headers', response: retryHeaders }] },
     {
       match: [{ file: { root: pages, try_files: ['/index.html'] } }],
       handle: [{ handler: 'subroute', routes: [{ handle: page }] }],

@@ -21,80 +21,81 @@ import { withManaged } from './managed.ts';
 import { type Requests, requestsIn, UPSTREAMS } from './requests.ts';
 import { type CaddySocketPaths, caddySockets, newSlot, notOpen } from './sockets.ts';
 
-/**
- * Longest wait for Caddy to take a configuration, in milliseconds: 2,000 sites take it half a
- * second.
- */
-const DEADLINE = 30_000;
+/** For comparison, Caddy loads a configuration with 2,000 sites in half a second. */
+const LOAD_TIMEOUT_MS = 30_000;
 
 /**
- * After each load a rest of so many times as long, but no longer than this, in milliseconds: Caddy
- * also has to serve.
+ * The pause after each load, as a multiple of the load's duration and with an upper limit. It
+ * leaves Caddy time to serve requests.
  */
-const REST = { times: 4, longest: 1_000 };
+const LOAD_PAUSE = { factor: 4, maxMs: 1_000 };
 
 /**
- * So long the servers of the configuration before stay, in milliseconds: who has just come gets his
- * answer, and who has something to ask is told to come back by a new connection.
+ * How long the servers of the previous configuration stay up. They respond to requests that have
+ * just arrived and signal clients to open a new connection.
  */
-const LEAVING = 500;
+const SHUTDOWN_DELAY_MS = 500;
 
-/** The node's Caddy, by its admin API. */
+/** Controls the node's Caddy through its admin API. */
 export interface CaddyControl {
   /**
-   * Makes the Caddyfile live, whole or not at all; open connections stay. Waits for its turn where
-   * the last load was a moment ago. What has begun is not broken off.
-   * @param caddyfile as a whole or, for many apps, in pieces
-   * @param outdated ends that wait: something newer is wanted. Default: the signal
-   * @throws CoveyError `invalid` with Caddy's own words when it refuses the text, `unavailable`
-   * when it does not answer, `cancelled` when it was outdated
+   * Loads the Caddyfile atomically and keeps open connections. Waits first if the last load was
+   * very recent. A load that has started is not aborted.
+   * @param caddyfile the full text or, for many apps, its sections
+   * @param outdated aborts that wait when a newer configuration exists. Default: `signal`
+   * @throws CoveyError `invalid` with Caddy's error message if Caddy rejects the file,
+   * `unavailable` if it does not respond, `cancelled` if the load became outdated
    */
   load(caddyfile: string | Pieces, signal: AbortSignal, outdated?: AbortSignal): Promise<void>;
   /**
-   * Judges the Caddyfile with all its modules; nothing live changes. @throws CoveyError as `load`
+   * Validates the Caddyfile with all its modules, without changing the live configuration.
+   * @throws CoveyError the same errors as `load`
    */
   validate(caddyfile: string, signal: AbortSignal): Promise<void>;
-  /** Resolves once Caddy has let go of the configuration before. */
+  /** Resolves once the servers of the previous configuration have shut down. */
   idle(): Promise<void>;
 }
 
-/** What is to be done with Caddy's configuration that no Caddyfile says. */
+/** Makes temporary configuration changes that a Caddyfile cannot express. */
 export interface CaddyDetour {
   /**
-   * Leads Caddy over other configurations back to the one that it has; no other load comes between,
-   * and the way back is gone whatever happens on the way there. False where this peer has not
-   * loaded any yet: then nothing is done.
-   * @param work gets what is live, and what makes another one live: that resolves once Caddy has
-   * let go of the one before
-   * @throws CoveyError as `load`, and what `work` throws
+   * Loads temporary configurations and then restores the live one, even if `work` fails. No other
+   * load runs in between. Does nothing and returns false if this peer has not loaded a
+   * configuration yet.
+   * @param work receives the live configuration, and a function that loads another one and resolves
+   * once the previous servers have shut down
+   * @throws CoveyError the errors of `load` and of `work`
    */
   detour(
-    work: (live: CaddyConfig, go: (to: CaddyConfig) => Promise<void>) => Promise<void>,
+    work: (live: CaddyConfig, loadTemporary: (to: CaddyConfig) => Promise<void>) => Promise<void>,
   ): Promise<boolean>;
 }
 
-/** What goes through Caddy. */
+/** Reports the traffic through Caddy. */
 export interface CaddyRequests {
   /**
-   * The requests that are under way, also of configurations before. @throws CoveyError
-   * `unavailable` when it does not answer
+   * Returns the in-flight requests, including those of previous configurations.
+   * @throws CoveyError `unavailable` if Caddy does not respond
    */
   requests(signal: AbortSignal): Promise<Requests[]>;
 }
 
 export interface CaddyDeps {
   /**
-   * Paths of the admin API's socket, of those where HAProxy brings visitors, and of the folder of
-   * the maintenance page as Caddy sees it.
+   * The admin socket, the sockets that HAProxy connects to, and the directory of the maintenance
+   * page as Caddy sees it.
    */
   paths: { admin: string; pages?: string } & CaddySocketPaths;
   exec: Exec;
   pace?: Pace;
-  /** Addresses and networks whose `X-Forwarded-…` hold. Default: nobody's */
+  /** The addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: readonly string[];
-  /** Milliseconds that the servers before stay; changed by tests. */
+  /** Overrides `SHUTDOWN_DELAY_MS` in tests. */
   leaving?: number;
-  /** What was live already has failed after all; Caddy is as it was before. */
+  /**
+   * Called if a load fails after its servers went live. Caddy is then back at the previous
+   * configuration.
+   */
   onLost?: (error: CoveyError) => void;
 }
 
@@ -103,33 +104,32 @@ export function createCaddy({
   exec,
   pace = createPace(),
   trusted = [],
-  leaving = LEAVING,
+  leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,
 }: CaddyDeps): CaddyControl & CaddyDetour & CaddyRequests {
   const sockets = caddySockets(paths);
-  const { https, seen = dirname(https), pages = caddyPaths.pages } = paths;
-  /** The end of the last load: the servers that it has replaced are gone. */
-  let ending: Promise<void> = Promise.resolve();
+  const { https, seen: containerDirectory = dirname(https), pages = caddyPaths.pages } = paths;
+  /** Resolves once the servers that the last load replaced have shut down. */
+  let oldServersClosed: Promise<void> = Promise.resolve();
   let live: CaddyConfig | undefined;
-  /** The end of what has to do with Caddy at present. */
-  let last: Promise<unknown> = Promise.resolve();
-  const alone = <T>(work: () => Promise<T>): Promise<T> => {
-    const done = last.then(work);
-    last = done.catch(() => undefined); // it is told to whoever asked for it
+  /** The tail of the queue that serializes loads. */
+  let queue: Promise<unknown> = Promise.resolve();
+  const serialize = <T>(work: () => Promise<T>): Promise<T> => {
+    const done = queue.then(work);
+    queue = done.catch(() => undefined); // the caller receives the error through `done`
     return done;
   };
 
-  const askToAdapt = async (caddyfile: string) => {
+  const callAdapt = async (caddyfile: string) => {
     const text = { type: 'text/caddyfile', text: caddyfile };
-    const answer = await askCaddy(paths.admin, '/adapt', AbortSignal.timeout(DEADLINE), text);
-    return { ...answer, body: withBraces(answer.body) };
+    const response = await askCaddy(paths.admin, '/adapt', AbortSignal.timeout(LOAD_TIMEOUT_MS), text);
+    return { ...response, body: withBraces(response.body) };
   };
 
   const adapter = createAdapter(async (caddyfile) => {
-    // Where there is a warning, and there is one for how we indent, `/load` answers a Caddyfile
-    // that it cannot start with 200. So it gets what `/adapt` makes of it, of which it says what
-    // becomes of it.
-    const adapted = await askToAdapt(caddyfile);
+    // If a Caddyfile causes a warning, as our indentation does, `/load` returns 200 even if it
+    // cannot start it. `/load` reports failures correctly for JSON, so adapt the file first.
+    const adapted = await callAdapt(caddyfile);
     assertTaken(adapted);
     return configOf(adapted);
   });
@@ -142,47 +142,47 @@ export function createCaddy({
     return undefined;
   };
 
-  const clear = async () => {
-    const running = await runningSlot(AbortSignal.timeout(DEADLINE));
-    // Caddy may have started again with an older configuration than it served last.
+  const removeStaleSockets = async () => {
+    const running = await runningSlot(AbortSignal.timeout(LOAD_TIMEOUT_MS));
+    // Caddy may have restarted with an older configuration than the one that it last served.
     if (running) sockets.point(running);
-    // Before Caddy has begun with new ones: all others but the running ones are of no use any more.
+    // Until Caddy opens the next slot, all sockets except the running ones are stale.
     if (running) await sockets.clear([running]);
   };
 
-  /** What comes before each load, and needs to know nothing of it. */
+  /** Runs the steps before a load that do not depend on the new configuration. */
   const prepare = async (): Promise<{ hasIdleLimits: boolean }> => {
-    // Each time: its container may have got another version.
-    const [, { status }] = await together(clear(), askToAdapt(IDLE_LIMITS));
+    // Detect the idle limits each time, because the container may now run another Caddy version.
+    const [, { status }] = await together(removeStaleSockets(), callAdapt(IDLE_LIMITS));
     return { hasIdleLimits: status === 200 };
   };
 
-  const send = async (wanted: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
+  const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
-    const signal = AbortSignal.timeout(DEADLINE);
+    const signal = AbortSignal.timeout(LOAD_TIMEOUT_MS);
     const slot = newSlot();
-    const asides = { run: seen, pages };
-    const config = atSlot(wanted, { slot, delay: leaving, https, asides, hasIdleLimits, trusted });
+    const asides = { run: containerDirectory, pages };
+    const config = atSlot(desired, { slot, delay: shutdownDelayMs, https, asides, hasIdleLimits, trusted });
     const addresses = addressesOf(config);
-    const sent = { type: 'application/json', text: sharedJson(withManaged(config)) };
-    const answered = askCaddy(paths.admin, '/load', signal, sent).then(assertTaken);
-    const looking = new AbortController();
-    let isLed = false;
-    // Caddy answers when the old servers are gone; the new ones serve long before.
-    const opened = sockets.opened(addresses, AbortSignal.any([signal, looking.signal])).then(() => {
+    const payload = { type: 'application/json', text: sharedJson(withManaged(config)) };
+    const loadResponse = askCaddy(paths.admin, '/load', signal, payload).then(assertTaken);
+    const polling = new AbortController();
+    let isSwitched = false;
+    // Caddy responds only after the old servers have shut down. The new ones serve much earlier.
+    const opened = sockets.opened(addresses, AbortSignal.any([signal, polling.signal])).then(() => {
       sockets.point(slot);
-      isLed = true;
+      isSwitched = true;
     });
     try {
-      await (addresses.length > 0 ? Promise.race([answered, opened]) : answered);
+      await (addresses.length > 0 ? Promise.race([loadResponse, opened]) : loadResponse);
     } finally {
-      looking.abort();
+      polling.abort();
     }
-    if (!isLed) {
+    if (!isSwitched) {
       if (!(await sockets.areOpen(addresses))) throw notOpen();
       sockets.point(slot);
     }
-    ending = answered.catch((thrown) => onLost(asCoveyError(thrown)));
+    oldServersClosed = loadResponse.catch((thrown) => onLost(asCoveyError(thrown)));
   };
 
   return {
@@ -196,44 +196,45 @@ export function createCaddy({
       throw rejectedByCaddy(withBraces(refusalIn(`${stdout}\n${stderr}`)));
     },
     load: (caddyfile, signal, outdated = signal) =>
-      alone(async () => {
-        await ending;
+      serialize(async () => {
+        await oldServersClosed;
         await pace.turn(outdated);
         signal.throwIfAborted();
-        const begun = performance.now();
-        const pieces: Pieces = typeof caddyfile === 'string' ? [caddyfile] : caddyfile;
+        const startedAt = performance.now();
+        const sections: Pieces = typeof caddyfile === 'string' ? [caddyfile] : caddyfile;
         const prepared = prepare();
-        const ended = prepared.catch(() => undefined); // `send` throws it
-        const [wanted] = await together(adapter.adapt(pieces), ended);
-        await send(wanted, prepared).catch((thrown) => {
+        const preparationDone = prepared.catch(() => undefined); // `send` throws the error
+        const [desired] = await together(adapter.adapt(sections), preparationDone);
+        await send(desired, prepared).catch((thrown) => {
           adapter.forget();
           throw thrown;
         });
-        live = wanted;
-        // What is refused is followed by what is left without it, and that not later for it.
-        pace.rest(Math.min(REST.times * (performance.now() - begun), REST.longest));
+        live = desired;
+        // Pause only after a success. A rejected load is followed by one without the faulty part,
+        // which must not be delayed.
+        pace.rest(Math.min(LOAD_PAUSE.factor * (performance.now() - startedAt), LOAD_PAUSE.maxMs));
       }),
     detour: (work) =>
-      alone(async () => {
-        const back = live;
-        if (back === undefined) return false;
-        let isAway = false;
-        const go = async (to: CaddyConfig) => {
-          await ending;
+      serialize(async () => {
+        const original = live;
+        if (original === undefined) return false;
+        let needsRestore = false;
+        const loadTemporary = async (to: CaddyConfig) => {
+          await oldServersClosed;
           await send(to, prepare());
-          await ending;
+          await oldServersClosed;
         };
         try {
-          await work(back, async (to) => {
-            isAway = true;
-            await go(to);
+          await work(original, async (to) => {
+            needsRestore = true;
+            await loadTemporary(to);
           });
         } finally {
-          if (isAway) await go(back);
+          if (needsRestore) await loadTemporary(original);
         }
         return true;
       }),
-    idle: () => ending,
+    idle: () => oldServersClosed,
     requests: async (signal) => requestsIn(await askCaddy(paths.admin, UPSTREAMS, signal)),
   };
 }

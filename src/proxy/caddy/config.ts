@@ -10,9 +10,9 @@ import { withMisdirected } from './misdirected.ts';
 import { type Slot, slotOf, socketOf } from './sockets.ts';
 
 /**
- * A configuration of Caddy's, as far as we look into it. A route, mostly a site, never changes, and
- * is the same object from one load to the next as long as its app is the same: what is made of it
- * is remembered by it.
+ * The fields of a Caddy configuration that covey uses. A route, usually a site, is immutable and
+ * stays the same object across loads while its app is unchanged, so derived values are cached by
+ * route.
  */
 const config = z.looseObject({
   apps: z
@@ -38,13 +38,16 @@ const config = z.looseObject({
 
 export type CaddyConfig = z.output<typeof config>;
 
-/** What `/adapt` answers; there are `warnings` too. */
+/** The response of `/adapt`, ignoring its `warnings`. */
 const adaptation = z.object({ result: config });
 
-/** @throws CoveyError `unavailable` where it is none */
+/**
+ * Parses the response of `/adapt`.
+ * @throws CoveyError `unavailable` if it contains no valid configuration
+ */
 export function configOf({ body }: Answer): CaddyConfig {
   try {
-    return adaptation.parse(withProxies(JSON.parse(body))).result;
+    return adaptation.parse(completeProxies(JSON.parse(body))).result;
   } catch (cause) {
     throw new CoveyError('unavailable', 'Caddy did not return a valid configuration for the Caddyfile.', {
       cause,
@@ -53,18 +56,18 @@ export function configOf({ body }: Answer): CaddyConfig {
   }
 }
 
-/** The same value, where each proxy in it is `completed`. */
-function withProxies(value: unknown): unknown {
+/** Applies `completeProxy` to every reverse proxy in a JSON value. */
+function completeProxies(value: unknown): unknown {
   if (!isObject(value)) return value;
-  for (const key in value) value[key] = withProxies(value[key]);
-  return isProxy(value) ? completed(value) : value;
+  for (const key in value) value[key] = completeProxies(value[key]);
+  return isProxy(value) ? completeProxy(value) : value;
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
 }
 
-/** A handler that sends requests on. */
+/** A `reverse_proxy` handler. */
 interface Proxy {
   readonly transport?: { readonly protocol?: unknown };
   readonly load_balancing?: { readonly retries?: unknown; readonly retry_match?: unknown };
@@ -75,40 +78,43 @@ interface Proxy {
 const isProxy = (value: Record<string, unknown>): value is Proxy => value.handler === 'reverse_proxy';
 
 /**
- * Says in a proxy the transport that it has anyway. Caddy ends one that is said with its
- * configuration; of its own default it keeps the idle connections for two minutes, to containers
- * that are to go, and a drain waits for them. In a Caddyfile it can't be said: Caddy leaves out
- * what is its default.
+ * Makes a proxy's default transport explicit. Caddy closes an explicit transport with its
+ * configuration, but keeps the idle connections of the default one for two minutes, and a drain
+ * waits for them. A Caddyfile cannot specify this, because the adapter omits default values.
  */
-function completed({ transport = { protocol: 'http' }, ...proxy }: Proxy): object {
-  const said = { ...proxy, transport };
-  const isBound = isDeepStrictEqual(proxy.load_balancing?.retry_match, NOTHING_TAKEN);
-  return isBound && transport.protocol === 'http' ? boundToTwo(said) : said;
+function completeProxy({ transport = { protocol: 'http' }, ...proxy }: Proxy): object {
+  const explicit = { ...proxy, transport };
+  const limitsRetries = isDeepStrictEqual(proxy.load_balancing?.retry_match, MATCH_NO_REQUEST);
+  return limitsRetries && transport.protocol === 'http' ? withSafeRetry(explicit) : explicit;
 }
 
-/** An `lb_retry_match` of no request (`app/stand-ins.ts`). */
-const NOTHING_TAKEN = [{ not: [{ path: ['*'] }] }];
-
-/** Who was just found gone is not tried again, by whomever: by chance it could be him each time. */
-const GONE = { fail_duration: '250ms', max_fails: 1 };
+/** An `lb_retry_match` that matches no request (`app/replace-upstreams.ts`). */
+const MATCH_NO_REQUEST = [{ not: [{ path: ['*'] }] }];
 
 /**
- * A proxy that sends on to another upstream only what none has taken. Caddy itself can't tell: a
- * request that ends a process on a connection that was kept is sent there once more, and finds
- * nobody, as if it had never been taken. So it would end one upstream after the other. Here it gets
- * to one more at most, by a connection of its own: that shows who has taken it.
+ * Makes all requests skip an upstream that has just failed. Random selection could otherwise pick
+ * it on every retry.
  */
-function boundToTwo(proxy: Proxy & Required<Pick<Proxy, 'transport'>>): object {
+const SKIP_FAILED_UPSTREAM = { fail_duration: '250ms', max_fails: 1 };
+
+/**
+ * Rewrites a proxy so that it retries only requests that no upstream has accepted. Caddy cannot
+ * distinguish them: if a request crashes a process over a keep-alive connection, Caddy resends it
+ * to the same upstream and gets a dial error, as if it had never been accepted. The request would
+ * then crash one upstream after another. Here it reaches at most one more, because the retry uses a
+ * new connection, on which a dial error is reliable.
+ */
+function withSafeRetry(proxy: Proxy & Required<Pick<Proxy, 'transport'>>): object {
   const { load_balancing: balancing, transport, ...others } = proxy;
   const { retries: _, retry_match: __, ...chosen } = balancing ?? {};
   const first = { ...others, transport, load_balancing: chosen };
   const next = {
     ...proxy,
     transport: { ...transport, keep_alive: { enabled: false } },
-    // Caddy counts failures of all proxies together: what the site says of them counts here too.
-    health_checks: { passive: { ...GONE, ...proxy.health_checks?.passive } },
+    // Caddy counts failures across all proxies, so the site's own settings must apply here too.
+    health_checks: { passive: { ...SKIP_FAILED_UPSTREAM, ...proxy.health_checks?.passive } },
   };
-  const isUnreached = { vars_regexp: { '{http.error.message}': { pattern: '^dial ' } } };
+  const isDialError = { vars_regexp: { '{http.error.message}': { pattern: '^dial ' } } };
   const failed = {
     handler: 'error',
     error: '{http.error.message}',
@@ -117,41 +123,39 @@ function boundToTwo(proxy: Proxy & Required<Pick<Proxy, 'transport'>>): object {
   return {
     handler: 'subroute',
     routes: [{ handle: [first] }],
-    errors: { routes: [{ match: [isUnreached], handle: [next], terminal: true }, { handle: [failed] }] },
+    errors: { routes: [{ match: [isDialError], handle: [next], terminal: true }, { handle: [failed] }] },
   };
 }
 
 /**
- * Where the first of its servers listen: the Caddyfile adapter calls them so. That of the redirects
- * is always there, behind one for challenges at the loopback (`render/caddy.ts`) at most.
+ * The admin API paths of the listen addresses of the first two servers, as the Caddyfile adapter
+ * names them. The redirect server always exists, and only the loopback server for ACME challenges
+ * (`render/caddy.ts`) can precede it.
  */
 export const FIRST_LISTEN = ['srv0', 'srv1'].map((name) => `/config/apps/http/servers/${name}/listen`);
 
-const listened = z
+const listenAddresses = z
   .array(z.string())
   .nullable()
   .transform((value) => value ?? []);
 
-/**
- * The slot of what Caddy runs, by its answer to one of `FIRST_LISTEN`; undefined where that has
- * none.
- */
+/** Returns the slot in a response to one of `CADDY_LISTEN_PATHS`, or undefined if it has none. */
 export function slotIn({ status, body }: Answer): Slot | undefined {
-  if (status >= 300) return undefined; // it has no servers
-  return listened.parse(JSON.parse(body)).flatMap((address) => slotOf(address) ?? [])[0];
+  if (status >= 300) return undefined; // the server does not exist
+  return listenAddresses.parse(JSON.parse(body)).flatMap((address) => slotOf(address) ?? [])[0];
 }
 
-/** Where its servers listen. */
+/** Returns the listen addresses of all servers. */
 export function addressesOf({ apps }: CaddyConfig): string[] {
   return Object.values(apps?.http?.servers ?? {}).flatMap(({ listen }) => listen);
 }
 
 /**
- * A server that is about to go tells so with each answer: HTTP/1.1 clients come back by a new
- * connection, HTTP/2 ones too, after what they have begun. Not where the connection becomes
- * something else, such as a websocket.
+ * A server that is shutting down adds `Connection: close` to each response. HTTP/1.1 clients
+ * reconnect, and HTTP/2 clients do so after their current requests. Protocol upgrades, such as
+ * WebSockets, are excluded.
  */
-const leaving = {
+const closeOnShutdown = {
   match: [{ vars: { '{http.shutting_down}': ['true'] } }],
   handle: [
     {
@@ -162,11 +166,10 @@ const leaving = {
 };
 
 /**
- * Which requests are streams: they are open for as long as the visitor likes, and whoever has one
- * opens it again by himself when it ends. So neither a POST, nor what takes another answer as well,
- * nor an upgrade to HTTP/2, which is one request like any other.
+ * Marks streams, which stay open indefinitely and which clients reopen automatically. A POST, a
+ * request that also accepts other content types and an upgrade to HTTP/2 are ordinary requests.
  */
-const streams = {
+const markStreams = {
   match: [
     { header: { Upgrade: ['websocket', 'WebSocket'] } },
     { method: ['GET'], header: { Accept: ['text/event-stream'] } },
@@ -175,11 +178,11 @@ const streams = {
 };
 
 /**
- * Where Caddy compresses it gives an ETag an end for the encoding, and takes that off
- * `If-None-Match` alone. Who saves what he has read, if nobody else has meanwhile, would be refused
- * by the app, which knows no such ETag.
+ * When Caddy compresses a response, it appends the encoding to the ETag, but it strips that suffix
+ * only from `If-None-Match`. Strip it from `If-Match` too, or the app would reject a conditional
+ * write because of an unknown ETag.
  */
-const etags = {
+const stripEtagEncoding = {
   match: [{ header: { 'If-Match': ['*'] } }],
   handle: [
     {
@@ -194,34 +197,34 @@ const traitsOf = memo((route: object) => {
   return { compresses: text.includes('"handler":"encode"'), namesSocket: text.includes('.sock"') };
 });
 
-/**
- * What proxies of ours dial of these addresses is moved along: a configuration that asks itself is
- * to reach itself.
- */
-function dialling(routes: readonly object[], listen: readonly string[], slot: Slot): object[] {
+/** Redirects proxies that dial one of the configuration's own listen addresses to the same slot. */
+function withSelfDialsInSlot(routes: readonly object[], listen: readonly string[], slot: Slot): object[] {
   const own = new Set(listen.map((address) => address.replace(/\|\d+$/, '')));
   const moved = (key: string, value: unknown) =>
     key === 'dial' && typeof value === 'string' && own.has(value) ? socketOf(value, slot) : value;
   return routes.map((each) => (traitsOf(each).namesSocket ? JSON.parse(JSON.stringify(each), moved) : each));
 }
 
-/** Where a configuration of ours is to live. */
+/** The options for `prepareCaddyConfig`. */
 export interface Whereabouts {
   slot: Slot;
-  /** How long servers stay once they are replaced, in milliseconds. */
+  /** How long replaced servers stay up, in milliseconds. */
   delay: number;
-  /** The socket for TLS, as Caddyfiles name it. */
+  /** The TLS socket, as the Caddyfile names it. */
   https: string;
   asides: AsidePaths;
-  /** Caddy ends what pauses for a minute, unless it is told not to (`IDLE_LIMITS`). */
+  /**
+   * True if this Caddy version aborts transfers that pause for a minute, unless that is disabled
+   * (`IDLE_LIMITS_PROBE`).
+   */
   hasIdleLimits?: boolean;
-  /** Who is believed who the visitor is. */
+  /** The addresses and networks that are trusted to report the client's address. */
   trusted?: readonly string[];
 }
 
 /**
- * A Caddyfile that only those versions take that end an upload or a download once it pauses (2.11.9
- * does, 2.11.4 does not): to the others an option for it is an error.
+ * A Caddyfile that detects whether Caddy aborts a paused upload or download (2.11.9 does, 2.11.4
+ * does not). Versions that do not abort them reject these options.
  */
 export const IDLE_LIMITS = `{
 	servers {
@@ -233,47 +236,49 @@ export const IDLE_LIMITS = `{
 }
 `;
 
-/** A pause is the visitor's and the app's affair. Zero would be Caddy's default. */
+/**
+ * The client and the app decide how long a transfer may pause. Zero would select Caddy's default.
+ */
 const noIdleLimits = { read_idle_timeout: -1, write_idle_timeout: -1 };
 
 /**
- * The same configuration at the sockets of a slot, with old servers that stay for a while, and with
- * the way out of its sites.
+ * Returns the configuration as it is loaded: on the sockets of a slot, with a shutdown delay for
+ * replaced servers, and with the routes for request holding.
  */
 export function atSlot(
-  given: CaddyConfig,
-  { slot, delay, https, asides, hasIdleLimits = false, trusted = [] }: Whereabouts,
+  adapted: CaddyConfig,
+  { slot, delay, https, asides: holdPaths, hasIdleLimits = false, trusted = [] }: Whereabouts,
 ): CaddyConfig {
-  const http = given.apps?.http;
-  if (http === undefined) return given;
-  const own = addressesOf(given);
-  const trust = trusting(trusted);
+  const http = adapted.apps?.http;
+  if (http === undefined) return adapted;
+  const own = addressesOf(adapted);
+  const trust = trustSettings(trusted);
   const servers = Object.entries(http.servers).map(([name, server]) => {
     const scheme = server.listen.some((address) => address.includes(basename(https))) ? 'https' : 'http';
-    const routes = dialling(server.routes, own, slot);
-    const named_routes = { ...server.named_routes, ...asideRoutes(scheme, asides) };
-    const led = scheme === 'https' ? withMisdirected({ ...server, routes }) : { routes };
+    const routes = withSelfDialsInSlot(server.routes, own, slot);
+    const named_routes = { ...server.named_routes, ...asideRoutes(scheme, holdPaths) };
+    const routing = scheme === 'https' ? withMisdirected({ ...server, routes }) : { routes };
     const listen = server.listen.map((address) => socketOf(address, slot));
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
-      leaving,
-      streams,
+      closeOnShutdown,
+      markStreams,
       ...trust.routes,
-      ...(server.routes.some((each) => traitsOf(each).compresses) ? [etags] : []),
-      ...led.routes,
+      ...(server.routes.some((each) => traitsOf(each).compresses) ? [stripEtagEncoding] : []),
+      ...routing.routes,
     ];
-    return [name, { ...server, ...limits, ...trust.server, ...led, listen, routes: all, named_routes }];
+    return [name, { ...server, ...limits, ...trust.server, ...routing, listen, routes: all, named_routes }];
   });
   const moved = { ...http, shutdown_delay: `${delay}ms`, servers: Object.fromEntries(servers) };
-  return { ...given, apps: { ...given.apps, http: moved } };
+  return { ...adapted, apps: { ...adapted.apps, http: moved } };
 }
 
 /**
- * What has a server of Caddy's believe these senders who the visitor is, and by what scheme and
- * host he came. They are addresses and networks (CIDR). Only the last address that is not itself
- * one of them counts: what stands before it anybody can write, so apps do not get to see that.
+ * Returns the settings that make a server trust these addresses and CIDR networks to report the
+ * client's address, scheme and host. Only the last untrusted address in X-Forwarded-For is used.
+ * Anyone can forge the entries before it, so apps do not receive them.
  */
-function trusting(ranges: readonly string[]): { server: object; routes: object[] } {
+function trustSettings(ranges: readonly string[]): { server: object; routes: object[] } {
   if (ranges.length === 0) return { server: {}, routes: [] };
   return {
     server: { trusted_proxies: { source: 'static', ranges }, trusted_proxies_strict: 1 },

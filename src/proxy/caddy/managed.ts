@@ -1,7 +1,10 @@
 import { z } from 'zod';
 import type { CaddyConfig } from './config.ts';
 
-/** The certificates that sites bring, and the hosts for which Caddy gets some whatever it has. */
+/**
+ * The certificates that sites load from files, and the hosts for which Caddy obtains one
+ * regardless.
+ */
 const tlsApp = z.looseObject({
   certificates: z.strictObject({
     load_files: z.array(z.unknown()),
@@ -10,10 +13,10 @@ const tlsApp = z.looseObject({
 });
 
 /**
- * A server with sites that bring their certificates; a site's log has the name of its app in front
- * (`render/caddy.ts`).
+ * A server with sites that load their own certificates. A site's logger name starts with the name
+ * of its app (`render/caddy.ts`).
  */
-const loading = z.looseObject({
+const serverWithCertificates = z.looseObject({
   tls_connection_policies: z.array(
     z.looseObject({
       certificate_selection: z.unknown().optional(),
@@ -24,16 +27,16 @@ const loading = z.looseObject({
 });
 
 /**
- * Caddy gets no certificate for a host where a loaded one is good for it too. One that an app
- * brings for `*.example.com`, maybe signed by nobody whom browsers know, would be that of all other
- * apps there. Within the app it is as Caddy has it.
+ * Makes Caddy obtain certificates for all apps that load none. Caddy skips a host that a loaded
+ * certificate covers, so one app's certificate for `*.example.com`, possibly self-signed, would be
+ * served for all other apps in that domain. Within one app, Caddy's behavior is unchanged.
  */
 export function withManaged(config: CaddyConfig): CaddyConfig {
   const { data: tls } = tlsApp.safeParse(config.apps?.tls);
   if (tls === undefined) return config;
   const others = Object.values(config.apps?.http?.servers ?? {}).flatMap((server) => {
-    const { data } = loading.safeParse(server);
-    return data ? othersIn(data) : [];
+    const { data } = serverWithCertificates.safeParse(server);
+    return data ? hostsToManage(data) : [];
   });
   const automate = [...new Set([...tls.certificates.automate, ...others])];
   if (automate.length === 0) return config;
@@ -41,13 +44,20 @@ export function withManaged(config: CaddyConfig): CaddyConfig {
   return { ...config, apps: { ...config.apps, tls: { ...tls, certificates } } };
 }
 
-/** The hosts of the apps that bring no certificate. */
-function othersIn({ tls_connection_policies: policies, logs }: z.output<typeof loading>): string[] {
+/** Returns the hosts of the apps that load no certificate. */
+function hostsToManage({
+  tls_connection_policies: policies,
+  logs,
+}: z.output<typeof serverWithCertificates>): string[] {
   const hosts = Object.entries(logs.logger_names).map(([host, [logger = '']]) => ({
     host,
     app: logger.replace(/\/.*/s, ''),
   }));
-  const brought = policies.flatMap((policy) => (policy.certificate_selection ? policy.match.sni : []));
-  const bringing = new Set(hosts.flatMap(({ host, app }) => (brought.includes(host) ? [app] : [])));
-  return hosts.flatMap(({ host, app }) => (bringing.has(app) ? [] : [host]));
+  const hostsWithCertificate = policies.flatMap((policy) =>
+    policy.certificate_selection ? policy.match.sni : [],
+  );
+  const appsWithCertificate = new Set(
+    hosts.flatMap(({ host, app }) => (hostsWithCertificate.includes(host) ? [app] : [])),
+  );
+  return hosts.flatMap(({ host, app }) => (appsWithCertificate.has(app) ? [] : [host]));
 }

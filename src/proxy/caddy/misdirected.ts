@@ -1,22 +1,22 @@
 import { z } from 'zod';
 
-/** A server of a configuration, as far as it matters here. */
+/** The fields of a Caddy server that this module uses. */
 interface Server {
   readonly routes: readonly object[];
   readonly tls_connection_policies?: unknown;
 }
 
-/** Which hosts a site is for, and whether it takes all that comes for them. */
+/** Returns a site's hosts, and whether the site handles every request for them. */
 function hostsOf(route: { readonly match?: unknown; readonly terminal?: unknown }) {
   const match: readonly { readonly host?: unknown }[] = Array.isArray(route.match) ? route.match : [];
   const hosts = match.map(({ host }) => host);
   return {
     hosts: hosts.every((all) => Array.isArray(all)) ? hosts.flat() : [],
-    takesAll: route.terminal === true && match.every((each) => Object.keys(each).join() === 'host'),
+    handlesAll: route.terminal === true && match.every((each) => Object.keys(each).join() === 'host'),
   };
 }
 
-/** What holds for connections to these hosts. */
+/** A server's TLS connection policies, by SNI host. */
 const policies = z.array(
   z.looseObject({
     client_authentication: z.unknown().optional(),
@@ -24,36 +24,43 @@ const policies = z.array(
   }),
 );
 
-/** Browsers ask once more then, by a connection of its own (RFC 9110, 15.5.20). */
+/** On status 421, browsers retry on a new connection (RFC 9110, 15.5.20). */
 const misdirected = { handle: [{ handler: 'static_response', status_code: 421 }], terminal: true };
 
 /**
- * Browsers ask for a site by a connection that they have to another one, where its certificate is
- * good for both (RFC 9113, 9.1.1), and HAProxy has led that to the node of the other one. What no
- * site of this Caddy is for is answered by 421, not by an empty page.
+ * Responds with 421 instead of an empty page if this Caddy has no site for a host. Browsers reuse a
+ * connection to one site for another if its certificate covers both (RFC 9113, 9.1.1), and HAProxy
+ * has routed that connection to the first site's node.
  *
- * A site that wants certificates of its visitors is only for connections to itself. Caddy would say
- * so of all sites as soon as one has such, and refuse what a proxy in front of another app asks by
- * one name for several.
+ * Also restricts a site that requires client certificates to connections made for its own hosts.
+ * Caddy would restrict all sites as soon as one requires them, which breaks a proxy in front of
+ * another app that uses one SNI name for several hosts.
  */
 export function withMisdirected(server: Server): { routes: object[]; strict_sni_host?: false } {
   const served = server.routes.map(hostsOf).filter(({ hosts }) => hosts.length > 0);
-  // It comes last. What a site leaves of its hosts gets an empty page, as without us; all hosts
-  // would be a long list, which each load has to read.
-  const left = new Set(served.flatMap(({ hosts, takesAll }) => (takesAll ? [] : hosts)));
-  const unknown = left.size === 0 ? misdirected : { ...misdirected, match: [{ not: [{ host: [...left] }] }] };
+  // This route comes last. A request that its host's site does not handle gets an empty page, as
+  // Caddy does by default. List only those hosts, because every load would have to parse a list of
+  // all hosts.
+  const partlyHandled = new Set(served.flatMap(({ hosts, handlesAll }) => (handlesAll ? [] : hosts)));
+  const unknown =
+    partlyHandled.size === 0
+      ? misdirected
+      : { ...misdirected, match: [{ not: [{ host: [...partlyHandled] }] }] };
   const guarded = policies
     .parse(server.tls_connection_policies ?? [])
     .flatMap(({ client_authentication, match: { sni } }) => (client_authentication ? [sni] : []));
   const routes = [...server.routes, ...(served.length > 0 ? [unknown] : [])];
-  // Of one that is for all hosts it is not known here which they are: Caddy's own rule holds.
+  // If a policy applies to all hosts, they are unknown here, so leave the check to Caddy.
   if (guarded.length === 0 || guarded.some((hosts) => hosts.length === 0)) return { routes };
   return { routes: [...guarded.map(guard), ...routes], strict_sni_host: false };
 }
 
-/** No way to these hosts by a connection to another one, of which no certificate was asked. */
+/**
+ * Rejects requests for these hosts on a connection to another host, which required no client
+ * certificate.
+ */
 function guard(hosts: readonly string[]) {
   const names = hosts.map((host) => host.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|');
-  const toThem = { vars_regexp: { '{http.request.tls.server_name}': { pattern: `(?i)^(?:${names})$` } } };
-  return { ...misdirected, match: [{ host: hosts, not: [toThem] }] };
+  const sniMatches = { vars_regexp: { '{http.request.tls.server_name}': { pattern: `(?i)^(?:${names})$` } } };
+  return { ...misdirected, match: [{ host: hosts, not: [sniMatches] }] };
 }

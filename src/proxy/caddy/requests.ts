@@ -4,16 +4,16 @@ import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
 import type { Answer } from './admin.ts';
 import { SHARED_DIAL } from './shared.ts';
 
-/** Where Caddy's admin API tells of them. */
+/** The admin API path that reports in-flight requests. */
 export const UPSTREAMS = '/reverse_proxy/upstreams';
 
-/** What Caddy has sent on to a host and not answered to the end. */
+/** The requests that Caddy has sent to a host and not finished responding to. */
 export interface Requests {
-  /** In lower case; undefined where Caddy does not tell which one. */
+  /** The host in lower case, or undefined if Caddy does not report it. */
   host: string | undefined;
   /**
-   * Whether it is streams (`render/caddyfile/streams.ts`), all others, or both together, which may
-   * be told apart besides.
+   * Whether the count covers streams (`render/caddyfile/streams.ts`), other requests, or both.
+   * Requests counted as `both` may also be listed separately.
    */
   kind: 'requests' | 'streams' | 'both';
   count: number;
@@ -21,24 +21,24 @@ export interface Requests {
 
 const upstreams = z.array(z.object({ address: z.string(), num_requests: z.number() }));
 
-/** The host as it is configured, while the variable may stand for either. */
-const VARIABLE = `{http.vars.${STREAM_DOT}}`;
+/** The suffix of a host as it is configured, before the stream variable is resolved. */
+const STREAM_PLACEHOLDER = `{http.vars.${STREAM_DOT}}`;
 
 /**
- * What it answers to `UPSTREAMS`. Of upstreams that a configuration before has dialled, and of
- * streams apart, Caddy tells since 2.11.2.
- * @throws CoveyError `unavailable` where it is something else
+ * Parses the response to `CADDY_UPSTREAMS_PATH`. Caddy reports the upstreams of previous
+ * configurations, and streams separately, only since 2.11.2.
+ * @throws CoveyError `unavailable` if the response is invalid
  */
 export function requestsIn({ body }: Answer): Requests[] {
   try {
-    const told = upstreams.parse(JSON.parse(body));
-    const hosts = told.filter(({ address }) => address !== SHARED_DIAL).map(requestsOf);
-    // Proxies that apps have in common it counts together, and each of their requests by its host
-    // besides, if it tells of that.
+    const reported = upstreams.parse(JSON.parse(body));
+    const hosts = reported.filter(({ address }) => address !== SHARED_DIAL).map(requestsOf);
+    // Caddy reports one total for the shared proxies. Newer versions also count each of those
+    // requests under its host.
     const sum = (all: readonly { num_requests: number }[]) =>
       all.reduce((total, { num_requests: count }) => total + count, 0);
-    const shared = sum(told.filter(({ address }) => address === SHARED_DIAL));
-    const unknown = shared - sum(told.filter(({ address }) => !address.includes('{')));
+    const shared = sum(reported.filter(({ address }) => address === SHARED_DIAL));
+    const unknown = shared - sum(reported.filter(({ address }) => !address.includes('{')));
     return unknown > 0 ? [...hosts, { host: undefined, kind: 'requests', count: unknown }] : hosts;
   } catch (cause) {
     throw new CoveyError('unavailable', 'Caddy did not return a valid list of in-flight requests.', {
@@ -50,7 +50,8 @@ export function requestsIn({ body }: Answer): Requests[] {
 
 function requestsOf({ address, num_requests: count }: z.output<typeof upstreams>[number]): Requests {
   const host = address.slice(0, address.lastIndexOf(':')).toLowerCase();
-  if (host.endsWith(VARIABLE)) return { host: host.slice(0, -VARIABLE.length), kind: 'both', count };
+  if (host.endsWith(STREAM_PLACEHOLDER))
+    return { host: host.slice(0, -STREAM_PLACEHOLDER.length), kind: 'both', count };
   if (host.endsWith('.')) return { host: host.slice(0, -1), kind: 'streams', count };
   return { host, kind: 'requests', count };
 }

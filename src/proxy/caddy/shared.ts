@@ -2,48 +2,51 @@ import { createHash } from 'node:crypto';
 import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
 import { isAside, isMark } from './asides.ts';
 
-/** Caddy's variable with the address that a shared proxy asks. */
-const UPSTREAM = 'covey_upstream';
+/** The Caddy variable with the upstream address of a shared proxy. */
+const UPSTREAM_VARIABLE = 'covey_upstream';
 
-/** What such a proxy dials, and by what Caddy tells of all of them together. */
-export const SHARED_DIAL = `{http.vars.${UPSTREAM}}`;
+/**
+ * The address that a shared proxy dials. Caddy reports the requests of all shared proxies under it.
+ */
+export const SHARED_DIAL = `{http.vars.${UPSTREAM_VARIABLE}}`;
 
-/** A handler of Caddy's, or anything else that is an object. */
+/** A Caddy handler or any other JSON object. */
 interface Json {
   readonly [key: string]: unknown;
 }
 
 /**
- * What a proxy may say to be the same one for all apps: nothing of it is kept from one request to
- * the next. Health, balancing, limits and whatever comes with a later Caddy may be, so who says
- * more stays by himself.
+ * The options that a shared proxy may have, because they keep no state between requests. Health
+ * checks, load balancing, limits and the options of later Caddy versions may keep state, so a proxy
+ * with any other option is not shared.
  */
-const OF_REQUESTS: ReadonlySet<string> = new Set([
+const SHAREABLE_PROXY_KEYS: ReadonlySet<string> = new Set([
   ...['handler', 'upstreams', 'transport', 'headers', 'rewrite', 'trusted_proxies', 'verbose_logs'],
   ...['flush_interval', 'request_buffers', 'response_buffers'],
   ...['stream_timeout', 'stream_buffer_size', 'stream_close_delay'],
 ]);
 
 /**
- * The same of its transport: no TLS, which goes by the upstream's name, and no connections that are
- * limited together.
+ * The transport options that a shared proxy may have. TLS depends on the upstream's name, and
+ * connection limits would apply to all apps together.
  */
-const OF_CONNECTIONS: ReadonlySet<string> = new Set([
+const SHAREABLE_TRANSPORT_KEYS: ReadonlySet<string> = new Set([
   ...['protocol', 'compression', 'expect_continue_timeout', 'max_response_header_size'],
   ...['dial_timeout', 'dial_fallback_delay', 'response_header_timeout', 'read_timeout', 'write_timeout'],
   ...['read_buffer_size', 'write_buffer_size'],
 ]);
 
-/** `host:port`, where a dot may follow the host of a stream. */
+/** Matches `host:port`, with an optional stream placeholder after the host. */
 const ADDRESS = new RegExp(`^[\\w.-]+(\\{http\\.vars\\.${STREAM_DOT}\\})?:\\d+$`);
 
 /**
- * The route, and by name what it has in common with others. Caddy makes each handler anew at each
- * load, and reads what is nested once for each level: there is no more of either than a site needs.
+ * Returns the route, and the named routes that it shares with other sites. Caddy provisions every
+ * handler on each load and parses nested configuration once per level, so the result has as few
+ * handlers and levels as possible.
  */
-export function sharing(whole: object): { route: object; named: Readonly<Record<string, Json>> } {
+export function sharing(original: object): { route: object; named: Readonly<Record<string, Json>> } {
   const named: Record<string, Json> = {};
-  const invoked = (run: readonly Json[]): Json => {
+  const toNamedRoute = (run: readonly Json[]): Json => {
     const [only, ...more] = run;
     if (only !== undefined && isAside(only) && more.length === 0) return only;
     const text = JSON.stringify(run);
@@ -51,36 +54,36 @@ export function sharing(whole: object): { route: object; named: Readonly<Record<
     named[name] = { handle: run };
     return { handler: 'invoke', name };
   };
-  const shared = (route: object): object => {
+  const rewriteRoute = (route: object): object => {
     if (!isObject(route) || !Array.isArray(route.handle)) return route;
     const handle: unknown[] = [];
     let run: Json[] = [];
     let upstream: string | undefined;
-    const ours: Json[] = [];
-    const end = () => {
-      if (upstream !== undefined) ours.push({ handler: 'vars', [UPSTREAM]: upstream });
-      if (upstream !== undefined) handle.push(ours.at(-1));
-      if (run.length > 0) handle.push(invoked(run));
+    const upstreamSetters: Json[] = [];
+    const flushRun = () => {
+      if (upstream !== undefined) upstreamSetters.push({ handler: 'vars', [UPSTREAM_VARIABLE]: upstream });
+      if (upstream !== undefined) handle.push(upstreamSetters.at(-1));
+      if (run.length > 0) handle.push(toNamedRoute(run));
       run = [];
       upstream = undefined;
     };
-    for (const handler of flat(route.handle)) {
-      const dial = isObject(handler) ? plainDial(handler) : undefined;
+    for (const handler of flatten(route.handle)) {
+      const dial = isObject(handler) ? shareableDial(handler) : undefined;
       if (isObject(handler) && dial !== undefined && upstream === undefined) {
         run.push({ ...handler, upstreams: [{ dial: SHARED_DIAL }] });
         upstream = dial;
       } else if (isObject(handler) && handler.handler === 'encode') run.push(unlessEventStream(handler));
       else if (isObject(handler) && isAside(handler)) run.push(handler);
       else {
-        end();
+        flushRun();
         const inner = isObject(handler) && handler.handler === 'subroute' ? handler.routes : undefined;
-        handle.push(Array.isArray(inner) ? { ...Object(handler), routes: inner.map(shared) } : handler);
+        handle.push(Array.isArray(inner) ? { ...Object(handler), routes: inner.map(rewriteRoute) } : handler);
       }
     }
-    end();
-    return { ...route, handle: withOneCall(handle, ours[0], invoked) };
+    flushRun();
+    return { ...route, handle: withOneCall(handle, upstreamSetters[0], toNamedRoute) };
   };
-  return { route: shared(whole), named };
+  return { route: rewriteRoute(original), named };
 }
 
 /**
@@ -93,39 +96,40 @@ function unlessEventStream(encode: Json): Json {
   return { handler: 'subroute', routes: [{ match, handle: [encode] }] };
 }
 
-/** Handlers without the levels that are for all requests alike: most sites are but one such. */
-function flat(handlers: readonly unknown[]): unknown[] {
+/** Inlines the subroutes that apply to all requests. Most sites consist of one such subroute. */
+function flatten(handlers: readonly unknown[]): unknown[] {
   return handlers.flatMap((handler) => {
-    if (!isObject(handler) || handler.handler !== 'subroute' || !saysOnly(handler, OF_LEVELS))
+    if (!isObject(handler) || handler.handler !== 'subroute' || !hasOnlyKeys(handler, PLAIN_SUBROUTE_KEYS))
       return [handler];
     const { routes } = handler;
-    return Array.isArray(routes) && routes.every(isForAll)
-      ? flat(routes.flatMap(({ handle }) => handle))
+    return Array.isArray(routes) && routes.every(isUnconditional)
+      ? flatten(routes.flatMap(({ handle }) => handle))
       : [handler];
   });
 }
 
-const OF_LEVELS: ReadonlySet<string> = new Set(['handler', 'routes']);
+const PLAIN_SUBROUTE_KEYS: ReadonlySet<string> = new Set(['handler', 'routes']);
 
-const isForAll = (route: unknown): route is { readonly handle: readonly unknown[] } =>
-  isObject(route) && Array.isArray(route.handle) && saysOnly(route, new Set(['handle']));
+const isUnconditional = (route: unknown): route is { readonly handle: readonly unknown[] } =>
+  isObject(route) && Array.isArray(route.handle) && hasOnlyKeys(route, new Set(['handle']));
 
 /**
- * Sets the app's mark and the site's first upstream at once, where nothing between them may set a
- * variable. If there is nothing else, the values of its headers are set with them, and the rest is
- * what it has in common with others.
+ * Merges the handlers that set the app's marker and the site's first upstream, if no handler
+ * between them can set a variable. If only headers and invocations remain, the header values become
+ * variables too, and the rest becomes one shared route.
  */
 function withOneCall(
   handle: readonly unknown[],
-  asked: Json | undefined,
-  invoked: (run: readonly Json[]) => Json,
+  firstSetter: Json | undefined,
+  toNamedRoute: (run: readonly Json[]) => Json,
 ): readonly unknown[] {
   const [mark, ...others] = handle;
-  const at = others.findIndex((each) => !setsNone(each));
-  if (asked === undefined || others[at] !== asked || !isObject(mark) || !isMark(mark)) return handle;
+  const at = others.findIndex((each) => !setsNoVariables(each));
+  if (firstSetter === undefined || others[at] !== firstSetter || !isObject(mark) || !isMark(mark))
+    return handle;
   const rest = others.toSpliced(at, 1);
-  const set: Record<string, unknown> = { ...mark, ...asked };
-  if (rest.length === 1 || !rest.every(setsNone)) return [set, ...rest];
+  const set: Record<string, unknown> = { ...mark, ...firstSetter };
+  if (rest.length === 1 || !rest.every(setsNoVariables)) return [set, ...rest];
   const variable = (value: unknown) => {
     if (typeof value !== 'string' || /[{}\\]/.test(value)) return value;
     const name = `covey_${Object.keys(set).length}`;
@@ -133,13 +137,13 @@ function withOneCall(
     return `{http.vars.${name}}`;
   };
   const run = rest.map((handler) => withHeaders(handler, variable));
-  return [set, invoked(run)];
+  return [set, toNamedRoute(run)];
 }
 
-const setsNone = (handler: unknown): handler is Json =>
+const setsNoVariables = (handler: unknown): handler is Json =>
   isObject(handler) && (handler.handler === 'headers' || handler.handler === 'invoke');
 
-/** The handler, with what `change` makes of the values that it sets in answers. */
+/** Applies `change` to each response header value that the handler sets. */
 function withHeaders(handler: Json, change: (value: unknown) => unknown): Json {
   const { response } = handler;
   if (!isObject(response) || !isObject(response.set)) return handler;
@@ -150,19 +154,24 @@ function withHeaders(handler: Json, change: (value: unknown) => unknown): Json {
   return { ...handler, response: { ...response, set: Object.fromEntries(set) } };
 }
 
-/** Where a proxy leads that all apps may have in common; undefined: it is none. */
-function plainDial(handler: Json): string | undefined {
+/**
+ * Returns the upstream address of a proxy that can be shared, or undefined for any other handler.
+ */
+function shareableDial(handler: Json): string | undefined {
   const { upstreams, transport } = handler;
-  if (handler.handler !== 'reverse_proxy' || !saysOnly(handler, OF_REQUESTS)) return undefined;
-  if (isObject(transport) && !(transport.protocol === 'http' && saysOnly(transport, OF_CONNECTIONS)))
+  if (handler.handler !== 'reverse_proxy' || !hasOnlyKeys(handler, SHAREABLE_PROXY_KEYS)) return undefined;
+  if (
+    isObject(transport) &&
+    !(transport.protocol === 'http' && hasOnlyKeys(transport, SHAREABLE_TRANSPORT_KEYS))
+  )
     return undefined;
   const [only, ...more] = Array.isArray(upstreams) ? upstreams : [];
-  if (more.length > 0 || !isObject(only) || !saysOnly(only, new Set(['dial']))) return undefined;
+  if (more.length > 0 || !isObject(only) || !hasOnlyKeys(only, new Set(['dial']))) return undefined;
   return typeof only.dial === 'string' && ADDRESS.test(only.dial) ? only.dial : undefined;
 }
 
-const saysOnly = (object: Json, known: ReadonlySet<string>): boolean =>
-  Object.keys(object).every((key) => known.has(key));
+const hasOnlyKeys = (object: Json, allowed: ReadonlySet<string>): boolean =>
+  Object.keys(object).every((key) => allowed.has(key));
 
 const isObject = (value: unknown): value is Json =>
   typeof value === 'object' && value !== null && !Array.isArray(value);

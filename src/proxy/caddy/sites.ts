@@ -5,59 +5,67 @@ import type { CaddyConfig } from './config.ts';
 type Http = NonNullable<NonNullable<CaddyConfig['apps']>['http']>;
 type Server = Http['servers'][string];
 
-/** A JSON object of Caddy's. */
+/** An object in Caddy's JSON configuration. */
 type Json = Readonly<Record<string, unknown>>;
 
-/** All that a configuration has of some hosts, each server with its share alone. */
+/**
+ * Everything that a configuration contains for some hosts. Each server is reduced to those hosts.
+ */
 export interface Sites {
   readonly hosts: ReadonlySet<string>;
   readonly servers: readonly Server[];
-  /** Who issues their certificates, where that is not what holds for all. */
+  /** The hosts' TLS automation policies, if they differ from the default one. */
   readonly policies: readonly Json[];
 }
 
 /**
- * The sites of an app, by what Caddy makes of them beside what is common; undefined where they
- * bring more than that: a log of its own, rules for TLS, hosts with a `*`, whatever stands for the
- * whole Caddy. Such sites only Caddy can put beside others.
- * @param common what it makes of that alone
+ * Extracts an app's sites from the result of adapting its section with the common one. Returns
+ * undefined if the section adds more than sites, such as its own log, TLS policies, wildcard hosts
+ * or global settings. Only Caddy can merge such a section with others.
+ * @param common the result of adapting the common section alone
  */
 export function sitesIn(config: CaddyConfig, common: CaddyConfig): Sites | undefined {
   const hosts = new Set(
     serversOf(config).flatMap(({ routes }) => routes.flatMap((one) => hostsOf(one) ?? [])),
   );
-  if (!isByScheme(config) || [...hosts].some((host) => host.includes('*'))) return undefined;
+  if (!hasOneSocketPerServer(config) || [...hosts].some((host) => host.includes('*'))) return undefined;
   const { sites, rest } = split(config, hosts);
   const models = serversOf(common);
   return isDeepStrictEqual(comparable(rest, models), comparable(common, models)) ? sites() : undefined;
 }
 
-/** The configuration without these sites; undefined where others have to do with their hosts. */
-export function withoutSites(config: CaddyConfig, { hosts, servers: had }: Sites): CaddyConfig | undefined {
+/**
+ * Removes the sites from the configuration. Returns undefined if other sites involve their hosts.
+ */
+export function withoutSites(
+  config: CaddyConfig,
+  { hosts, servers: removedServers }: Sites,
+): CaddyConfig | undefined {
   const { rest } = split(config, hosts);
-  if (!isByScheme(config) || !isFreeOf(rest, hosts)) return undefined;
-  // One app may have a host by HTTP, and another one by HTTPS.
+  if (!hasOneSocketPerServer(config) || !isFreeOf(rest, hosts)) return undefined;
+  // One app may serve a host over HTTP while another app serves it over HTTPS.
   const count = (servers: readonly Server[]) => servers.reduce((sum, { routes }) => sum + routes.length, 0);
-  if (count(serversOf(config)) - count(serversOf(rest)) !== count(had)) return undefined;
-  // With one server less Caddy deals the others' addresses out anew.
+  if (count(serversOf(config)) - count(serversOf(rest)) !== count(removedServers)) return undefined;
+  // With one server fewer, Caddy would assign the addresses to the other servers differently.
   const used = (of: CaddyConfig) => serversOf(of).filter(({ routes }) => routes.length > 0).length;
   return used(rest) === used(config) ? rest : undefined;
 }
 
 /**
- * The configuration with these sites, which come first; undefined where others have to do with
- * their hosts, so that Caddy has to judge it.
+ * Prepends the sites to the configuration. Returns undefined if other sites involve their hosts, in
+ * which case Caddy has to validate the combination.
  */
 export function withSites(config: CaddyConfig, sites: Sites): CaddyConfig | undefined {
   const http = config.apps?.http;
-  if (http === undefined || !isByScheme(config) || !isFreeOf(config, sites.hosts)) return undefined;
+  if (http === undefined || !hasOneSocketPerServer(config) || !isFreeOf(config, sites.hosts))
+    return undefined;
   const servers = { ...http.servers };
   for (const added of sites.servers) {
     const found = Object.entries(servers).find(([, { listen }]) => isDeepStrictEqual(listen, added.listen));
-    // With one more, too.
+    // With an additional server, Caddy would assign the addresses to the servers differently.
     if (found === undefined || found[1].routes.length === 0) return undefined;
     const [name, before] = found;
-    servers[name] = joined(before, added);
+    servers[name] = mergeServers(before, added);
   }
   const tls = asObject(config.apps?.tls);
   const automation = asObject(tls.automation);
@@ -73,13 +81,13 @@ export function withSites(config: CaddyConfig, sites: Sites): CaddyConfig | unde
 }
 
 /**
- * Whether servers have a socket each and nothing else. A site with a `tls` of its own listens at an
- * address besides, and which servers Caddy makes of both depends on all sites.
+ * Whether each server listens on exactly one socket. A site with its own `tls` also listens on an
+ * address, and the resulting servers then depend on all sites.
  */
-const isByScheme = (config: CaddyConfig): boolean =>
+const hasOneSocketPerServer = (config: CaddyConfig): boolean =>
   serversOf(config).every(({ listen: [at = '', ...more] }) => more.length === 0 && at.startsWith('unix/'));
 
-/** Whether no site has one of these hosts, or a `*` for it. */
+/** Whether no site has one of these hosts or a wildcard that covers one. */
 function isFreeOf(config: CaddyConfig, hosts: ReadonlySet<string>): boolean {
   const theirs = new Set([...hosts].flatMap((host) => [host, host.replace(/^[^.]*/, '*')]));
   return !serversOf(config).some(({ routes }) =>
@@ -87,11 +95,11 @@ function isFreeOf(config: CaddyConfig, hosts: ReadonlySet<string>): boolean {
   );
 }
 
-function joined(server: Server, added: Server): Server {
+function mergeServers(server: Server, added: Server): Server {
   const [https, more] = [asObject(server.automatic_https), asObject(added.automatic_https)];
   const [logs, moreLogs] = [asObject(server.logs), asObject(added.logs)];
   const errors = [...listOf(asObject(added.errors).routes), ...listOf(asObject(server.errors).routes)];
-  const both = (one: unknown, other: unknown) => [...textsIn(one), ...textsIn(other)];
+  const both = (one: unknown, other: unknown) => [...stringsIn(one), ...stringsIn(other)];
   const skip = both(https.skip, more.skip);
   const skipHosts = both(logs.skip_hosts, moreLogs.skip_hosts);
   const names = { ...asObject(logs.logger_names), ...asObject(moreLogs.logger_names) };
@@ -111,39 +119,42 @@ function joined(server: Server, added: Server): Server {
   };
 }
 
-/** Caddy looks through them for each host: those with the same issuers are one. */
+/**
+ * Adds a policy, merging it with one that has the same issuers. Caddy searches all policies for
+ * each host.
+ */
 function withPolicy(policies: readonly Json[], { subjects, ...added }: Json): Json[] {
   const at = policies.findIndex(({ subjects: own, ...policy }) => own && isDeepStrictEqual(policy, added));
   const before = policies[at];
   if (before === undefined) return [{ subjects, ...added }, ...policies];
-  return policies.with(at, { ...before, subjects: [...textsIn(before.subjects), ...textsIn(subjects)] });
+  return policies.with(at, { ...before, subjects: [...stringsIn(before.subjects), ...stringsIn(subjects)] });
 }
 
-/** The sites with these hosts, and all else. */
+/** Splits a configuration into the sites of these hosts and the rest. */
 function split(config: CaddyConfig, hosts: ReadonlySet<string>): { sites: () => Sites; rest: CaddyConfig } {
   const isOurs = (host: string) => hosts.has(host.toLowerCase());
   const ours = (route: object) => hostsOf(route)?.every(isOurs) ?? false;
-  const of = (server: Server, are: boolean): Server => {
-    const { errors, automatic_https, logs, ...kept } = server;
-    const wanted = (host: string) => isOurs(host) === are;
+  const of = (server: Server, selectOurs: boolean): Server => {
+    const { errors, automatic_https, logs, ...otherFields } = server;
+    const isSelected = (host: string) => isOurs(host) === selectOurs;
     const { skip, ...https } = asObject(automatic_https);
     const { logger_names, skip_hosts, skip_unmapped_hosts, ...otherLogs } = asObject(logs);
-    const names = picked(asObject(logger_names), wanted);
-    const failed = listOf(asObject(errors).routes).filter((route) => ours(route) === are);
+    const names = pickMembers(asObject(logger_names), isSelected);
+    const failed = listOf(asObject(errors).routes).filter((route) => ours(route) === selectOurs);
     const hasLogs = names !== undefined || Object.keys(otherLogs).length > 0;
     return {
-      ...kept,
-      routes: server.routes.filter((route) => ours(route) === are),
+      ...otherFields,
+      routes: server.routes.filter((route) => ours(route) === selectOurs),
       ...(failed.length > 0 && { errors: { ...asObject(errors), routes: failed } }),
       ...(automatic_https !== undefined && {
-        automatic_https: { ...https, ...listed('skip', skip, wanted) },
+        automatic_https: { ...https, ...filteredList('skip', skip, isSelected) },
       }),
-      // Where no site of a server has a log, there is nothing to leave out of it either.
+      // If no site of a server has a log, the list of skipped hosts is omitted too.
       ...(hasLogs && {
         logs: {
           ...otherLogs,
           ...(skip_unmapped_hosts !== undefined && { skip_unmapped_hosts }),
-          ...listed('skip_hosts', skip_hosts, wanted),
+          ...filteredList('skip_hosts', skip_hosts, isSelected),
           logger_names: names ?? {},
         },
       }),
@@ -154,16 +165,16 @@ function split(config: CaddyConfig, hosts: ReadonlySet<string>): { sites: () => 
   const { tls, ...apps } = config.apps ?? {};
   const { automation, ...otherTls } = asObject(tls);
   const { policies, ...otherAutomation } = asObject(automation);
-  const share = (are: boolean) =>
+  const share = (selectOurs: boolean) =>
     listOf(policies).flatMap((policy): Json[] => {
-      if (policy.subjects === undefined) return are ? [] : [policy];
-      const subjects = textsIn(policy.subjects).filter((host) => isOurs(host) === are);
+      if (policy.subjects === undefined) return selectOurs ? [] : [policy];
+      const subjects = stringsIn(policy.subjects).filter((host) => isOurs(host) === selectOurs);
       return subjects.length === 0 ? [] : [{ ...policy, subjects }];
     });
   const others = share(false);
   const rest = {
     ...otherTls,
-    ...filled('automation', { ...otherAutomation, ...(others.length > 0 && { policies: others }) }),
+    ...unlessEmpty('automation', { ...otherAutomation, ...(others.length > 0 && { policies: others }) }),
   };
   return {
     sites: () => ({
@@ -178,21 +189,22 @@ function split(config: CaddyConfig, hosts: ReadonlySet<string>): { sites: () => 
         ...(apps.http && {
           http: { ...apps.http, servers: Object.fromEntries(left) },
         }),
-        ...filled('tls', rest),
+        ...unlessEmpty('tls', rest),
       },
     },
   };
 }
 
 /**
- * The same for whoever compares: Caddy numbers servers by where they listen, and writes a site that
- * is the only one of its server shorter.
+ * Normalizes a configuration for comparison. Caddy numbers servers by their addresses, and uses a
+ * shorter form for the only site of a server.
  */
 function comparable({ apps, ...config }: CaddyConfig, [model]: readonly Server[]): unknown {
   const settings = ({ listen: _, routes: __, ...others }: Server) => others;
   const servers = Object.values(apps?.http?.servers ?? {}).flatMap((server) => {
     const isEmpty = server.routes.length === 0;
-    // Whoever needs a server first makes it, as all others are.
+    // An empty server with the standard settings exists only because a site needed it, so ignore
+    // it.
     if (isEmpty && model !== undefined && isDeepStrictEqual(settings(server), settings(model))) return [];
     return [[server.listen.join(' '), { ...server, routes: server.routes.flatMap(unwrapped) }] as const];
   });
@@ -209,7 +221,7 @@ function unwrapped(route: unknown): unknown[] {
 
 const serversOf = ({ apps }: CaddyConfig): Server[] => Object.values(apps?.http?.servers ?? {});
 
-/** The hosts of a route that goes by nothing else; undefined where it is none. */
+/** Returns the hosts of a route that matches only by host, or undefined for any other route. */
 function hostsOf(route: object): readonly string[] | undefined {
   const { match } = asObject(route);
   if (!Array.isArray(match) || match.length !== 1) return undefined;
@@ -218,32 +230,34 @@ function hostsOf(route: object): readonly string[] | undefined {
 }
 
 const anyHosts = memo((route: object): readonly string[] =>
-  listOf(asObject(route).match).flatMap(({ host }) => textsIn(host).map((one) => one.toLowerCase())),
+  listOf(asObject(route).match).flatMap(({ host }) => stringsIn(host).map((one) => one.toLowerCase())),
 );
 
-const filled = (key: string, value: Json): Json => (Object.keys(value).length > 0 ? { [key]: value } : {});
+const unlessEmpty = (key: string, value: Json): Json =>
+  Object.keys(value).length > 0 ? { [key]: value } : {};
 
-/** Its members with these names; undefined: there are none. */
-function picked(value: Json, wanted: (name: string) => boolean): Json | undefined {
+/** Returns the members whose names match, or undefined if there are none. */
+function pickMembers(value: Json, isSelected: (name: string) => boolean): Json | undefined {
   const found: Record<string, unknown> = {};
   let isEmpty = true;
-  // A server has a name for each host: lists of them would be most of what a change costs here.
+  // A server has one logger name per host. Building arrays of them would dominate the cost of a
+  // change.
   for (const name in value) {
-    if (!wanted(name)) continue;
+    if (!isSelected(name)) continue;
     found[name] = value[name];
     isEmpty = false;
   }
   return isEmpty ? undefined : found;
 }
 
-function listed(key: string, value: unknown, wanted: (text: string) => boolean): Json {
-  const kept = textsIn(value).filter(wanted);
-  return kept.length > 0 ? { [key]: kept } : {};
+function filteredList(key: string, value: unknown, isSelected: (text: string) => boolean): Json {
+  const matching = stringsIn(value).filter(isSelected);
+  return matching.length > 0 ? { [key]: matching } : {};
 }
 
 const isObject = (value: unknown): value is Json =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 const asObject = (value: unknown): Json => (isObject(value) ? value : {});
 const listOf = (value: unknown): Json[] => (Array.isArray(value) ? value.filter(isObject) : []);
-const textsIn = (value: unknown): string[] =>
+const stringsIn = (value: unknown): string[] =>
   Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];

@@ -7,46 +7,48 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
- * Each configuration listens at sockets of its own, which this number tells from all others: one
- * that Caddy has let go of takes connections, and answers none, until Go collects its garbage.
+ * The number that identifies the sockets of one configuration. Each configuration gets new sockets,
+ * because a socket that Caddy has released accepts connections without responding until Go collects
+ * its garbage.
  */
 export type Slot = string;
 
-/** Where HAProxy brings HTTP and TLS: two links, each to a socket of a slot. */
+/**
+ * The two symlinks that HAProxy connects to for HTTP and TLS. Each points to a socket of one slot.
+ */
 export interface CaddySockets {
-  /** Removes the sockets of all slots but these. */
+  /** Removes the sockets of all slots except these. */
   clear(keep: readonly Slot[]): Promise<void>;
   /**
-   * Resolves once Caddy listens at all of these addresses of its configuration.
-   * @throws CoveyError `unavailable` when the signal aborts
+   * Resolves once Caddy listens on all of these addresses.
+   * @throws CoveyError `unavailable` if the signal aborts
    */
   opened(addresses: readonly string[], signal: AbortSignal): Promise<void>;
-  /** Whether it does now. */
+  /** Whether Caddy listens on all of these addresses now. */
   areOpen(addresses: readonly string[]): Promise<boolean>;
   /**
-   * From now on new connections come to this slot. It is done when the call returns: the servers
-   * before have so long to live and no longer, and on a busy machine each wait for a turn takes
-   * some of that.
+   * Routes new connections to this slot. The call is synchronous because the previous servers have
+   * only a short time left, and on a busy machine each turn of the event loop uses some of it.
    */
   point(slot: Slot): void;
 }
 
-/** How often is looked whether Caddy listens, in milliseconds. */
-const EVERY = 3;
+const POLL_INTERVAL_MS = 3;
 
 /**
- * A slot that no configuration has had: what Caddy starts with may be older than what it had last.
+ * Returns an unused slot. A counter would not do, because Caddy may restart with an older
+ * configuration than its last one.
  */
 export const newSlot = (): Slot => String(Date.now());
 
-/** The slot of an address of Caddy's; undefined where it is of none. */
+/** Returns the slot of a Caddy address, or undefined if it has none. */
 export function slotOf(address: string): Slot | undefined {
   return /\.(\d+)\.sock(\|\d+)?$/.exec(address)?.[1];
 }
 
 /**
- * An address of Caddy's, `unix//run/covey/caddy-http.sock|0600`, moved to a slot; any other one as
- * it is.
+ * Moves a socket address such as `unix//run/covey/caddy-http.sock|0600` to a slot. Returns other
+ * addresses unchanged.
  */
 export function socketOf(address: string, slot: Slot): string {
   return address.replace(/^((?:unix)?\/.*)\.sock(\|\d+)?$/, `$1.${slot}.sock$2`);
@@ -54,49 +56,54 @@ export function socketOf(address: string, slot: Slot): string {
 
 export interface CaddySocketPaths {
   /**
-   * The sockets as Caddyfiles name them, each with `.sock` at its end; those of a slot lie beside
-   * them.
+   * The sockets as the Caddyfile names them, ending in `.sock`. The sockets of the slots are in the
+   * same directory.
    */
   http: string;
   https: string;
   /**
-   * The links, where HAProxy looks. They outlive a reboot, as the configuration does that Caddy
+   * The symlinks that HAProxy connects to. They survive a reboot, like the configuration that Caddy
    * starts with.
    */
   links: { http: string; https: string };
-  /** Folder of the sockets as HAProxy and Caddy see it. Default: theirs */
+  /** The socket directory as HAProxy and Caddy see it. Default: the directory of `http`. */
   seen?: string;
 }
 
-export function caddySockets({ http, https, links, seen = dirname(http) }: CaddySocketPaths): CaddySockets {
+export function caddySockets({
+  http,
+  https,
+  links,
+  seen: containerDirectory = dirname(http),
+}: CaddySocketPaths): CaddySockets {
   const areOpen = async (addresses: readonly string[]) => {
     const names = new Set(addresses.flatMap((address) => /([^/|]+\.sock)(\|\d+)?$/.exec(address)?.[1] ?? []));
-    const looked = await Promise.all([...names].map((name) => accepts(join(dirname(http), name))));
-    return looked.every((each) => each);
+    const results = await Promise.all([...names].map((name) => accepts(join(dirname(http), name))));
+    return results.every((each) => each);
   };
-  const point = (slot: Slot) => {
-    pointTo(join(seen, basename(socketOf(http, slot))), links.http);
-    pointTo(join(seen, basename(socketOf(https, slot))), links.https);
+  const switchTo = (slot: Slot) => {
+    replaceSymlink(join(containerDirectory, basename(socketOf(http, slot))), links.http);
+    replaceSymlink(join(containerDirectory, basename(socketOf(https, slot))), links.https);
   };
   return {
-    point,
+    point: switchTo,
     areOpen,
     clear: async (keep) => {
-      const folder = dirname(http);
-      for (const name of await readdir(folder)) {
+      const directory = dirname(http);
+      for (const name of await readdir(directory)) {
         const slot = slotOf(name);
         const isOurs = [http, https].some((path) => slot && name === basename(socketOf(path, slot)));
-        if (slot && isOurs && !keep.includes(slot)) await rm(join(folder, name), { force: true });
+        if (slot && isOurs && !keep.includes(slot)) await rm(join(directory, name), { force: true });
       }
     },
     opened: async (addresses, signal) => {
-      while (!(await areOpen(addresses))) await next(signal);
+      while (!(await areOpen(addresses))) await waitForNextPoll(signal);
     },
   };
 }
 
-/** Makes a link, or leads one elsewhere, at once. */
-function pointTo(target: string, path: string): void {
+/** Creates or replaces a symlink atomically. */
+function replaceSymlink(target: string, path: string): void {
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     symlinkSync(target, temporary);
@@ -111,9 +118,9 @@ function pointTo(target: string, path: string): void {
   }
 }
 
-async function next(signal: AbortSignal): Promise<void> {
+async function waitForNextPoll(signal: AbortSignal): Promise<void> {
   try {
-    await pause(EVERY, undefined, { signal });
+    await pause(POLL_INTERVAL_MS, undefined, { signal });
   } catch (cause) {
     throw notOpen(cause);
   }
@@ -126,7 +133,7 @@ export function notOpen(cause?: unknown): CoveyError {
   });
 }
 
-/** Whether somebody takes connections there. */
+/** Whether the socket accepts connections. */
 function accepts(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(path, () => {

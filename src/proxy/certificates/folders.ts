@@ -3,79 +3,87 @@ import { dirname, join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 
-/** Folders are being made here, on the same disk, where Caddy does not look. */
+/** New directories are prepared here, on the same file system but where Caddy does not read. */
 const STAGING = '.covey';
 
 /**
- * Of what a folder is exchanged in: the new one until it has its place, the old one from then on
- * that it has left it, and a file that says which place that is. Where both are there, that was not
- * done.
+ * The entries of an exchange directory: the new directory until it is installed, the old one once
+ * it has been moved out, and a file with the target path. If both directories exist, the exchange
+ * was interrupted.
  */
 const NEW = 'new';
 const OLD = 'old';
-const PLACE = 'place';
+const TARGET_FILE = 'place';
 
-/** How often a folder's place is taken again between two commands: Caddy makes one at most. */
-const TRIES = 5;
+/** The retries if the target reappears between two renames. Caddy recreates it at most once. */
+const MAX_RETRIES = 5;
 
 /**
- * Caddy's storage on disk, folder by folder. All errors are CoveyErrors that name the path, and
- * nothing of the content.
+ * Directory operations on Caddy's storage. All errors are CoveyErrors that name the path and
+ * contain no file content.
  */
 export interface Folders {
   /**
-   * Whether the folder of all is there, or could be: Caddy makes it when it has something to keep.
+   * Whether the root directory exists or can be created. Caddy creates it when it first stores
+   * something.
    */
   isThere(): Promise<boolean>;
-  /** Names of the folders below a folder; none where it is not there. */
+  /** Returns the names of the subdirectories, or none if the directory is missing. */
   list(...path: string[]): Promise<string[]>;
-  /** Text of a file, undefined where there is none. */
+  /** Returns the text of a file, or undefined if it is missing. */
   read(...path: string[]): Promise<string | undefined>;
   /**
-   * Puts a folder with these files (name -> text) in its place at once, whatever was there: Caddy
-   * sees no mixture.
+   * Replaces a directory with one that contains these files (name -> text). Caddy never sees a mix
+   * of old and new files.
    */
   put(path: readonly string[], files: Readonly<Record<string, string>>): Promise<void>;
   remove(...path: string[]): Promise<void>;
-  /**
-   * Puts back what a peer that was killed had taken from its place, and removes what else it had
-   * begun.
-   */
+  /** Restores the directories that a killed peer had moved out, and removes its other leftovers. */
   sweep(): Promise<void>;
 }
 
-/** @param move `rename`; changed by tests */
+/** @param move replaces `rename` in tests */
 export function createFolders(root: string, move = rename): Folders {
   const at = (path: readonly string[]) => join(root, ...path);
 
-  async function guarded<T>(what: string, path: readonly string[], work: () => Promise<T>): Promise<T> {
+  async function withPathInError<T>(
+    action: string,
+    path: readonly string[],
+    work: () => Promise<T>,
+  ): Promise<T> {
     try {
       return await work();
     } catch (cause) {
-      throw new CoveyError('failed', `Cannot ${what} ${at(path)}: ${String(cause)}.`, { cause });
+      throw new CoveyError('failed', `Cannot ${action} ${at(path)}: ${String(cause)}.`, { cause });
     }
   }
 
-  /** Whose all of it is. A node that is new has no folder yet. */
+  /**
+   * Returns the owner of the storage. Creates the root directory, which a new node does not have
+   * yet.
+   */
   async function ownerOf(): Promise<{ uid: number; gid: number }> {
-    const above = await stat(dirname(root));
+    const parent = await stat(dirname(root));
     try {
       await mkdir(root, { mode: 0o700 });
-      await chown(root, above.uid, above.gid);
-      return above;
+      await chown(root, parent.uid, parent.gid);
+      return parent;
     } catch (thrown) {
       if (!hasCode(thrown, 'EEXIST')) throw thrown;
       return stat(root);
     }
   }
 
-  /** As Caddy makes them, level by level: its own, and only for itself. */
-  async function makeFolders(path: readonly string[], owner: { uid: number; gid: number }): Promise<void> {
+  /** Creates each directory of the path as Caddy does: owned by Caddy's user, with mode 0700. */
+  async function makeDirectories(
+    path: readonly string[],
+    owner: { uid: number; gid: number },
+  ): Promise<void> {
     for (let depth = 1; depth <= path.length; depth++) {
-      const folder = at(path.slice(0, depth));
+      const directory = at(path.slice(0, depth));
       try {
-        await mkdir(folder, { mode: 0o700 });
-        await chown(folder, owner.uid, owner.gid);
+        await mkdir(directory, { mode: 0o700 });
+        await chown(directory, owner.uid, owner.gid);
       } catch (thrown) {
         if (!hasCode(thrown, 'EEXIST')) throw thrown;
       }
@@ -83,38 +91,38 @@ export function createFolders(root: string, move = rename): Folders {
   }
 
   /**
-   * A folder of `exchange` takes its place. What is there before goes to `exchange` too: no call
-   * does both at once.
+   * Moves an entry of `exchange` to the target. An existing target is first moved into `exchange`,
+   * because no call swaps two directories.
    */
-  async function takePlace(exchange: string, made: string, place: string): Promise<void> {
-    for (let left = TRIES; ; left--) {
+  async function moveIntoTarget(exchange: string, staged: string, target: string): Promise<void> {
+    for (let left = MAX_RETRIES; ; left--) {
       try {
-        return await move(join(exchange, made), place);
+        return await move(join(exchange, staged), target);
       } catch (thrown) {
         if (left === 0 || !(hasCode(thrown, 'ENOTEMPTY') || hasCode(thrown, 'EEXIST'))) throw thrown;
         const isFirst = !(await exists(join(exchange, OLD)));
-        // A further one is what Caddy has made meanwhile.
-        await move(place, isFirst ? join(exchange, OLD) : await mkdtemp(join(exchange, 'further-')));
+        // If the old directory was already moved out, Caddy has created this one in the meantime.
+        await move(target, isFirst ? join(exchange, OLD) : await mkdtemp(join(exchange, 'further-')));
       }
     }
   }
 
   /**
-   * After an exchange that was not done, its old folder has its place again, whatever Caddy has
-   * made there since.
+   * Restores the old directory of an interrupted exchange, replacing anything that Caddy has
+   * created since.
    */
-  async function putBack(exchange: string): Promise<void> {
+  async function restoreOld(exchange: string): Promise<void> {
     if (!(await exists(join(exchange, NEW))) || !(await exists(join(exchange, OLD)))) return;
-    const path = (await readFile(join(exchange, PLACE), 'utf8')).split('/');
-    await makeFolders(path.slice(0, -1), await ownerOf());
-    await takePlace(exchange, OLD, at(path));
+    const path = (await readFile(join(exchange, TARGET_FILE), 'utf8')).split('/');
+    await makeDirectories(path.slice(0, -1), await ownerOf());
+    await moveIntoTarget(exchange, OLD, at(path));
   }
 
   return {
     isThere: () =>
       stat(dirname(root)).then(
         (found) => found.isDirectory(),
-        () => false, // not mounted, or nothing that could be worked with
+        () => false, // not mounted, or otherwise unusable
       ),
     list: async (...path) => {
       try {
@@ -134,34 +142,35 @@ export function createFolders(root: string, move = rename): Folders {
       }
     },
     put: (path, files) =>
-      guarded('write', path, async () => {
+      withPathInError('write', path, async () => {
         const owner = await ownerOf();
-        await makeFolders([STAGING], owner);
+        await makeDirectories([STAGING], owner);
         const exchange = await mkdtemp(join(root, STAGING, 'put-'));
-        const made = join(exchange, NEW);
+        const staged = join(exchange, NEW);
         try {
-          await writeFile(join(exchange, PLACE), path.join('/'), { flush: true });
-          await mkdir(made, { mode: 0o700 });
+          await writeFile(join(exchange, TARGET_FILE), path.join('/'), { flush: true });
+          await mkdir(staged, { mode: 0o700 });
           for (const [name, text] of Object.entries(files)) {
-            await writeFile(join(made, name), text, { mode: 0o600, flag: 'wx', flush: true });
-            await chown(join(made, name), owner.uid, owner.gid);
+            await writeFile(join(staged, name), text, { mode: 0o600, flag: 'wx', flush: true });
+            await chown(join(staged, name), owner.uid, owner.gid);
           }
-          await chown(made, owner.uid, owner.gid);
-          await makeFolders(path.slice(0, -1), owner);
-          await takePlace(exchange, NEW, at(path));
+          await chown(staged, owner.uid, owner.gid);
+          await makeDirectories(path.slice(0, -1), owner);
+          await moveIntoTarget(exchange, NEW, at(path));
         } catch (thrown) {
-          // Where that fails too, the next sweep does it.
-          await putBack(exchange);
+          // If this fails too, the next `sweep` restores the directory.
+          await restoreOld(exchange);
           await rm(exchange, { recursive: true });
           throw thrown;
         }
         await rm(exchange, { recursive: true });
       }),
-    remove: (...path) => guarded('remove', path, () => rm(at(path), { recursive: true, force: true })),
+    remove: (...path) =>
+      withPathInError('remove', path, () => rm(at(path), { recursive: true, force: true })),
     sweep: () =>
-      guarded('clean up', [STAGING], async () => {
+      withPathInError('clean up', [STAGING], async () => {
         for (const name of (await exists(at([STAGING]))) ? await readdir(at([STAGING])) : [])
-          await putBack(at([STAGING, name]));
+          await restoreOld(at([STAGING, name]));
         await rm(at([STAGING]), { recursive: true, force: true });
       }),
   };

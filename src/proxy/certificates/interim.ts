@@ -4,8 +4,7 @@ import type { CaddyConfig } from '../caddy/config.ts';
 import type { KeyPair } from './x509.ts';
 
 /**
- * In its app `tls`: who issues what, and which certificates Caddy is given, as far as we look into
- * it.
+ * The fields of Caddy's `tls` app that this module uses: the issuers and the loaded certificates.
  */
 const tlsApp = z.looseObject({
   certificates: z
@@ -28,15 +27,14 @@ const tlsApp = z.looseObject({
     .optional(),
 });
 
-/** What a site shows while Caddy gets it another certificate. */
+/** A certificate that a site serves while Caddy obtains a new one. */
 export interface Interim extends KeyPair {
-  /** As Caddy manages it: a host, or a wildcard. */
+  /** The name that Caddy manages the certificate under: a host or a wildcard. */
   name: string;
 }
 
 /**
- * Tells whether Caddy's own authority `local`, and nobody else, issues what the configuration has
- * for a name.
+ * Returns a function that checks whether Caddy's internal CA `local` is the only issuer for a name.
  */
 export function internalIn(config: CaddyConfig): (name: string) => boolean {
   const policies = (tlsOf(config).automation?.policies ?? []).map(({ subjects, issuers }) => ({
@@ -45,15 +43,15 @@ export function internalIn(config: CaddyConfig): (name: string) => boolean {
       issuers.length > 0 &&
       issuers.every(({ module, ca = 'local' }) => module === 'internal' && ca === 'local'),
   }));
-  // Caddy takes the first one.
+  // Caddy uses the first matching policy.
   return (name) => policies.find(({ covers }) => covers(name))?.isInternal ?? false;
 }
 
 /**
- * The same configuration with certificates given for these names: Caddy lets go of those that it
- * has got for them itself, and gets none.
- * @param extra a certificate to put behind each chain, where it does no harm: the very chain that
- * Caddy has already it would take for its own
+ * Adds the certificates as loaded ones. Caddy then drops its managed certificates for these names
+ * and obtains no new ones.
+ * @param extra a harmless certificate to append to each chain. Caddy would mistake an identical
+ * chain for its managed one.
  */
 export function withInterim(config: CaddyConfig, interim: readonly Interim[], extra: string): CaddyConfig {
   const names = new Set(interim.map(({ name }) => name));
@@ -64,10 +62,7 @@ export function withInterim(config: CaddyConfig, interim: readonly Interim[], ex
   return withCertificates(config, pairs, (automate) => automate.filter((each) => !names.has(ascii(each))));
 }
 
-/**
- * What `withInterim` makes of a configuration, but Caddy gets its own certificates for the names
- * besides.
- */
+/** Like `withInterimCertificates`, but Caddy also obtains its own certificates for the names. */
 export function withBoth(config: CaddyConfig, interim: readonly Interim[], extra: string): CaddyConfig {
   const names = interim.map(({ name }) => name);
   return withCertificates(withInterim(config, interim, extra), [], (automate) => [...automate, ...names]);
@@ -92,7 +87,7 @@ function tlsOf({ apps }: CaddyConfig): z.output<typeof tlsApp> {
   return tlsApp.parse(apps?.tls ?? {});
 }
 
-/** Caddy's own rule: no subjects are all names, and a `*` stands for one label. */
+/** Matches names as Caddy does: an empty list covers all names, and `*` stands for one label. */
 function coverage(subjects: readonly string[]): (name: string) => boolean {
   const exact = new Set(subjects.map(ascii));
   const patterns = [...exact].filter((each) => each.includes('*')).map((each) => each.split('.'));
@@ -107,7 +102,10 @@ function coverage(subjects: readonly string[]): (name: string) => boolean {
   };
 }
 
-/** As certificates have it; what is no host, such as a wildcard of Caddy's, as it is. */
+/**
+ * Converts a name to the ASCII form that certificates use. A name that is not a valid host, such as
+ * a Caddy wildcard, is only converted to lower case.
+ */
 function ascii(name: string): string {
   return domainToASCII(name) || name.toLowerCase();
 }

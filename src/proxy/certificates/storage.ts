@@ -3,64 +3,68 @@ import { createFolders } from './folders.ts';
 import { folderOf, isFolderName, KINDS, LONGEST, nameOf, type SiteCertificate } from './names.ts';
 import { endsIn, type KeyPair, leafOf, type Root, rootOf } from './x509.ts';
 
-/** What Caddy calls its own authority: of its folder, and as the issuer of certificates. */
+/** The name of Caddy's internal CA, both for its directory and as an issuer. */
 const LOCAL = 'local';
-const AUTHORITY = ['pki', 'authorities', LOCAL] as const;
+const CA_PATH = ['pki', 'authorities', LOCAL] as const;
+
+/** How to retry reading a certificate while Caddy is replacing its files one by one. */
+const READ_RETRY = { intervalMs: 50, attempts: 4 };
 
 /**
- * Between two looks at files of which Caddy is just writing one after the other, in milliseconds,
- * and how many.
- */
-const SETTLING = { every: 50, looks: 4 };
-
-/**
- * What the node's Caddy keeps on disk. Certificates and keys of sites, and of its own authority.
+ * The on-disk storage of the node's Caddy: the certificates and keys of sites and of the internal
+ * CA.
  */
 export interface CaddyStorage {
-  /** False where the peer does not see Caddy's folder. */
+  /** False if the peer cannot access Caddy's directory. */
   isThere(): Promise<boolean>;
-  /** The whole ones of these hosts, of each issuer. */
+  /** Returns the complete certificates of these hosts, from all issuers. */
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /**
-   * Keeps a certificate, unless the one of that issuer and host that is here ends as late. Caddy
-   * loads it when it gets a configuration with that host, and asks nobody for another one.
+   * Stores a certificate, unless the existing one for that issuer and host is valid for at least as
+   * long. Caddy uses it when it loads a configuration with that host, and does not request another
+   * one.
    */
-  keep(given: SiteCertificate): Promise<'kept' | 'is here' | 'is of no use'>;
+  keep(received: SiteCertificate): Promise<'kept' | 'is here' | 'is of no use'>;
   /**
-   * The root of Caddy's own authority; undefined before Caddy has made one, and where it is not
-   * whole.
+   * Returns the root of the internal CA, or undefined if Caddy has not created it or it is
+   * incomplete.
    */
   root(): Promise<Root | undefined>;
-  /** Whether what Caddy signs by was signed by its root; it makes a new one where there is none. */
+  /**
+   * Whether the root signed Caddy's intermediate certificate. True if either is missing, because
+   * Caddy then creates a new one.
+   */
   isConsistent(): Promise<boolean>;
   /**
-   * Makes it the root. With its next configuration Caddy makes itself something to sign by that
-   * ends in it.
+   * Installs the root. On its next load, Caddy creates an intermediate certificate that chains to
+   * it.
    */
   placeRoot(root: KeyPair): Promise<void>;
   /**
-   * Removes certificates of Caddy's own authority that end in another root, but for those of hosts
-   * in this Caddyfile.
+   * Removes the internal certificates that chain to another root, except those of hosts in the
+   * Caddyfile `served`.
    */
   dropOfOtherRoots(root: KeyPair, served: string): Promise<void>;
   /**
-   * The whole ones of Caddy's own authority that end in another root, each with the one name that
-   * it is for.
+   * Returns the complete internal certificates that chain to another root, each with its managed
+   * name.
    */
   ofOtherRoots(root: KeyPair): Promise<(SiteCertificate & { name: string })[]>;
-  /** Removes a certificate. What Caddy has in its memory without one here it can't renew. */
+  /**
+   * Removes a certificate. Caddy cannot renew a certificate that it has in memory but not on disk.
+   */
   remove(of: Pick<SiteCertificate, 'issuer' | 'host'>): Promise<void>;
-  /** Removes what a peer that was killed had begun. */
+  /** Cleans up the unfinished writes of a killed peer. */
   sweep(): Promise<void>;
 }
 
-/** @param path the folder `caddy` of Caddy's data */
+/** @param path the `caddy` directory in Caddy's data directory */
 export function openCaddyStorage(path: string): CaddyStorage {
-  const folders = createFolders(path);
+  const directories = createFolders(path);
 
   async function read(issuer: string, host: string): Promise<SiteCertificate | undefined> {
     const text = (kind: keyof typeof KINDS) =>
-      folders.read('certificates', issuer, host, `${host}${KINDS[kind]}`);
+      directories.read('certificates', issuer, host, `${host}${KINDS[kind]}`);
     const [certificate, key, metadata] = [
       await text('certificate'),
       await text('key'),
@@ -71,60 +75,64 @@ export function openCaddyStorage(path: string): CaddyStorage {
     return { issuer, host, certificate, key, metadata };
   }
 
-  /** Caddy replaces one file after the other. */
-  async function settled(issuer: string, host: string): Promise<SiteCertificate | undefined> {
-    for (let look = 1; ; look++) {
+  /** Retries until the key matches the certificate, because Caddy replaces the files one by one. */
+  async function readConsistent(issuer: string, host: string): Promise<SiteCertificate | undefined> {
+    for (let attempt = 1; ; attempt++) {
       const found = await read(issuer, host);
       if (found === undefined || leafOf(found) !== undefined) return found;
-      if (look === SETTLING.looks) return undefined;
-      await pause(SETTLING.every);
+      if (attempt === READ_RETRY.attempts) return undefined;
+      await pause(READ_RETRY.intervalMs);
     }
   }
 
-  /** Folders of what Caddy's own authority has issued under another root, or that are not whole. */
-  async function othersThan(root: string): Promise<string[]> {
+  /**
+   * Returns the directory names of the internal certificates that chain to another root or are
+   * incomplete.
+   */
+  async function hostsWithOtherRoot(root: string): Promise<string[]> {
     const others: string[] = [];
-    // Hundreds of them end alike.
-    const judged = new Map<string, boolean>();
-    for (const host of (await folders.list('certificates', LOCAL)).filter(isFolderName)) {
-      const chain = (await folders.read('certificates', LOCAL, host, `${host}${KINDS.certificate}`)) ?? '';
-      const end = chain.slice(chain.lastIndexOf('-----BEGIN CERTIFICATE-----'));
-      const isOfRoot = judged.get(end) ?? endsIn(end, root);
-      judged.set(end, isOfRoot);
-      if (!isOfRoot) others.push(host);
+    // Hundreds of chains end in the same certificate, so cache the result.
+    const results = new Map<string, boolean>();
+    for (const host of (await directories.list('certificates', LOCAL)).filter(isFolderName)) {
+      const chain =
+        (await directories.read('certificates', LOCAL, host, `${host}${KINDS.certificate}`)) ?? '';
+      const lastCertificate = chain.slice(chain.lastIndexOf('-----BEGIN CERTIFICATE-----'));
+      const chainsToRoot = results.get(lastCertificate) ?? endsIn(lastCertificate, root);
+      results.set(lastCertificate, chainsToRoot);
+      if (!chainsToRoot) others.push(host);
     }
     return others;
   }
 
-  const authority = (name: string) => folders.read(...AUTHORITY, name);
+  const readCaFile = (name: string) => directories.read(...CA_PATH, name);
 
   async function root(): Promise<Root | undefined> {
-    const [certificate, key] = [await authority('root.crt'), await authority('root.key')];
+    const [certificate, key] = [await readCaFile('root.crt'), await readCaFile('root.key')];
     if (certificate === undefined || key === undefined) return undefined;
     return rootOf({ certificate, key });
   }
 
   return {
-    isThere: folders.isThere,
+    isThere: directories.isThere,
     certificates: async (hosts) => {
       const found: SiteCertificate[] = [];
       const names = [...new Set(hosts.map(folderOf))].filter(isFolderName);
-      for (const issuer of (await folders.list('certificates')).filter(isFolderName).toSorted()) {
+      for (const issuer of (await directories.list('certificates')).filter(isFolderName).toSorted()) {
         for (const host of names) {
-          const certificate = await settled(issuer, host);
+          const certificate = await readConsistent(issuer, host);
           if (certificate !== undefined) found.push(certificate);
         }
       }
       return found;
     },
-    keep: async (given) => {
-      const { issuer, host, certificate, key, metadata } = given;
-      const until = leafOf(given)?.validToDate.getTime() ?? 0;
+    keep: async (received) => {
+      const { issuer, host, certificate, key, metadata } = received;
+      const until = leafOf(received)?.validToDate.getTime() ?? 0;
       if (until <= Date.now()) return 'is of no use';
-      const present = await settled(issuer, host);
+      const present = await readConsistent(issuer, host);
       const presentUntil = (present && leafOf(present)?.validToDate.getTime()) ?? 0;
       if (presentUntil >= until) return 'is here';
-      await folders.put(['certificates', issuer, host], {
+      await directories.put(['certificates', issuer, host], {
         [`${host}${KINDS.certificate}`]: certificate,
         [`${host}${KINDS.key}`]: key,
         [`${host}${KINDS.metadata}`]: metadata,
@@ -133,28 +141,31 @@ export function openCaddyStorage(path: string): CaddyStorage {
     },
     root,
     isConsistent: async () => {
-      const [found, chain] = [await root(), await authority('intermediate.crt')];
+      const [found, chain] = [await root(), await readCaFile('intermediate.crt')];
       return found === undefined || chain === undefined || endsIn(chain, found.certificate);
     },
-    // The whole folder: what signed for the root before would go on to do so.
-    placeRoot: ({ certificate, key }) => folders.put(AUTHORITY, { 'root.crt': certificate, 'root.key': key }),
+    // Replace the entire directory, or Caddy would keep signing with the old root's intermediate.
+    placeRoot: ({ certificate, key }) =>
+      directories.put(CA_PATH, { 'root.crt': certificate, 'root.key': key }),
     dropOfOtherRoots: async ({ certificate: root }, served) => {
-      // A host that is only part of another one keeps its certificate too, which does no harm.
-      const kept = folderOf(served);
-      for (const host of await othersThan(root))
-        if (!kept.includes(host.replace(/^wildcard_/, ''))) await folders.remove('certificates', LOCAL, host);
+      // A host that is only a substring of a served one also keeps its certificate, which is
+      // harmless.
+      const servedNames = folderOf(served);
+      for (const host of await hostsWithOtherRoot(root))
+        if (!servedNames.includes(host.replace(/^wildcard_/, '')))
+          await directories.remove('certificates', LOCAL, host);
     },
     ofOtherRoots: async ({ certificate: root }) => {
       const found: (SiteCertificate & { name: string })[] = [];
-      for (const host of await othersThan(root)) {
-        const certificate = await settled(LOCAL, host);
+      for (const host of await hostsWithOtherRoot(root)) {
+        const certificate = await readConsistent(LOCAL, host);
         if (certificate === undefined || endsIn(certificate.certificate, root)) continue;
         const name = nameOf(certificate);
         if (name !== undefined) found.push({ ...certificate, name });
       }
       return found;
     },
-    remove: ({ issuer, host }) => folders.remove('certificates', issuer, host),
-    sweep: folders.sweep,
+    remove: ({ issuer, host }) => directories.remove('certificates', issuer, host),
+    sweep: directories.sweep,
   };
 }

@@ -1,37 +1,40 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** A certificate, or a chain that begins with it, and its key; PEM. */
+/** A certificate, or a chain that starts with it, and its key, in PEM format. */
 export interface KeyPair {
   certificate: string;
   key: string;
 }
 
-/** A root that may sign. */
+/** A root CA certificate with its key. */
 export interface Root extends KeyPair {
-  /** SHA-256 of the certificate, as `openssl x509 -fingerprint -sha256` writes it. */
+  /** The SHA-256 fingerprint, in the format of `openssl x509 -fingerprint -sha256`. */
   fingerprint: string;
 }
 
-/** The first certificate of a chain, if the key is its own; undefined for anything else. */
+/**
+ * Returns the first certificate of a chain, or undefined if it is invalid or the key does not
+ * match.
+ */
 export function leafOf({ certificate, key }: KeyPair): X509Certificate | undefined {
   try {
     const leaf = new X509Certificate(certificate);
     return leaf.checkPrivateKey(createPrivateKey(key)) ? leaf : undefined;
   } catch {
-    return undefined; // half written, or something else altogether: no certificate in either case
+    return undefined; // partially written, or not a certificate at all
   }
 }
 
-/** The pair as a root, if it is one. */
+/** Returns the pair as a root, or undefined if it is not a CA certificate with its key. */
 export function rootOf({ certificate, key }: KeyPair): Root | undefined {
   const found = leafOf({ certificate, key });
   return found?.ca ? { certificate, key, fingerprint: found.fingerprint256 } : undefined;
 }
 
 /**
- * What came from another node, if it is the root with that fingerprint.
- * @throws CoveyError `invalid`; no word of the texts is in it
+ * Validates that a pair from another node is the root with that fingerprint.
+ * @throws CoveyError `invalid`, without the certificate or key in the message
  */
 export function checkedRoot(pair: KeyPair, fingerprint: string): Root {
   const found = rootOf(pair);
@@ -42,14 +45,12 @@ export function checkedRoot(pair: KeyPair, fingerprint: string): Root {
   );
 }
 
-/**
- * Whether the last certificate of a chain was signed by the root; false for what cannot be read.
- */
+/** Whether the root signed the last certificate of the chain. False if either cannot be parsed. */
 export function endsIn(chain: string, root: string): boolean {
   const last = chain.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs)?.at(-1);
   try {
     return last !== undefined && new X509Certificate(last).verify(new X509Certificate(root).publicKey);
   } catch {
-    return false; // what is no certificate ends in none
+    return false; // an invalid certificate chains to no root
   }
 }

@@ -11,221 +11,237 @@ import { orLast, type Part } from '../settle.ts';
 import { type HaproxyPart, isSwarm, splitParts } from '../swarm.ts';
 
 /**
- * Name of the file by which Caddy leads requests for an app's sites aside, as long as it is there.
- * @param id `holdId` of the app
+ * Returns the name of the marker file. While it exists, Caddy diverts the requests for the app's
+ * sites.
+ * @param id the app's `holdId`
  */
 export const asideName = (id: string): string => `aside-${id}`;
 
 /**
- * Name of the file by which Caddy has those that have waited go on in the site to which they came.
- * Without it they come anew.
+ * Returns the name of the file that lets released requests continue in the site that they arrived
+ * at. Without it, they are forwarded as new requests.
  */
 export const stayName = (id: string): string => `stay-${id}`;
 
-/** An app whose requests are led aside. */
+/** An app whose requests are diverted. */
 export interface Aside {
   name: string;
-  /** None may go on yet. */
+  /** True while its requests are held. */
   waits: boolean;
-  /** Those that may go on to another node; else here. */
+  /**
+   * True if released requests are forwarded to another node, false if they continue on this one.
+   */
   passes: boolean;
 }
 
 /**
- * Whose requests are led aside on this node, and do not reach the app's containers: a file of each
- * in the folder of the sockets. Errors: `failed` where the folder cannot be read or written.
+ * Controls which apps have their requests diverted from their containers on this node. Each such
+ * app has a marker file in the socket directory. Errors: `failed` if the directory cannot be read
+ * or written.
  */
 export interface Asides {
   /**
-   * From now on requests for these apps are led aside, and those for all others go on to their
-   * sites.
-   * @param changed apps whose sites are no longer those to which the ones who wait came
+   * Diverts the requests of these apps, and lets those of all other apps continue to their sites.
+   * @param changed the apps whose sites have changed since their held requests arrived
    */
   set(apps: readonly Aside[], changed?: readonly string[]): Promise<void>;
-  /** The `holdId` of each app that is led aside now, be it by a peer before this one. */
+  /**
+   * Returns the `holdId` of each diverted app, including those that a previous peer process
+   * diverted.
+   */
   led(): Promise<ReadonlySet<string>>;
-  /** HAProxy has these apps now and no others: it leaves in the folder what it no longer has. */
+  /**
+   * Removes the sockets and `stay-` files that are no longer needed. HAProxy does not remove its
+   * unused sockets.
+   * @param apps all apps in HAProxy's live configuration
+   */
   clear(apps: readonly HaproxyApp[]): Promise<void>;
 }
 
-/** What is asked for those that wait. */
+/** Receives the subrequests of held requests. */
 export interface Questions {
   /**
-   * Asks for a request that was led aside whether it may go on.
-   * @param id `holdId` of the app
-   * @param answer is called once it may: its app is answered here, or HAProxy has the way to it
-   * @returns withdraws the question
+   * Registers a diverted request that waits to continue.
+   * @param id the app's `holdId`
+   * @param release called once the app is served on this node, or HAProxy has a route to it
+   * @returns a function that cancels the registration
    */
-  ask(id: string, answer: () => void): () => void;
+  ask(id: string, release: () => void): () => void;
 }
 
 /**
- * So many of an app's requests go on together at first, and twice as many each time that most were
- * answered soon. Those that have waited may be hundreds, and an app that has just come up turns
- * away what its queue of connections has no room for.
+ * The size of the first batch of released requests. It doubles whenever most of a batch completes
+ * quickly. Hundreds of requests may be held, and an app that has just started rejects connections
+ * that overflow its backlog.
  */
-const TOGETHER = 32;
+const INITIAL_BATCH_SIZE = 32;
 
-/** In milliseconds: who would have to wait no longer than this goes on at once. */
-const LEFT = 3_000;
+/** A request that is this close to its hold timeout is released regardless of the batch size. */
+const TIMEOUT_MARGIN_MS = 3_000;
 
-/** How those that have waited go on. */
+/** The inputs that control how fast held requests are released. */
 export interface Pace {
   /**
-   * How many requests an app has under way, once these are no more than `limit`, or after a while;
-   * undefined: nobody tells.
-   * @param id `holdId` of the app
+   * Returns an app's number of in-flight requests once it is at most `limit`, or after a timeout.
+   * Returns undefined if the number is unknown.
+   * @param id the app's `holdId`
    */
   underWay(id: string, limit: number): Promise<number | undefined>;
-  /** How long requests wait at most, in milliseconds. */
+  /** The maximum time that a request is held. */
   hold: number;
 }
 
-/** @param run the folder of the sockets, as the peer sees it */
-export function asidesIn(run: string, { underWay, hold }: Pace): Asides & Questions {
+/** @param run the socket directory, as the peer sees it */
+export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: Pace): Asides & Questions {
   /**
-   * By their ids, for whom requests wait. Undefined: this peer has just started, and does not know.
+   * The IDs of the apps whose requests are held. Undefined until the first `set` after the peer has
+   * started.
    */
-  let waiting: ReadonlySet<string> | undefined;
-  const asked = new Map<() => void, { id: string; since: number }>();
-  /** Apps whose requests go on just now. */
-  const going = new Set<string>();
-  const answer = (now: ReadonlySet<string>) => {
-    waiting = now;
-    for (const id of new Set([...asked.values()].map((question) => question.id))) void letGo(id);
+  let heldIds: ReadonlySet<string> | undefined;
+  const pending = new Map<() => void, { id: string; since: number }>();
+  /** The IDs of the apps whose requests are being released. */
+  const releasing = new Set<string>();
+  const setHeld = (now: ReadonlySet<string>) => {
+    heldIds = now;
+    for (const id of new Set([...pending.values()].map((request) => request.id))) void releaseRequests(id);
   };
-  /** The first who came go first. They wait on where the app is stopped again meanwhile. */
-  async function letGo(id: string): Promise<void> {
-    if (going.has(id)) return;
-    going.add(id);
-    let together = TOGETHER;
-    let left = 0;
-    while (!waiting?.has(id)) {
-      const own = [...asked].filter(([, question]) => question.id === id);
-      const late = performance.now() - hold + LEFT;
-      const next = own.filter(([, { since }], at) => at < together || since < late);
-      for (const [tell] of next) {
-        asked.delete(tell);
-        tell();
+  /** Releases requests in batches, oldest first. Stops if the app is held again in the meantime. */
+  async function releaseRequests(id: string): Promise<void> {
+    if (releasing.has(id)) return;
+    releasing.add(id);
+    let batchSize = INITIAL_BATCH_SIZE;
+    let remaining = 0;
+    while (!heldIds?.has(id)) {
+      const own = [...pending].filter(([, request]) => request.id === id);
+      const late = performance.now() - holdMs + TIMEOUT_MARGIN_MS;
+      const next = own.filter(([, { since }], at) => at < batchSize || since < late);
+      for (const [release] of next) {
+        pending.delete(release);
+        release();
       }
       if (next.length === own.length) break;
-      const limit = left + together / 4;
-      const count = await underWay(id, limit).catch(() => undefined); // those who wait go on all the same
-      if (count !== undefined && count <= limit) together *= 2;
-      left = count ?? 0;
+      const limit = remaining + batchSize / 4;
+      const count = await inFlight(id, limit).catch(() => undefined); // release the requests anyway
+      if (count !== undefined && count <= limit) batchSize *= 2;
+      remaining = count ?? 0;
     }
-    going.delete(id);
+    releasing.delete(id);
   }
-  const led = async () =>
+  const divertedIds = async () =>
     new Set((await readdir(run)).flatMap((name) => /^aside-([0-9a-f]+)$/.exec(name)?.[1] ?? []));
-  const remove = async (there: readonly string[], pattern: RegExp, kept: readonly string[]) => {
-    for (const name of there)
-      if (pattern.test(name) && !kept.includes(name)) await rm(join(run, name), { force: true });
+  const remove = async (files: readonly string[], pattern: RegExp, needed: readonly string[]) => {
+    for (const name of files)
+      if (pattern.test(name) && !needed.includes(name)) await rm(join(run, name), { force: true });
   };
   return {
-    led: () => inFolder(run, led),
+    led: () => withDirectoryInError(run, divertedIds),
     set: (apps, changed = []) =>
-      inFolder(run, async () => {
-        const there = await readdir(run);
+      withDirectoryInError(run, async () => {
+        const files = await readdir(run);
         const stays = changed.map((name) => stayName(holdId(name)));
-        for (const stay of stays) if (there.includes(stay)) await rm(join(run, stay), { force: true });
+        for (const stay of stays) if (files.includes(stay)) await rm(join(run, stay), { force: true });
         for (const { name, passes } of apps) {
-          const [aside, stay] = [asideName(holdId(name)), join(run, stayName(holdId(name)))];
-          // Before anybody waits: what has changed later stays changed for those who do.
+          const [marker, stay] = [asideName(holdId(name)), join(run, stayName(holdId(name)))];
+          // Create `stay-` only when the diversion starts. A site that changes later stays changed
+          // for the held requests.
           if (passes) await rm(stay, { force: true });
-          else if (!there.includes(aside)) await writeFile(stay, '');
-          await writeFile(join(run, aside), '');
+          else if (!files.includes(marker)) await writeFile(stay, '');
+          await writeFile(join(run, marker), '');
         }
         await remove(
-          there,
+          files,
           /^aside-[0-9a-f]+$/,
           apps.map(({ name }) => asideName(holdId(name))),
         );
-        answer(new Set(apps.flatMap(({ name, waits }) => (waits ? [holdId(name)] : []))));
+        setHeld(new Set(apps.flatMap(({ name, waits }) => (waits ? [holdId(name)] : []))));
       }),
-    ask: (id, tell) => {
-      if (waiting && !waiting.has(id)) tell();
-      else asked.set(tell, { id, since: performance.now() });
-      return () => asked.delete(tell);
+    ask: (id, release) => {
+      if (heldIds && !heldIds.has(id)) release();
+      else pending.set(release, { id, since: performance.now() });
+      return () => pending.delete(release);
     },
     clear: (apps) =>
-      inFolder(run, async () => {
-        const kept = apps.filter(({ waits, passesTo }) => waits !== undefined || passesTo !== undefined);
+      withDirectoryInError(run, async () => {
+        const needed = apps.filter(({ waits, passesTo }) => waits !== undefined || passesTo !== undefined);
         await remove(
           await readdir(run),
           /^((hold|pass)-[0-9a-f]+-https?\.sock|stay-[0-9a-f]+)$/,
-          kept.flatMap(filesOf),
+          needed.flatMap(filesOf),
         );
       }),
   };
 }
 
-/** The apps whose requests are led aside. */
+/** Returns the apps whose requests are diverted. */
 export const asideIn = (parts: ReadonlyMap<string, HaproxyPart>): Aside[] =>
   splitParts(parts)
     .apps.filter(({ isAside }) => isAside)
     .map(({ name, passesTo }) => ({ name, waits: passesTo === undefined, passes: passesTo !== undefined }));
 
 /**
- * What HAProxy has live, by what was kept of it and by the apps that are `led` aside: a peer that
- * was killed may not have kept that yet, and nobody who waits is to go on for it. What is wrong of
- * that HAProxy is told right after.
+ * Marks the stored HAProxy parts as held if their apps have a marker file. A killed peer may not
+ * have stored that state yet, and this must not release any request. The next apply corrects any
+ * difference in HAProxy.
  */
 export function withLed(
-  kept: ReadonlyMap<string, HaproxyPart>,
-  led: ReadonlySet<string>,
+  stored: ReadonlyMap<string, HaproxyPart>,
+  divertedIds: ReadonlySet<string>,
 ): ReadonlyMap<string, HaproxyPart> {
   const waits: Waits = 'closed';
-  const withWaits = (part: HaproxyPart): HaproxyPart =>
-    isSwarm(part) || part.isAside || !led.has(holdId(part.name)) ? part : { ...part, isAside: true, waits };
-  return new Map([...kept].map(([name, part]) => [name, withWaits(part)]));
+  const markHeld = (part: HaproxyPart): HaproxyPart =>
+    isSwarm(part) || part.isAside || !divertedIds.has(holdId(part.name))
+      ? part
+      : { ...part, isAside: true, waits };
+  return new Map([...stored].map(([name, part]) => [name, markHeld(part)]));
 }
 
-/** Apps whose sites Caddy has otherwise now. */
+/** Returns the apps whose Caddy sites have changed or were removed. */
 export const changedSites = (
   before: ReadonlyMap<string, CaddyApp>,
   now: ReadonlyMap<string, CaddyApp>,
 ): string[] => [...before.keys()].filter((name) => !isSameSite(before.get(name), now.get(name)));
 
-/** Whether a site looks by itself if its app is up is none of its visitors' business. */
+/** Ignores `isAside`, which only disables the site's health checks and does not affect clients. */
 function isSameSite(one: CaddyApp | undefined, other: CaddyApp | undefined): boolean {
-  const shown = (app: CaddyApp | undefined) => app && { ...app, isAside: undefined };
-  return one === other || isDeepStrictEqual(shown(one), shown(other));
+  const comparable = (app: CaddyApp | undefined) => app && { ...app, isAside: undefined };
+  return one === other || isDeepStrictEqual(comparable(one), comparable(other));
 }
 
 /**
- * The same before either proxy has what is wanted: all but the apps that are answered here by the
- * very site that Caddy has. Who waits for these waits for no load of other apps' sites.
+ * Returns the diversions that remain before either proxy is updated. An app that is back on this
+ * node with the site that Caddy already has is released, so that its requests do not wait for other
+ * apps' sites to load.
  */
-export function stillAside(live: Pick<GoodParts, 'caddy' | 'haproxy'>, wanted: AppParts): Aside[] {
+export function stillAside(live: Pick<GoodParts, 'caddy' | 'haproxy'>, desired: AppParts): Aside[] {
   return asideIn(live.haproxy).filter(({ name }) => {
-    const [site, route] = [wanted.caddy.get(name), wanted.haproxy.get(name)];
+    const [site, route] = [desired.caddy.get(name), desired.haproxy.get(name)];
     if (site === undefined || !('value' in site) || route === undefined || !('value' in route)) return true;
-    const isAnswered = route.value.waits === 'open' && !route.value.isAside;
-    return !isAnswered || !isSameSite(live.caddy.get(name), site.value);
+    const isServedHere = route.value.waits === 'open' && !route.value.isAside;
+    return !isServedHere || !isSameSite(live.caddy.get(name), site.value);
   });
 }
 
 /**
- * The same before HAProxy on the node has what is wanted: none whose requests may go on here, and
- * already those that nobody is led to here yet. Where requests are to be passed on that have
- * waited, or to wait where they were passed on, they wait until it has that, and go on in no site.
+ * Returns the diversions to apply just before HAProxy is updated. They exclude apps that resume on
+ * this node, and already include apps that HAProxy does not route here yet. If an app switches
+ * between holding and forwarding, its requests are held until HAProxy is updated, and continue in
+ * no site.
  */
 export function asideBefore(
   node: string,
   live: ReadonlyMap<string, HaproxyPart>,
-  wanted: ReadonlyMap<string, Part<HaproxyPart>>,
+  desired: ReadonlyMap<string, Part<HaproxyPart>>,
 ): Aside[] {
   const already = new Map(asideIn(live).map((app) => [app.name, app]));
-  const led = new Set(
+  const routedHere = new Set(
     splitParts(live)
       .apps.filter(({ leadsTo, master }) => (leadsTo ?? master) === node)
       .map(({ name }) => name),
   );
-  return asideIn(orLast(wanted, live)).flatMap((app) => {
+  return asideIn(orLast(desired, live)).flatMap((app) => {
     const before = already.get(app.name);
     if (before) return { ...app, waits: before.waits || app.waits };
-    return led.has(app.name) ? [] : app;
+    return routedHere.has(app.name) ? [] : app;
   });
 }
 
@@ -238,7 +254,7 @@ function filesOf({ name }: HaproxyApp): string[] {
   return [...sockets.map((path) => basename(path)), stayName(id)];
 }
 
-async function inFolder<T>(run: string, work: () => Promise<T>): Promise<T> {
+async function withDirectoryInError<T>(run: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (cause) {

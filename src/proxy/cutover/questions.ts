@@ -5,18 +5,19 @@ import { GOES_ON } from '../../render/haproxy/hold.ts';
 import type { Questions } from './asides.ts';
 
 /**
- * Answers HAProxy whether requests that were led aside may go on: `HEAD /ID`, with the `holdId` of
- * the app, is answered when they may. Who is not answered before this ends asks again.
- * @throws CoveyError `unavailable` where the port is taken
+ * Serves the subrequests of diverted requests, which arrive through HAProxy as `HEAD /ID` with the
+ * app's `holdId`. The response is sent when the request may continue. Subrequests that are pending
+ * when the server closes are retried.
+ * @throws CoveyError `unavailable` if the port is in use
  */
 export async function serveQuestions(
-  { ask }: Questions,
+  { ask: register }: Questions,
   { host, port }: { host: string; port: number },
 ): Promise<{ port: number; close(): Promise<void> }> {
   const server = createServer((request, response) => {
     const [id = ''] = (request.url ?? '').slice(1).split('?');
-    const withdraw = ask(id, () => response.writeHead(GOES_ON).end());
-    response.on('close', withdraw);
+    const cancel = register(id, () => response.writeHead(GOES_ON).end());
+    response.on('close', cancel);
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) =>

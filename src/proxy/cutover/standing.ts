@@ -2,31 +2,30 @@ import { isEarly, type View, type ViewedApp, type ViewedHold } from '../../clust
 import { CoveyError } from '../../lib/errors.ts';
 import type { Waits } from '../../render/haproxy/hold.ts';
 
-/** What a node does for an app, as its record and its hold say. */
+/** How a node routes an app's traffic, according to the app's record and hold. */
 export interface Standing {
-  /** The node to which the app's domains lead, on this node. */
+  /** The node that this node routes the app's domains to. */
   leadsTo: string;
-  /** Whether this node's Caddy has its sites. */
+  /** Whether this node's Caddy has the app's sites. */
   hasSite: boolean;
-  /**
-   * Requests that come to them here wait, or are passed on, instead of being answered by the app.
-   */
+  /** Set if requests for those sites are held or forwarded instead of reaching the app. */
   isAside?: true;
-  /** Whether requests that wait here may go on. Absent: none do. */
+  /** Whether the requests held on this node may continue. Absent if this node holds none. */
   waits?: Waits;
-  /** The node to which those that come are passed on, or will be. */
+  /** The node that requests are forwarded to, now or in the next state. */
   passesTo?: string;
   /**
-   * The same of new connections to its own ports. Those wait on the node that has served them too,
-   * since all others go on sending to the record's master, and none sends on to one that may send
-   * back: no connection goes round.
+   * Like `waits`, for new connections to the app's own ports. The old master holds these too,
+   * because all other nodes keep sending them to the record's master. No node forwards to a node
+   * that could send them back, so a connection cannot loop.
    */
   ports?: Waits;
 }
 
 /**
- * Who is to receive is ready before anybody sends, and a node that passes on has the app's domains
- * lead to itself: what others send it, which have not turned yet, HAProxy would refuse otherwise.
+ * Returns a node's role for an app. The receiving node is ready before any node sends to it. A
+ * forwarding node routes the app's domains to itself, because HAProxy would otherwise reject
+ * requests from nodes that have not switched yet.
  */
 export function standingOf(
   node: string,
@@ -35,38 +34,40 @@ export function standingOf(
 ): Standing {
   const plain: Standing = { leadsTo: master, hasSite: master === node };
   if (hold === undefined) return plain;
-  const isNode = node === hold.node;
-  const isFrom = node === hold.from;
+  const isTarget = node === hold.node;
+  const isSource = node === hold.from;
   const state = isEarly(hold, index) ? 'held' : hold.state;
   if (state === 'open' || state === 'returned') {
     const waits: Pick<Standing, 'waits' | 'ports'> = {
-      ...(isNode && { waits: 'open' }),
-      ...((isNode || isFrom) && { ports: 'open' }),
+      ...(isTarget && { waits: 'open' }),
+      ...((isTarget || isSource) && { ports: 'open' }),
     };
     if (node === master) return { ...plain, ...waits };
-    if (isNode || isFrom) return { ...aside(node), passesTo: master, ...waits };
+    if (isTarget || isSource) return { ...diverting(node), passesTo: master, ...waits };
     return plain;
   }
-  if (isNode) return { ...aside(node), waits: 'closed', ports: 'closed' };
-  // Then all that is left is to begin with it, for which nobody has to wait.
-  if (state === 'preparing') return isFrom ? { ...plain, passesTo: hold.node } : plain;
-  if (isFrom && state === 'returning') return { ...plain, ports: 'open' };
-  if (isFrom) return { ...aside(node), passesTo: hold.node, ports: 'closed' };
+  if (isTarget) return { ...diverting(node), waits: 'closed', ports: 'closed' };
+  // The old master prepares its route now, so that forwarding can later start without a wait.
+  if (state === 'preparing') return isSource ? { ...plain, passesTo: hold.node } : plain;
+  if (isSource && state === 'returning') return { ...plain, ports: 'open' };
+  if (isSource) return { ...diverting(node), passesTo: hold.node, ports: 'closed' };
   return { leadsTo: hold.node, hasSite: plain.hasSite };
 }
 
-const aside = (node: string) => ({ leadsTo: node, hasSite: true, isAside: true }) as const;
+const diverting = (node: string) => ({ leadsTo: node, hasSite: true, isAside: true }) as const;
 
-/** A node in an app's cutover. */
+/** A node's state in an app's cutover. */
 export interface Place {
   standing: Standing;
-  /** How much longer than usual requests may wait, in seconds. */
+  /** The seconds by which requests may be held longer than usual. */
   longer?: number;
-  /** Address of the node to which this one passes on. */
+  /** The address of the node that this node forwards to. */
   address?: string;
 }
 
-/** Undefined: the app has no cutover, or the node has the same part in it as without one. */
+/**
+ * Returns undefined if the app has no cutover, or if the cutover does not change the node's role.
+ */
 export function placeOf(
   { holds, members }: View,
   app: Extract<ViewedApp, { record: unknown }>,
@@ -75,16 +76,16 @@ export function placeOf(
   const hold = holds?.get(app.name);
   if (hold === undefined) return undefined;
   const { master } = app.record;
-  const standing = standingOf(node, { master, index: app.index }, hold);
-  const { leadsTo, waits, ports, passesTo } = standing;
+  const role = standingOf(node, { master, index: app.index }, hold);
+  const { leadsTo, waits, ports, passesTo } = role;
   const longer = hold.longer && { longer: hold.longer };
   if (passesTo === undefined)
-    return leadsTo === master && !waits && !ports ? undefined : { standing, ...longer };
+    return leadsTo === master && !waits && !ports ? undefined : { standing: role, ...longer };
   const address = members.find(({ name }) => name === passesTo)?.address;
   if (address === undefined)
     throw new CoveyError(
       'invalid',
       `Cannot forward requests for ${app.name} to ${passesTo}: the address of that node is unknown.`,
     );
-  return { standing, address, ...longer };
+  return { standing: role, address, ...longer };
 }

@@ -6,20 +6,23 @@ import type { View } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { memo } from '../memo.ts';
 
-/** Seconds a resolver may keep an answer: HAProxy asks again by its own `hold` settings. */
-const TTL = 1;
+/** HAProxy decides when to query again by its own `hold` settings. */
+const TTL_SECONDS = 1;
 
 const SERVFAIL = 2;
 const NXDOMAIN = 3;
 
-/** The addresses, `none` where no container has the name, `unknown` while we cannot tell. */
+/**
+ * Returns the addresses for a name, `none` if no container has it, or `unknown` until the
+ * containers are listed.
+ */
 export type Lookup = (name: string) => readonly string[] | 'none' | 'unknown';
 
 /**
- * Answers HAProxy's questions for the addresses of containers. HAProxy lives in the host's network,
- * where Docker's own resolver is out of reach. UDP, loopback only. `unknown` is answered with
- * SERVFAIL, upon which HAProxy keeps what it had.
- * @throws CoveyError `unavailable` where the port is taken
+ * Serves DNS for container names to HAProxy, over UDP on the loopback interface. HAProxy runs in
+ * the host network and cannot use Docker's resolver. `unknown` results in SERVFAIL, which makes
+ * HAProxy keep its previous addresses.
+ * @throws CoveyError `unavailable` if the port is in use
  */
 export async function serveNames(
   listen: { host: string; port: number },
@@ -27,9 +30,9 @@ export async function serveNames(
 ): Promise<{ port: number; close(): Promise<void> }> {
   const socket = createSocket('udp4');
   socket.on('message', (message, from) => {
-    const reply = answer(message, lookup);
-    // A reply that cannot be sent is as one that was lost: HAProxy asks again. Without a callback
-    // it would end the peer.
+    const reply = buildReply(message, lookup);
+    // HAProxy retries after an unsent reply as after a lost one. Without a callback, a send error
+    // would crash the peer.
     if (reply) socket.send(reply, from.port, from.address, () => undefined);
   });
   await new Promise<void>((resolve, reject) => {
@@ -53,15 +56,17 @@ export async function serveNames(
   };
 }
 
-/** The reply to one datagram; none for what is not a question. */
-function answer(message: Buffer, lookup: Lookup): Buffer | undefined {
+/** Returns the reply to a datagram, or undefined if it is not a query. */
+function buildReply(message: Buffer, lookup: Lookup): Buffer | undefined {
   const query = parse(message);
   const question = query?.questions?.[0];
   if (query?.type !== 'query' || !question) return undefined;
   const found = lookup(question.name.toLowerCase());
   const code = { unknown: SERVFAIL, none: NXDOMAIN };
   const addresses = typeof found === 'object' && question.type === 'A' ? found.filter(isIPv4) : [];
-  const answers = addresses.map((data): StringAnswer => ({ type: 'A', name: question.name, ttl: TTL, data }));
+  const answers = addresses.map(
+    (data): StringAnswer => ({ type: 'A', name: question.name, ttl: TTL_SECONDS, data }),
+  );
   return encode({
     type: 'response',
     id: query.id ?? 0,
@@ -75,40 +80,41 @@ function parse(message: Buffer): DecodedPacket | undefined {
   try {
     return decode(message);
   } catch {
-    return undefined; // not DNS: nobody waits for a reply to noise
+    return undefined; // not a DNS message, so it needs no reply
   }
 }
 
-/** What is read of a container to answer for its names. */
-interface Named {
+/** The fields of a container that are needed to resolve its names. */
+interface NamedContainer {
   id?: string;
   name: string;
   /** Network -> IPv4 address. */
   networks: Readonly<Record<string, string>>;
-  /** Network -> further names there. */
+  /** Network -> aliases on that network. */
   aliases: Readonly<Record<string, readonly string[]>>;
   /**
-   * What the first container of its service is called; while that has no address this one answers
-   * for it.
+   * The name of the service's first container. While that one has no address, the name resolves to
+   * this container.
    */
   first?: string;
 }
 
-/** The hosts that stand in for containers of this node, by their names in lower case. */
-const hostsIn = memo(({ apps, standIns }: View): ReadonlyMap<string, readonly string[]> => {
+/** Returns the hosts that replace containers of this node, by container name in lower case. */
+const replacementHosts = memo(({ apps, standIns }: View): ReadonlyMap<string, readonly string[]> => {
   const hosts = new Map<string, readonly string[]>();
   for (const { name, index } of standIns ? apps : []) {
     const found = standIns?.get(name);
     if (found === undefined || index <= found.after) continue;
-    for (const [container, those] of Object.entries(found.names)) hosts.set(container.toLowerCase(), those);
+    for (const [container, replacements] of Object.entries(found.names))
+      hosts.set(container.toLowerCase(), replacements);
   }
   return hosts;
 });
 
 /**
- * Answers for the names of containers: for one of which a service has several, or for which another
- * one stands in, with the addresses of all that sites ask in its place.
- * @param addresses `addressesOf` the containers; undefined: they are not known yet
+ * Resolves a container name. If the service has several containers, or another container replaces
+ * this one, returns the addresses of all containers that the sites use for that name.
+ * @param addresses the result of `containerAddresses`, or undefined until the containers are listed
  */
 export function lookUp(
   name: string,
@@ -116,28 +122,27 @@ export function lookUp(
   view: View | undefined,
 ): ReturnType<Lookup> {
   if (addresses === undefined) return 'unknown';
-  const hosts = (view && hostsIn(view).get(name)) ?? [name];
+  const hosts = (view && replacementHosts(view).get(name)) ?? [name];
   const found = new Set(hosts.flatMap((host) => addresses.get(host.toLowerCase()) ?? []));
   return found.size > 0 ? [...found] : 'none';
 }
 
 /**
- * The addresses of containers on one network, by names in lower case: their own names, and besides
- * those the aliases that they have there. Where two containers have an alias, the first by name has
- * it, and a container's own name is nobody else's alias: an app's `web` says nothing of who is
- * meant.
- * @param isFurther networks on which a container counts that is not on that one. There it has no
- * aliases: a tenant chooses them, and others would be led to him.
+ * Returns the addresses of the containers on a network, by name and alias in lower case. If two
+ * containers have the same alias, the first by name gets it. A container name takes precedence over
+ * any alias, because an alias such as `web` is ambiguous.
+ * @param isFallback selects the networks to use for a container that is not on `network`. Aliases
+ * on those are ignored, because a tenant chooses them and could capture other apps' traffic.
  */
 export function addressesOf(
-  containers: readonly Named[],
+  containers: readonly NamedContainer[],
   network: string,
-  isFurther: (network: string) => boolean = () => false,
+  isFallback: (network: string) => boolean = () => false,
 ): Map<string, string> {
-  const there = containers
+  const attached = containers
     .flatMap(({ id, name, networks, aliases, first }) => {
-      const further = Object.keys(networks).find(isFurther);
-      const address = networks[network] ?? (further && networks[further]);
+      const fallback = Object.keys(networks).find(isFallback);
+      const address = networks[network] ?? (fallback && networks[fallback]);
       return address
         ? [
             {
@@ -153,8 +158,8 @@ export function addressesOf(
         : [];
     })
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const addresses = new Map(there.map(({ name, address }) => [name, address]));
-  for (const { address, aliases } of there) {
+  const addresses = new Map(attached.map(({ name, address }) => [name, address]));
+  for (const { address, aliases } of attached) {
     for (const alias of aliases.map((one) => one.toLowerCase())) {
       if (!addresses.has(alias)) addresses.set(alias, address);
     }

@@ -5,23 +5,23 @@ import { AWAY } from '../../render/haproxy/domains.ts';
 import { together } from '../together.ts';
 import type { Command } from './runtime.ts';
 
-/** From host to the beginning of a backend's name, as `renderDomainMap` makes it. */
+/** Maps each host to the prefix of a backend name, as `renderDomainMap` returns it. */
 export type Entries = ReadonlyMap<string, string>;
 
-/** HAProxy's map of domains: the file that it starts with, and what it has of it in memory. */
+/** Controls HAProxy's domain map, both the file that HAProxy starts with and its copy in memory. */
 export interface DomainMapControl {
-  /** The file alone, for the next start or reload. */
+  /** Writes only the file, for the next start or reload. */
   write(entries: Entries): Promise<void>;
-  /** File and memory. Touches no connection. */
+  /** Updates the file and the live map. Affects no connection. */
   put(entries: Entries, signal: AbortSignal): Promise<void>;
   /**
-   * As `put`, but of what the configuration that runs can do; the rest has to come with the next
-   * one.
+   * Like `put`, but only for the entries whose backends exist in the running configuration. The
+   * others need a reload.
    */
   putReachable(entries: Entries, signal: AbortSignal): Promise<void>;
 }
 
-/** Commands a line, so that a line stays well below HAProxy's buffer of 16 KiB. */
+/** Keeps each line well below HAProxy's buffer size of 16 KiB. */
 const COMMANDS_PER_LINE = 50;
 
 export function createDomainMap(path: string, runtime: Command): DomainMapControl {
@@ -30,19 +30,19 @@ export function createDomainMap(path: string, runtime: Command): DomainMapContro
   };
   const show = async (signal: AbortSignal) => parseMap(await runtime(`show map ${path}`, signal));
   const change = async (live: Entries, entries: Entries, signal: AbortSignal): Promise<void> => {
-    const tell = async () => {
+    const sendCommands = async () => {
       for (const line of lines(mapCommands(path, live, entries))) {
-        const answer = await runtime(line, signal);
-        if (answer !== '')
+        const response = await runtime(line, signal);
+        if (response !== '')
           throw new CoveyError(
             'failed',
-            joinSentences([`HAProxy rejected an update of the domain map: ${answer}`]),
+            joinSentences([`HAProxy rejected an update of the domain map: ${response}`]),
           );
       }
     };
-    // No visitor waits for the disk. The file is written also where HAProxy stops answering in the
-    // middle: it comes up with all of it.
-    await together(write(entries), tell());
+    // Run both at once, so that routing does not wait for the disk. The file is written even if
+    // HAProxy stops responding midway, so that it restarts with the complete map.
+    await together(write(entries), sendCommands());
   };
   return {
     write,
@@ -56,39 +56,38 @@ export function createDomainMap(path: string, runtime: Command): DomainMapContro
 }
 
 /**
- * The wanted map as far as these backends go. HAProxy answers 503 for a host whose entry leads to a
- * backend that is not there: so an entry that waits for its backend stays as it is live, and a new
- * one stays out.
+ * Limits the desired map to these backends. HAProxy responds with 503 if a host's backend is
+ * missing, so such an entry keeps its live value, or is omitted if it is new.
  */
-function reachable(wanted: Entries, live: Entries, backends: ReadonlySet<string>): Map<string, string> {
+function reachable(desired: Entries, live: Entries, backends: ReadonlySet<string>): Map<string, string> {
   const entries = new Map<string, string>();
-  for (const [host, to] of wanted) {
+  for (const [host, to] of desired) {
     const backend = to.startsWith(AWAY) ? to.slice(AWAY.length) : to;
-    const there = ['http', 'https'].every((scheme) => backends.has(`${backend}-${scheme}`));
-    const leads = there ? to : live.get(host);
-    if (leads !== undefined) entries.set(host, leads);
+    const hasBackends = ['http', 'https'].every((scheme) => backends.has(`${backend}-${scheme}`));
+    const target = hasBackends ? to : live.get(host);
+    if (target !== undefined) entries.set(host, target);
   }
   return entries;
 }
 
 /**
- * The runtime commands that turn the live map into the wanted one; for a changed entry one that
- * leaves no gap.
+ * Returns the runtime commands that turn the live map into the desired one. A changed entry uses
+ * `set map`, so that it is never missing.
  */
-export function mapCommands(path: string, live: Entries, wanted: Entries): string[] {
+export function mapCommands(path: string, live: Entries, desired: Entries): string[] {
   const commands: string[] = [];
-  for (const [key, value] of wanted) {
+  for (const [key, value] of desired) {
     if (!live.has(key)) commands.push(`add map ${path} ${key} ${value}`);
     else if (live.get(key) !== value) commands.push(`set map ${path} ${key} ${value}`);
   }
-  for (const key of live.keys()) if (!wanted.has(key)) commands.push(`del map ${path} ${key}`);
+  for (const key of live.keys()) if (!desired.has(key)) commands.push(`del map ${path} ${key}`);
   return commands;
 }
 
-/** `show map` answers `<pointer> <key> <value>` a line. */
-export function parseMap(answer: string): Map<string, string> {
+/** Parses the output of `show map`, which has one `<pointer> <key> <value>` per line. */
+export function parseMap(response: string): Map<string, string> {
   const entries = new Map<string, string>();
-  for (const line of answer.split('\n')) {
+  for (const line of response.split('\n')) {
     const [, key, value] = line.trim().split(/\s+/);
     if (key !== undefined && value !== undefined) entries.set(key, value);
   }

@@ -11,21 +11,29 @@ import { createPace, type Pace } from '../pace.ts';
 import { createDomainMap, type Entries } from './domain-map.ts';
 import type { Command } from './runtime.ts';
 
-/** The node's HAProxy: its files, its runtime API and its master. */
+/** Controls the node's HAProxy through its files, its runtime API and its master process. */
 export interface HaproxyControl {
-  /** @throws CoveyError `invalid` with HAProxy's own words when it refuses the text */
+  /**
+   * @throws CoveyError `invalid` with HAProxy's error message if HAProxy rejects the configuration
+   */
   validate(config: string, signal: AbortSignal): Promise<void>;
   /**
-   * Makes configuration and map live. A changed map goes through the runtime API and touches no
-   * connection; a changed configuration is one hitless reload. Reloads begin a second apart; while
-   * one waits for its turn, the map goes ahead as far as the running configuration can do it. The
-   * files say what runs; a HAProxy that is down comes up with what is wanted.
-   * @param outdated ends the wait for the turn: something newer is wanted. Default: the signal
-   * @throws CoveyError `unavailable` when HAProxy does not answer: apply again once it runs;
-   * `invalid` where it cannot do what the configuration says, such as bind a port that is taken:
-   * the old one is live, and on disk; `cancelled` when it was outdated
+   * Applies a configuration and a domain map. A changed map goes through the runtime API and
+   * affects no connection. A changed configuration causes one hitless reload. Reloads start at
+   * least a second apart, and while one is pending, the map entries whose backends exist are
+   * applied. The files match what is running. If HAProxy is down, they contain the desired state
+   * for its next start.
+   * @param outdated aborts the wait for a reload when a newer configuration exists. Default:
+   * `signal`
+   * @throws CoveyError `unavailable` if HAProxy does not respond (apply again once it runs);
+   * `invalid` if the reload fails, for example on a port in use (the old configuration stays live
+   * and on disk); `cancelled` if the call became outdated
    */
-  apply(wanted: { config: string; map: Entries }, signal: AbortSignal, outdated?: AbortSignal): Promise<void>;
+  apply(
+    desired: { config: string; map: Entries },
+    signal: AbortSignal,
+    outdated?: AbortSignal,
+  ): Promise<void>;
 }
 
 export interface HaproxyPaths {
@@ -35,26 +43,24 @@ export interface HaproxyPaths {
 }
 
 /**
- * From the beginning of one reload to that of the next, in milliseconds: each leaves an old process
- * behind.
+ * The minimum time between the starts of two reloads. Each reload leaves an old process running.
  */
-const RELOAD_INTERVAL = 1_000;
+const RELOAD_INTERVAL_MS = 1_000;
 
 /**
- * So many configurations that HAProxy has found good are not judged again: what it runs, and what
- * may come next.
+ * The number of valid configurations to cache. It covers the running one and the likely next ones.
  */
-const REMEMBERED = 4;
+const VALIDATION_CACHE_SIZE = 4;
 
-/** How long the new worker may take after a reload, in milliseconds. */
-const RELOAD_DEADLINE = 15_000;
+/** How long the new worker may need to start after a reload. */
+const RELOAD_TIMEOUT_MS = 15_000;
 
 export function createHaproxy(options: {
   paths: HaproxyPaths;
   exec: Exec;
   runtime: Command;
   master: Command;
-  /** Of the reloads. */
+  /** The rate limit for reloads. */
   pace?: Pace;
 }): HaproxyControl {
   const { paths, exec, runtime, master, pace = createPace() } = options;
@@ -63,29 +69,30 @@ export function createHaproxy(options: {
   let accepted: readonly string[] = [];
   const validate = async (config: string, signal: AbortSignal): Promise<void> => {
     if (accepted.includes(config)) return;
-    // HAProxy reads the map when it judges the configuration; on a new node there is none yet.
+    // HAProxy reads the map during validation, and a new node has no map yet.
     if ((await readIfThere(paths.map)) === undefined) await writeIfChanged(paths.map, '');
     const candidate = join(paths.config, '..', `candidate-${randomUUID()}.cfg`);
     await writeIfChanged(candidate, config);
     try {
       const { exitCode, stderr, stdout } = await exec(['haproxy', '-c', '-f', candidate], signal);
       if (exitCode !== 0) throw new CoveyError('invalid', alerts(stderr || stdout, candidate));
-      accepted = [config, ...accepted].slice(0, REMEMBERED);
+      accepted = [config, ...accepted].slice(0, VALIDATION_CACHE_SIZE);
     } finally {
       await rm(candidate, { force: true });
     }
   };
 
-  const reload = async (config: string, wanted: string, signal: AbortSignal): Promise<void> => {
-    // The new worker goes on with the addresses that the old one had found.
+  const reload = async (config: string, desiredDigest: string, signal: AbortSignal): Promise<void> => {
+    // Pass the resolved server addresses from the old worker to the new one.
     const state = keptServerState(await runtime('show servers state', signal), config);
     await writeIfChanged(paths.serverState, state);
-    // Since 2.7 the master waits and says how it went; before, it says nothing.
-    const answer = await master('reload', signal, RELOAD_DEADLINE);
-    if (answer.startsWith('Success=0')) throw new CoveyError('invalid', alerts(answer, paths.config));
-    const bound = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_DEADLINE)]);
-    while ((await liveConfig(runtime, signal)) !== wanted) {
-      if (bound.aborted) {
+    // Since HAProxy 2.7, the master waits for the reload and reports the result. Older versions
+    // print nothing.
+    const response = await master('reload', signal, RELOAD_TIMEOUT_MS);
+    if (response.startsWith('Success=0')) throw new CoveyError('invalid', alerts(response, paths.config));
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_TIMEOUT_MS)]);
+    while ((await liveConfig(runtime, signal)) !== desiredDigest) {
+      if (deadline.aborted) {
         throw new CoveyError('unavailable', 'HAProxy did not load the new configuration in time.', {
           hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
         });
@@ -97,30 +104,30 @@ export function createHaproxy(options: {
   return {
     validate,
     apply: async ({ config, map }, signal, outdated = signal) => {
-      const wanted = digest(config);
+      const desiredDigest = digest(config);
       const write = async () => {
         await domains.write(map);
-        await writeIfChanged(paths.config, marked(config, wanted));
+        await writeIfChanged(paths.config, withDigest(config, desiredDigest));
       };
       const live = await liveConfig(runtime, signal).catch(async (thrown) => {
         await write();
         throw thrown;
       });
-      if (live === wanted) {
-        await writeIfChanged(paths.config, marked(config, wanted));
+      if (live === desiredDigest) {
+        await writeIfChanged(paths.config, withDigest(config, desiredDigest));
         return domains.put(map, signal);
       }
-      // a HAProxy that was just installed knows no map
+      // A newly installed HAProxy has no map.
       if (live !== undefined) await domains.putReachable(map, signal);
       await pace.turn(outdated);
-      pace.rest(RELOAD_INTERVAL);
+      pace.rest(RELOAD_INTERVAL_MS);
       const before = { config: await readIfThere(paths.config), map: await readIfThere(paths.map) };
       await write();
       try {
-        await reload(config, wanted, signal);
+        await reload(config, desiredDigest, signal);
       } catch (thrown) {
-        // What cannot be bound passes HAProxy's own check. Its next start must find what it could
-        // run.
+        // A port that cannot be bound passes validation. Restore the files, so that the next start
+        // succeeds.
         if (asCoveyError(thrown).code === 'invalid' && before.config) {
           await writeIfChanged(paths.config, before.config);
           await writeIfChanged(paths.map, before.map ?? '');
@@ -138,29 +145,32 @@ export const isFailingToStart = (container: { state: string; exitCode: number } 
 export const MARK = 'covey-';
 
 /**
- * HAProxy tells the description of the configuration that it runs, whoever wrote the file since.
+ * Embeds the digest as the configuration's description. HAProxy reports the description that it
+ * runs, even if the file has changed since.
  */
-function marked(config: string, wanted: string): string {
-  return config.replace(/^global$/m, `global\n    description ${MARK}${wanted}`);
+function withDigest(config: string, desiredDigest: string): string {
+  return config.replace(/^global$/m, `global\n    description ${MARK}${desiredDigest}`);
 }
 
 export function digest(config: string): string {
   return createHash('sha256').update(config).digest('hex').slice(0, 16);
 }
 
-/** The digest of the configuration that the worker runs; undefined where it is not one of ours. */
+/** Returns the digest of the running configuration, or undefined if covey did not write it. */
 export async function liveConfig(runtime: Command, signal: AbortSignal): Promise<string | undefined> {
   const info = await runtime('show info', signal);
   return new RegExp(`^description: ${MARK}(\\w+)$`, 'm').exec(info)?.[1];
 }
 
-/** What HAProxy found wrong, without its dates, process ids and the name of the scratch file. */
-function alerts(said: string, candidate: string): string {
-  const found = said
+/**
+ * Extracts HAProxy's alerts, without timestamps, process IDs and the name of the temporary file.
+ */
+function alerts(output: string, candidate: string): string {
+  const found = output
     .split('\n')
     .filter((line) => line.includes('[ALERT]'))
     .map((line) => line.replace(/^\[ALERT\]\s*\(\d+\)\s*:\s*/, '').replaceAll(candidate, 'haproxy.cfg'))
     .filter((line) => !/Fatal errors found|Error\(s\) found|Some protocols failed/.test(line));
-  const why = found.join('; ') || said.trim() || basename(candidate);
+  const why = found.join('; ') || output.trim() || basename(candidate);
   return joinSentences([`HAProxy rejected the configuration: ${why}`]);
 }

@@ -2,19 +2,19 @@ import { connect } from 'node:net';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
- * A HAProxy command socket: one line in, text out.
- * @param within longest wait for the answer, in milliseconds. Default: 5 s
+ * Sends one line to an HAProxy command socket and returns the response.
+ * @param timeoutMs default: 5 s
  */
-export type Command = (line: string, signal: AbortSignal, within?: number) => Promise<string>;
+export type Command = (line: string, signal: AbortSignal, timeoutMs?: number) => Promise<string>;
 
 /**
- * Speaks to HAProxy's runtime API, or to its master's, on a unix socket.
- * @throws CoveyError `unavailable` when nobody answers there
+ * Returns a client for HAProxy's runtime API or master CLI on a unix socket.
+ * @throws CoveyError `unavailable` if HAProxy does not respond
  */
 export function commandSocket(path: string): Command {
-  return (line, signal, within = 5_000) =>
+  return (line, signal, timeoutMs = 5_000) =>
     new Promise((resolve, reject) => {
-      const bounded = AbortSignal.any([signal, AbortSignal.timeout(within)]);
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);
       const fail = (cause: unknown) =>
         reject(
           new CoveyError('unavailable', `HAProxy is not responding on ${path}.`, {
@@ -22,17 +22,17 @@ export function commandSocket(path: string): Command {
             hint: 'Check that the container covey-haproxy is running on the node.',
           }),
         );
-      if (bounded.aborted) return fail(bounded.reason);
+      if (deadline.aborted) return fail(deadline.reason);
       const socket = connect(path);
       const chunks: Buffer[] = [];
       const stop = () => socket.destroy(new Error('timed out waiting for a response'));
-      bounded.addEventListener('abort', stop, { once: true });
+      deadline.addEventListener('abort', stop, { once: true });
       socket.on('data', (chunk) => chunks.push(chunk));
       socket.on('error', fail);
-      socket.on('close', () => bounded.removeEventListener('abort', stop));
+      socket.on('close', () => deadline.removeEventListener('abort', stop));
       socket.on('end', () => resolve(Buffer.concat(chunks).toString('utf8').trim()));
-      // No half-close after the command: HAProxy may take it for the end of the client and drop the
-      // answer.
+      // Do not half-close after the command. HAProxy may treat that as a disconnect and drop the
+      // response.
       socket.on('connect', () => socket.write(`${line}\n`));
     });
 }

@@ -22,51 +22,51 @@ const app = (name: string, more: Partial<HaproxyApp> = {}): HaproxyApp => ({
   ...more,
 });
 const names = async () => new Set(await readdir(run));
-const aside = (name: string) => asideName(holdId(name));
+const marker = (name: string) => asideName(holdId(name));
 const stay = (name: string) => stayName(holdId(name));
 const sockets = (name: string) =>
-  ['hold', 'pass'].flatMap((what) =>
-    ['http', 'https'].map((scheme) => `${what}-${holdId(name)}-${scheme}.sock`),
+  ['hold', 'pass'].flatMap((kind) =>
+    ['http', 'https'].map((scheme) => `${kind}-${holdId(name)}-${scheme}.sock`),
   );
 const waiting = (name: string) => ({ name, waits: true, passes: false });
 const passing = (name: string) => ({ name, waits: false, passes: true });
 
-it('there is a file for each app whose requests are led aside, until that ends', async () => {
-  const asides = asidesIn(run, AT_ONCE);
-  await asides.set([passing('a')]);
-  expect(await names()).toEqual(new Set([aside('a')]));
-  await asides.set(['a', 'c'].map(passing));
-  expect(await names()).toEqual(new Set([aside('a'), aside('c')]));
+it('keeps a marker file for each diverted app until its diversion ends', async () => {
+  const diversions = asidesIn(run, AT_ONCE);
+  await diversions.set([passing('a')]);
+  expect(await names()).toEqual(new Set([marker('a')]));
+  await diversions.set(['a', 'c'].map(passing));
+  expect(await names()).toEqual(new Set([marker('a'), marker('c')]));
   expect(await asidesIn(run, AT_ONCE).led()).toEqual(new Set(['a', 'c'].map(holdId)));
-  await asides.set([passing('c')]);
-  expect(await names()).toEqual(new Set([aside('c')]));
-  await asides.clear([]);
-  expect(await names()).toEqual(new Set([aside('c')]));
-  await asides.set([]);
+  await diversions.set([passing('c')]);
+  expect(await names()).toEqual(new Set([marker('c')]));
+  await diversions.clear([]);
+  expect(await names()).toEqual(new Set([marker('c')]));
+  await diversions.set([]);
   expect(await names()).toEqual(new Set());
 });
 
-it('those that have waited go on in the site to which they came, unless that has changed or serves elsewhere', async () => {
-  const asides = asidesIn(run, AT_ONCE);
-  await asides.set(['a', 'b', 'c'].map(waiting));
-  const all = ['a', 'b', 'c'].flatMap((name) => [aside(name), stay(name)]);
+it('keeps the stay file of a held app unless its site changes or its requests are forwarded', async () => {
+  const diversions = asidesIn(run, AT_ONCE);
+  await diversions.set(['a', 'b', 'c'].map(waiting));
+  const all = ['a', 'b', 'c'].flatMap((name) => [marker(name), stay(name)]);
   expect(await names()).toEqual(new Set(all));
-  // Another one's site; one that changes while they wait; one that goes back to where it was.
-  await asides.set([waiting('a'), waiting('b'), passing('c')], ['b', 'other']);
-  await asides.set([waiting('a'), waiting('b'), passing('c')]);
-  expect(await names()).toEqual(new Set([aside('a'), stay('a'), aside('b'), aside('c')]));
-  // Where it comes back to here somebody may have been told already to go on elsewhere.
-  await asides.set(['a', 'b', 'c'].map(waiting));
-  expect(await names()).toEqual(new Set([aside('a'), stay('a'), aside('b'), aside('c')]));
-  await asides.set([]);
-  await asides.clear([app('a', { waits: 'open' })]);
+  // `other` is not held, the site of `b` changes during the hold, and `c` switches to forwarding.
+  await diversions.set([waiting('a'), waiting('b'), passing('c')], ['b', 'other']);
+  await diversions.set([waiting('a'), waiting('b'), passing('c')]);
+  expect(await names()).toEqual(new Set([marker('a'), stay('a'), marker('b'), marker('c')]));
+  // If `c` is held again, some of its requests may already have been released for forwarding.
+  await diversions.set(['a', 'b', 'c'].map(waiting));
+  expect(await names()).toEqual(new Set([marker('a'), stay('a'), marker('b'), marker('c')]));
+  await diversions.set([]);
+  await diversions.clear([app('a', { waits: 'open' })]);
   expect(await names()).toEqual(new Set([stay('a')]));
-  await asides.set([waiting('b')]);
-  await asides.clear([app('b', { waits: 'closed' })]);
-  expect(await names()).toEqual(new Set([aside('b'), stay('b')]));
+  await diversions.set([waiting('b')]);
+  await diversions.clear([app('b', { waits: 'closed' })]);
+  expect(await names()).toEqual(new Set([marker('b'), stay('b')]));
 });
 
-it('the sockets of an app go when none of its requests waits or is passed on, and nothing else does', async () => {
+it('clear removes only the sockets of apps that neither hold nor forward requests', async () => {
   const others = ['caddy-http.7.sock', 'haproxy.sock', 'hold-on.txt', 'aside-what.txt'];
   for (const name of [...['a', 'b', 'gone', 'p'].flatMap(sockets), ...others])
     await writeFile(join(run, name), '');
@@ -80,11 +80,11 @@ it('the sockets of an app go when none of its requests waits or is passed on, an
   expect(await names()).toEqual(new Set([...['a', 'p'].flatMap(sockets), ...others]));
 });
 
-it('between two states requests wait until HAProxy has the next one, and go on in no site', () => {
+it('holds requests during a switch between holding and forwarding until HAProxy is updated', () => {
   const parts = (more: Partial<HaproxyApp>) =>
     new Map([['a', app('a', { master: 'n1', isAside: true, ...more })]]);
-  const before = (live: Partial<HaproxyApp>, wanted: Partial<HaproxyApp>) =>
-    asideBefore('n1', parts(live), new Map([...parts(wanted)].map(([name, value]) => [name, { value }])));
+  const before = (live: Partial<HaproxyApp>, desired: Partial<HaproxyApp>) =>
+    asideBefore('n1', parts(live), new Map([...parts(desired)].map(([name, value]) => [name, { value }])));
   const [waits, passes] = [{ waits: 'closed' }, { passesTo: '192.0.2.2' }] as const;
   expect(before(waits, passes)).toEqual([{ name: 'a', waits: true, passes: true }]);
   expect(before(passes, waits)).toEqual([waiting('a')]);
@@ -93,63 +93,63 @@ it('between two states requests wait until HAProxy has the next one, and go on i
   expect(before({ isAside: false }, waits)).toEqual([]);
 });
 
-it('those that have waited go on as fast as their app answers, and wait on where it is stopped again', async () => {
-  const answers: ((left: number) => void)[] = [];
+it('releases held requests as fast as the app responds, and stops if the app is held again', async () => {
+  const resolvers: ((left: number) => void)[] = [];
   const limits: number[] = [];
-  const underWay = (_id: string, limit: number) => {
+  const inFlight = (_id: string, limit: number) => {
     limits.push(limit);
-    return new Promise<number>((resolve) => answers.push(resolve));
+    return new Promise<number>((resolve) => resolvers.push(resolve));
   };
-  const asides = asidesIn(run, { underWay, hold: 30_000 });
-  await asides.set([waiting('a')]);
-  let gone = 0;
-  const withdraw = Array.from({ length: 200 }, () => asides.ask(holdId('a'), () => gone++));
-  await asides.set([]);
-  expect(gone).toBe(32);
-  answers.shift()?.(0);
-  await vi.waitFor(() => expect(gone).toBe(32 + 64));
-  // They take long: no more at a time, beside those that are not through.
-  answers.shift()?.(40);
-  await vi.waitFor(() => expect(gone).toBe(32 + 64 + 64));
+  const diversions = asidesIn(run, { underWay: inFlight, hold: 30_000 });
+  await diversions.set([waiting('a')]);
+  let released = 0;
+  const withdraw = Array.from({ length: 200 }, () => diversions.ask(holdId('a'), () => released++));
+  await diversions.set([]);
+  expect(released).toBe(32);
+  resolvers.shift()?.(0);
+  await vi.waitFor(() => expect(released).toBe(32 + 64));
+  // The app is slow, so the batch size stays the same.
+  resolvers.shift()?.(40);
+  await vi.waitFor(() => expect(released).toBe(32 + 64 + 64));
   withdraw.at(-1)?.();
-  await asides.set([waiting('a')]);
-  answers.shift()?.(40);
+  await diversions.set([waiting('a')]);
+  resolvers.shift()?.(40);
   await vi.waitFor(() => expect(limits).toEqual([8, 16, 56]));
-  expect(gone).toBe(160);
-  await asides.set([]);
-  await vi.waitFor(() => expect(gone).toBe(192));
-  answers.shift()?.(0);
-  await vi.waitFor(() => expect(gone).toBe(199));
+  expect(released).toBe(160);
+  await diversions.set([]);
+  await vi.waitFor(() => expect(released).toBe(192));
+  resolvers.shift()?.(0);
+  await vi.waitFor(() => expect(released).toBe(199));
 });
 
-it('where nobody tells how an app does its requests go on all the same, no more at a time', async () => {
+it('releases held requests in batches of constant size if the in-flight count is unknown', async () => {
   const limits: number[] = [];
-  const tells = [async () => undefined, () => Promise.reject(new Error('no view')), async () => 0];
-  const underWay = async (_id: string, limit: number) => {
+  const responses = [async () => undefined, () => Promise.reject(new Error('no view')), async () => 0];
+  const inFlight = async (_id: string, limit: number) => {
     limits.push(limit);
-    return tells.shift()?.();
+    return responses.shift()?.();
   };
-  const asides = asidesIn(run, { underWay, hold: 30_000 });
+  const diversions = asidesIn(run, { underWay: inFlight, hold: 30_000 });
   for (const count of [100, 10]) {
-    await asides.set([waiting('a')]);
-    let gone = 0;
-    for (let i = 0; i < count; i++) asides.ask(holdId('a'), () => gone++);
-    await asides.set([]);
-    await vi.waitFor(() => expect(gone).toBe(count));
+    await diversions.set([waiting('a')]);
+    let released = 0;
+    for (let i = 0; i < count; i++) diversions.ask(holdId('a'), () => released++);
+    await diversions.set([]);
+    await vi.waitFor(() => expect(released).toBe(count));
   }
   expect(limits).toEqual([8, 8, 8]);
 });
 
-it('who would get no answer in time any more goes on with the first', async () => {
-  const asides = asidesIn(run, { underWay: () => new Promise(() => undefined), hold: 1 });
-  await asides.set([waiting('a')]);
-  let gone = 0;
-  for (let i = 0; i < 100; i++) asides.ask(holdId('a'), () => gone++);
-  await asides.set([]);
-  expect(gone).toBe(100);
+it('releases requests that are close to their timeout with the first batch', async () => {
+  const diversions = asidesIn(run, { underWay: () => new Promise(() => undefined), hold: 1 });
+  await diversions.set([waiting('a')]);
+  let released = 0;
+  for (let i = 0; i < 100; i++) diversions.ask(holdId('a'), () => released++);
+  await diversions.set([]);
+  expect(released).toBe(100);
 });
 
-it('says where nothing can be led aside', async () => {
+it('fails with the directory in the message if the socket directory is missing', async () => {
   await rm(run, { recursive: true });
   const failed = {
     code: 'failed',

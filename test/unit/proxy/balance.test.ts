@@ -29,10 +29,10 @@ const settings = { internalCa: true };
 const text = (node: string, state?: BalanceState, maintenance = false) =>
   renderCaddyPart(withState(caddyApp('shop', record(), maintenance, node), 7, state), settings).trimEnd();
 
-const check = (said: string) => `http://shop.check.covey {
+const check = (body: string) => `http://shop.check.covey {
     bind unix//run/covey/caddy-http.sock|0600
-${said}}`;
-const asking = (port: number) => `    handle /0 {
+${body}}`;
+const checkHandlers = (port: number) => `    handle /0 {
         reverse_proxy shop-web-1:${port} {
             header_up Host a.example.com
             transport http {
@@ -76,22 +76,22 @@ const handshakes = (path: string) => `    handle ${path} {
     }
 `;
 
-describe('Caddy of a node', () => {
-  it('that is not the master has the sites of all nodes alone, and says whether they are answered', () => {
-    const said = text('n2');
-    expect(said).toContain('https://a.example.com {');
-    expect(said).not.toContain('db.example.com');
-    expect(said.endsWith(check(asking(80)))).toBe(true);
+describe('Caddy for an app on several nodes', () => {
+  it('has only the balanced sites and the check site on a node that is not the master', () => {
+    const rendered = text('n2');
+    expect(rendered).toContain('https://a.example.com {');
+    expect(rendered).not.toContain('db.example.com');
+    expect(rendered.endsWith(check(checkHandlers(80)))).toBe(true);
   });
 
-  it('that is the master has all sites', () => {
-    const said = text('n1');
-    expect(said).toContain('http://db.example.com {');
-    expect(said).toContain('http://a.example.com {');
-    expect(said.endsWith(check(asking(80)))).toBe(true);
+  it('has all sites and the check site on the master', () => {
+    const rendered = text('n1');
+    expect(rendered).toContain('http://db.example.com {');
+    expect(rendered).toContain('http://a.example.com {');
+    expect(rendered.endsWith(check(checkHandlers(80)))).toBe(true);
   });
 
-  it('says at once that nothing new is to come, and then tells who still comes to come back by another connection', () => {
+  it('responds to checks with 404 when leaving, and also closes client connections when gone', () => {
     const leaving = text('n1', { out: 'leaving' });
     expect(leaving).toContain('http://a.example.com {');
     expect(leaving.endsWith(check('    respond 404\n'))).toBe(true);
@@ -102,15 +102,15 @@ describe('Caddy of a node', () => {
     expect(gone.endsWith(check('    respond 404\n'))).toBe(true);
   });
 
-  it('has the sites of the release that runs there before it is recorded, and no longer', () => {
+  it('serves a release that is not committed yet, but only until the record changes', () => {
     const next = record({ caddyfile: 'http://a.example.com {\n\treverse_proxy shop-web-1:8080\n}\n' });
-    const said = text('n2', { record: next, index: 7 });
-    expect(said.endsWith(check(asking(8080)))).toBe(true);
+    const rendered = text('n2', { record: next, index: 7 });
+    expect(rendered.endsWith(check(checkHandlers(8080)))).toBe(true);
     expect(text('n2', { record: next, index: 6 })).toBe(text('n2'));
     expect(text('n2', { record: record({ balanced: null }), index: 7 })).toBe(text('n2'));
   });
 
-  it('asks itself for a certificate of each host, but for those of a release that is not recorded yet', () => {
+  it('checks the certificate of each host, except the new hosts of an uncommitted release', () => {
     const hosts = ['a.example.com', 'b.example.com'];
     const both = (...more: string[]) => {
       const all = [...hosts, ...more];
@@ -119,19 +119,19 @@ describe('Caddy of a node', () => {
     };
     const app = caddyApp('shop', both(), false, 'n2');
     expect(app.balance?.tlsHosts).toEqual(hosts);
-    const said = renderCaddyPart(app, settings);
-    // Of all at once, and of each.
-    expect(said.match(/tls_server_name .*/g)).toEqual(
+    const rendered = renderCaddyPart(app, settings);
+    // One check covers all hosts, and each host has its own.
+    expect(rendered.match(/tls_server_name .*/g)).toEqual(
       [...hosts, ...hosts].map((host) => `tls_server_name ${host}`),
     );
-    expect(said.match(/handle \/tls.*(?= \{)/g)).toEqual([
+    expect(rendered.match(/handle \/tls.*(?= \{)/g)).toEqual([
       ...['handle /tls', 'handle /tls/a.example.com', 'handle /tls/b.example.com', 'handle /tls/*'],
     ]);
     const next = withState(app, 7, { record: both('c.example.com'), index: 7 });
     expect(next.balance).toMatchObject({ hosts: [...hosts, 'c.example.com'], tlsHosts: hosts });
   });
 
-  it('that is none of them has nothing of the app', () => {
+  it('has no load balancing on an unlisted node, or if the app has only one node', () => {
     expect(caddyApp('shop', record(), false, 'n3')).toMatchObject({ master: 'n1' });
     expect(caddyApp('shop', record(), false, 'n3')).not.toHaveProperty('balance');
     const alone = record({ balanced: { nodes: ['n1'], services: ['web'], hosts: ['a.example.com'] } });
@@ -139,8 +139,8 @@ describe('Caddy of a node', () => {
   });
 });
 
-describe('HAProxy', () => {
-  it('knows the nodes, the hosts, and what to ask', () => {
+describe('HAProxy for an app on several nodes', () => {
+  it('gets the nodes, hosts, TLS hosts and number of checks from the record', () => {
     const hosts = ['a.example.com'];
     expect(haproxyApp('shop', record(), false).balance).toEqual({
       nodes: ['n1', 'n2'],
@@ -156,12 +156,12 @@ describe('HAProxy', () => {
     });
   });
 
-  it('leads to the master alone in maintenance', () => {
+  it('routes only to the master in maintenance', () => {
     expect(haproxyApp('shop', record(), true)).not.toHaveProperty('balance');
   });
 });
 
-describe('the port of a service without a site', () => {
+describe('the port of a balanced service without a site', () => {
   const haproxy = {
     db: {
       frontend: { mode: 'tcp', bind: ['*:5432'] },
@@ -185,7 +185,7 @@ describe('the port of a service without a site', () => {
     server: true,
   }));
 
-  it('leads to each node that has it, from all nodes', () => {
+  it('routes from every node to all nodes that run the service', () => {
     const app = record({ domains: [], urls: '', caddyfile: '', haproxy, balanced });
     const spread = spreadPorts(app, members);
     const texts = ['n1', 'n3'].map((node) => {
@@ -204,7 +204,7 @@ describe('the port of a service without a site', () => {
   });
 });
 
-describe('what a node knows better', () => {
+describe('the local balance state of a node', () => {
   const view = (index = 7, more: object = {}): View => ({
     apps: [
       { name: 'shop', index, record: record(more) },
@@ -213,7 +213,7 @@ describe('what a node knows better', () => {
     maintenance: new Set(),
     members: [],
   });
-  it('is in each view', () => {
+  it('is added to each view until it is cleared', () => {
     const states = createBalanceStates('n2');
     const before = view();
     expect(states.added(before)).toBe(before);
@@ -225,10 +225,10 @@ describe('what a node knows better', () => {
   });
 
   it.each<[string, View, BalanceState]>([
-    ['the record has it', view(8), { record: record(), index: 7 }],
-    ['this is none of its nodes', view(7, { balanced: null }), { out: 'gone' }],
-    ['the app is gone', { ...view(), apps: [] }, { out: 'gone' }],
-  ])('is forgotten when %s', (_why, next, state) => {
+    ['the record has a newer generation', view(8), { record: record(), index: 7 }],
+    ['the app no longer runs on this node', view(7, { balanced: null }), { out: 'gone' }],
+    ['the app is removed', { ...view(), apps: [] }, { out: 'gone' }],
+  ])('is dropped when %s', (_why, next, state) => {
     const states = createBalanceStates('n2');
     states.set('shop', state);
     expect(states.added(view())).toHaveProperty('balance');

@@ -2,13 +2,16 @@ import { expect, it } from 'vitest';
 import { createAdapter, type Pieces } from '../../../src/proxy/caddy/adapter.ts';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 
-/** A Caddy whose Caddyfiles have a host a line; `refused` are words that it does not take. */
-function reader() {
-  const refused = new Set<string>();
+/**
+ * Creates an adapter on a fake Caddy whose Caddyfiles have one host per line. It rejects the words
+ * in `rejected`.
+ */
+function setUp() {
+  const rejected = new Set<string>();
   const read: string[] = [];
   const { adapt, forget } = createAdapter(async (text): Promise<CaddyConfig> => {
     const words = text.split(/\s+/);
-    const wrong = words.find((word) => refused.has(word));
+    const wrong = words.find((word) => rejected.has(word));
     read.push(words.join(' '));
     if (wrong !== undefined) throw new Error(`no ${wrong}`);
     const listen = ['unix//run/covey/caddy-http.sock'];
@@ -17,36 +20,36 @@ function reader() {
   });
   const hosts = async (...apps: string[]) => {
     read.length = 0;
-    const pieces: Pieces = ['common', ...apps];
-    const { routes = [] } = (await adapt(pieces)).apps?.http?.servers.srv0 ?? {};
+    const sections: Pieces = ['common', ...apps];
+    const { routes = [] } = (await adapt(sections)).apps?.http?.servers.srv0 ?? {};
     return JSON.stringify(routes).match(/\w+\.test/g) ?? [];
   };
-  return { hosts, read, refused, forget };
+  return { hosts, read, rejected, forget };
 }
 
-it('reads of a changed app what it was and what it is', async () => {
-  const { hosts, read } = reader();
+it('adapts only the old and the new section of a changed app', async () => {
+  const { hosts, read } = setUp();
   expect(await hosts('a.test', 'b.test')).toEqual(['a.test', 'b.test']);
   expect(await hosts('a.test', 'c.test')).toEqual(['c.test', 'a.test']);
   expect(read).toEqual(['common b.test', 'common c.test']);
 });
 
-it('reads the whole where an app has a host of another one', async () => {
-  const { hosts, read } = reader();
+it('adapts the full file if an app uses the host of another app', async () => {
+  const { hosts, read } = setUp();
   await hosts('a.test', 'b.test');
   expect(await hosts('a.test', 'b.test', 'c.test a.test')).toHaveLength(4);
   expect(read.at(-1)).toBe('common a.test b.test c.test a.test');
 });
 
-it('reads the whole where what an app was cannot be read any more', async () => {
-  const { hosts, refused } = reader();
+it('adapts the full file if the old section of an app can no longer be adapted', async () => {
+  const { hosts, rejected } = setUp();
   await hosts('a.test', 'b.test');
-  refused.add('b.test');
+  rejected.add('b.test');
   expect(await hosts('a.test', 'c.test')).toEqual(['a.test', 'c.test']);
 });
 
-it('reads the whole for a Caddy that was started again, and for one that refuses what came of it', async () => {
-  const { hosts, read, forget } = reader();
+it('adapts the full file if nothing changed, and after forget()', async () => {
+  const { hosts, read, forget } = setUp();
   await hosts('a.test');
   await hosts('a.test');
   expect(read).toEqual(['common a.test']);
@@ -55,10 +58,10 @@ it('reads the whole for a Caddy that was started again, and for one that refuses
   expect(read[0]).toBe('common a.test b.test');
 });
 
-it('says of what cannot be read what is wrong with the whole, and goes on from what was', async () => {
-  const { hosts, read, refused } = reader();
+it('throws the error for the full file if a section is invalid, and keeps the previous result', async () => {
+  const { hosts, read, rejected } = setUp();
   await hosts('a.test');
-  refused.add('b.test');
+  rejected.add('b.test');
   await expect(hosts('a.test', 'b.test')).rejects.toThrow('no b.test');
   expect(read.at(-1)).toBe('common a.test b.test');
   expect(await hosts('a.test', 'c.test')).toEqual(['c.test', 'a.test']);

@@ -4,7 +4,7 @@ import { asideRoutes, withWayOut } from '../../../src/proxy/caddy/asides.ts';
 const paths = { run: '/run/covey', pages: '/srv' };
 const mark = { handler: 'vars', covey_aside: 'ca978112ca1b' };
 const encode = { handler: 'encode' };
-const answer = { handler: 'static_response' };
+const respond = { handler: 'static_response' };
 const invoke = { handler: 'invoke', name: 'covey-aside' };
 const site = (...routes: object[]) => ({
   match: [{ host: ['a.example.com'] }],
@@ -13,49 +13,53 @@ const site = (...routes: object[]) => ({
 });
 const routesOf = (routes: object[]) => routes.map(withWayOut);
 
-describe('the way out of a site', () => {
-  it('comes before all that its CADDYFILE says, with the mark that tells the app', () => {
-    const own = site({ match: [{ path: ['/x'] }], handle: [encode] }, { handle: [encode, mark, answer] });
+describe('the diversion route of a site', () => {
+  it("comes right after the app's marker, before all handlers from the CADDYFILE", () => {
+    const own = site({ match: [{ path: ['/x'] }], handle: [encode] }, { handle: [encode, mark, respond] });
     expect(routesOf([own])).toEqual([
       site(
         { handle: [mark, invoke] },
         { match: [{ path: ['/x'] }], handle: [encode] },
-        { handle: [encode, answer] },
+        { handle: [encode, respond] },
       ),
     ]);
-    expect(routesOf([site({ handle: [mark] }, { handle: [answer] })])).toEqual([
-      site({ handle: [mark, invoke] }, { handle: [answer] }),
+    expect(routesOf([site({ handle: [mark] }, { handle: [respond] })])).toEqual([
+      site({ handle: [mark, invoke] }, { handle: [respond] }),
     ]);
   });
 
-  it('is none where there is no mark', () => {
-    const other = [site({ handle: [{ handler: 'vars', x: 'y' }] }), { terminal: true }, { handle: [answer] }];
+  it('is not added to a route without a marker', () => {
+    const other = [
+      site({ handle: [{ handler: 'vars', x: 'y' }] }),
+      { terminal: true },
+      { handle: [respond] },
+    ];
     expect(routesOf(other)).toEqual(other);
   });
 
-  it("asks by the app's own socket as long as its file is there, and leaves all else to the site", () => {
+  it("sends a subrequest to the app's hold socket while the marker file exists, and is not terminal", () => {
     const named_routes = asideRoutes('https', paths);
     const [route] = JSON.parse(JSON.stringify(named_routes['covey-aside'])).handle;
-    const isThere = { file: { root: '/run/covey', try_files: ['/aside-{http.vars.covey_aside}'] } };
-    const asked = route.routes.find(({ match }: { match: object[] }) => 'file' in (match[0] ?? {}));
-    expect(asked.match).toEqual([isThere]);
-    expect(asked).not.toHaveProperty('terminal');
-    expect(asked.handle).toEqual([{ handler: 'invoke', name: 'covey-wait' }]);
+    const fileExists = { file: { root: '/run/covey', try_files: ['/aside-{http.vars.covey_aside}'] } };
+    const holdRoute = route.routes.find(({ match }: { match: object[] }) => 'file' in (match[0] ?? {}));
+    expect(holdRoute.match).toEqual([fileExists]);
+    expect(holdRoute).not.toHaveProperty('terminal');
+    expect(holdRoute.handle).toEqual([{ handler: 'invoke', name: 'covey-wait' }]);
     expect(JSON.stringify(named_routes['covey-wait'])).toContain(
       '"upstreams":[{"dial":"unix//run/covey/hold-{http.vars.covey_aside}-https.sock"}]',
     );
   });
 
-  it('is written once, since Caddy makes all of it anew at each load', () => {
+  it('defines each handler once, because Caddy provisions all of them on each load', () => {
     const text = JSON.stringify(asideRoutes('https', paths));
     const parts = ['hold-{', 'pass-{', '"file_server"', 'This site is under maintenance.'];
     expect(parts.map((part) => text.split(part).length - 1)).toEqual([1, 1, 1, 1]);
   });
 
-  it('what is passed on comes from whoever brought it, so that a trusted balancer is believed there too', () => {
+  it("forwards with the direct sender's address, so that the receiver still trusts a load balancer", () => {
     const named_routes = asideRoutes('http', paths);
     const sender = '{"handler":"vars","client_ip":"{http.request.remote.host}"}';
-    const way = '"upstreams":[{"dial":"unix//run/covey/pass-{http.vars.covey_aside}-http.sock"}]';
-    expect(JSON.stringify(named_routes)).toContain(`[${sender},{"handler":"reverse_proxy",${way}`);
+    const upstream = '"upstreams":[{"dial":"unix//run/covey/pass-{http.vars.covey_aside}-http.sock"}]';
+    expect(JSON.stringify(named_routes)).toContain(`[${sender},{"handler":"reverse_proxy",${upstream}`);
   });
 });

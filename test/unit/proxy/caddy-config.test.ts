@@ -19,11 +19,11 @@ const at = {
   https: '/run/covey/caddy-https.sock',
   asides: { run: '/run/covey', pages: '/srv' },
 };
-const answered = (result: unknown) => ({ status: 200, body: JSON.stringify({ result, warnings: [] }) });
+const adaptResponse = (result: unknown) => ({ status: 200, body: JSON.stringify({ result, warnings: [] }) });
 
-describe('a configuration', () => {
-  it('is moved to the sockets of a slot, and stays what it is', () => {
-    const moved = atSlot(configOf(answered(config)), at);
+describe('the Caddy configuration', () => {
+  it('moves its sockets to a slot and keeps its other settings', () => {
+    const moved = atSlot(configOf(adaptResponse(config)), at);
     expect(addressesOf(moved)).toEqual([
       'unix//run/covey/caddy-http.17.sock|0600',
       'tcp/127.0.0.1:443',
@@ -40,46 +40,46 @@ describe('a configuration', () => {
     ]);
   });
 
-  it('that asks itself reaches itself, and others where they are', () => {
+  it('dials its own sockets in the same slot, and other upstreams unchanged', () => {
     const dials = (...dial: string[]) => [{ handle: [{ upstreams: dial.map((each) => ({ dial: each })) }] }];
-    const asking = structuredClone(config);
+    const withProxy = structuredClone(config);
     const routes = dials('unix//run/covey/caddy-https.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80');
-    Object.assign(asking.apps.http.servers.srv0, { routes });
-    expect(atSlot(configOf(answered(asking)), at).apps?.http?.servers.srv0?.routes[2]).toEqual(
+    Object.assign(withProxy.apps.http.servers.srv0, { routes });
+    expect(atSlot(configOf(adaptResponse(withProxy)), at).apps?.http?.servers.srv0?.routes[2]).toEqual(
       dials('unix//run/covey/caddy-https.17.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80')[0],
     );
   });
 
-  it('says the transport of each proxy, wherever it stands', () => {
+  it('has an explicit transport in every proxy, including nested ones', () => {
     const proxy = (more: object) => ({ handler: 'reverse_proxy', ...more });
-    const asking = (inner: object, outer: object, other: object) => {
-      const asked = { ...proxy(outer), handle_response: [{ routes: [{ handle: [proxy(inner)] }] }] };
-      const servers = { srv0: { listen: [], routes: [{ handle: [asked, proxy(other)] }] } };
+    const withProxy = (inner: object, outer: object, other: object) => {
+      const outerProxy = { ...proxy(outer), handle_response: [{ routes: [{ handle: [proxy(inner)] }] }] };
+      const servers = { srv0: { listen: [], routes: [{ handle: [outerProxy, proxy(other)] }] } };
       return { apps: { http: { servers } } };
     };
     const [http, fastcgi] = ['http', 'fastcgi'].map((protocol) => ({ transport: { protocol } }));
-    expect(configOf(answered(asking({}, {}, { ...fastcgi })))).toEqual(
-      asking({ ...http }, { ...http }, { ...fastcgi }),
+    expect(configOf(adaptResponse(withProxy({}, {}, { ...fastcgi })))).toEqual(
+      withProxy({ ...http }, { ...http }, { ...fastcgi }),
     );
   });
 
-  it('has who reached nobody try all others, by what the site says of failures', () => {
+  it("retries a dial error with the site's passive health checks, or with defaults", () => {
     const next = (health_checks?: object) => {
       const retry_match = [{ not: [{ path: ['*'] }] }];
       const proxy = { handler: 'reverse_proxy', load_balancing: { retries: 20, retry_match }, health_checks };
       const servers = { srv0: { listen: [], routes: [{ handle: [proxy] }] } };
       const [route] =
-        configOf(answered({ apps: { http: { servers } } })).apps?.http?.servers.srv0?.routes ?? [];
-      const [bound] = (route as { handle: { errors: { routes: { handle: object[] }[] } }[] }).handle;
-      return bound?.errors.routes[0]?.handle[0];
+        configOf(adaptResponse({ apps: { http: { servers } } })).apps?.http?.servers.srv0?.routes ?? [];
+      const [rewritten] = (route as { handle: { errors: { routes: { handle: object[] }[] } }[] }).handle;
+      return rewritten?.errors.routes[0]?.handle[0];
     };
     expect(next()).toMatchObject({ health_checks: { passive: { fail_duration: '250ms', max_fails: 1 } } });
     const passive = { fail_duration: 30_000_000_000, max_fails: 3 };
     expect(next({ active: { uri: '/' }, passive })).toHaveProperty('health_checks', { passive });
   });
 
-  it('has the way out of its sites for the scheme by which a server is reached', () => {
-    const servers = atSlot(configOf(answered(config)), at).apps?.http?.servers;
+  it('has hold routes for the scheme of each server', () => {
+    const servers = atSlot(configOf(adaptResponse(config)), at).apps?.http?.servers;
     const text = (name: string) => JSON.stringify(servers?.[name]?.named_routes);
     expect(text('srv0')).toContain('-http.sock');
     expect(text('srv0')).not.toContain('"tls"');
@@ -87,44 +87,50 @@ describe('a configuration', () => {
     expect(text('srv1')).toContain('"server_name":"{http.request.host}"');
   });
 
-  it('has no limit for pauses where Caddy knows one, and else no word of it', () => {
+  it('disables idle limits only if Caddy supports them', () => {
     const servers = (hasIdleLimits: boolean) =>
-      Object.values(atSlot(configOf(answered(config)), { ...at, hasIdleLimits }).apps?.http?.servers ?? {});
+      Object.values(
+        atSlot(configOf(adaptResponse(config)), { ...at, hasIdleLimits }).apps?.http?.servers ?? {},
+      );
     const none = { read_idle_timeout: -1, write_idle_timeout: -1 };
     expect(servers(true)).toEqual([expect.objectContaining(none), expect.objectContaining(none)]);
     expect(JSON.stringify(servers(false))).not.toContain('idle');
   });
 
-  it("leaves it to Caddy to tell connections apart where a site's hosts are not known", () => {
+  it('leaves the SNI check to Caddy if a client certificate policy lists no hosts', () => {
     const guarded = structuredClone(config);
     const policies = (match: object) => ({
       tls_connection_policies: [{ ...match, client_authentication: { mode: 'require' } }, {}],
     });
-    const strict = () => atSlot(configOf(answered(guarded)), at).apps?.http?.servers.srv1?.strict_sni_host;
+    const strict = () =>
+      atSlot(configOf(adaptResponse(guarded)), at).apps?.http?.servers.srv1?.strict_sni_host;
     Object.assign(guarded.apps.http.servers.srv1, policies({ match: { sni: ['a.example.com'] } }));
     expect(strict()).toBe(false);
     Object.assign(guarded.apps.http.servers.srv1, policies({}));
     expect(strict()).toBeUndefined();
   });
 
-  it('without sites has nowhere to go', () => {
+  it('is unchanged and has no addresses if it has no sites', () => {
     const none = { admin: config.admin };
-    expect(atSlot(configOf(answered(none)), at)).toEqual(none);
+    expect(atSlot(configOf(adaptResponse(none)), at)).toEqual(none);
     expect(addressesOf(none)).toEqual([]);
   });
 
-  it.each(['hello', '{}', '{"result":{"apps":{"http":{"servers":[]}}}}'])('is none: %s', (body) => {
-    expect(() => configOf({ status: 200, body })).toThrow(
-      'Caddy did not return a valid configuration for the Caddyfile.',
-    );
-  });
+  it.each(['hello', '{}', '{"result":{"apps":{"http":{"servers":[]}}}}'])(
+    'is rejected if the adapt response is %s',
+    (body) => {
+      expect(() => configOf({ status: 200, body })).toThrow(
+        'Caddy did not return a valid configuration for the Caddyfile.',
+      );
+    },
+  );
 
   it.each([
     [200, '["tcp/127.0.0.1:80","unix//run/covey/caddy-http.17.sock|0600"]', '17'],
     [200, '["unix//run/covey/caddy-http.sock|0600"]', undefined],
     [200, 'null', undefined],
     [400, '{"error":"invalid traversal path"}', undefined],
-  ])('tells which slot it has (%s %s)', (status, body, slot) => {
+  ])('has its slot parsed from a listen response (%s %s)', (status, body, slot) => {
     expect(slotIn({ status, body })).toBe(slot);
   });
 });

@@ -4,7 +4,7 @@ import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 import { sharedJson } from '../../../src/proxy/caddy/json.ts';
 import { sharing } from '../../../src/proxy/caddy/shared.ts';
 
-/** What sites have in common. */
+/** Generates proxies that sites can share. */
 const proxy = fc.record({
   handler: fc.constant('reverse_proxy'),
   upstreams: fc.constantFrom('a:80', 'b:80').map((dial) => [{ dial }]),
@@ -13,10 +13,10 @@ const proxy = fc.record({
 const site = fc.array(proxy).map((handle) => ({ handle: [{ handler: 'subroute', routes: [{ handle }] }] }));
 
 const json = fc.jsonValue({ maxDepth: 2 });
-/** An object with members that JSON leaves out, and any names. */
-const object = <T extends object>(known: fc.Arbitrary<T>) =>
+/** Generates objects with arbitrary extra keys, including undefined values that JSON omits. */
+const object = <T extends object>(required: fc.Arbitrary<T>) =>
   fc
-    .tuple(fc.dictionary(fc.string(), fc.option(json, { nil: undefined })), known)
+    .tuple(fc.dictionary(fc.string(), fc.option(json, { nil: undefined })), required)
     .map(([others, own]): T => ({ ...others, ...own }));
 const server = object(
   fc.record({
@@ -29,23 +29,23 @@ const config = object(
   fc.record({ apps: object(fc.record({ http }, { requiredKeys: [] })) }, { requiredKeys: [] }),
 );
 
-/** The same configuration as a value, made anew each time. */
-function withShared(given: CaddyConfig): CaddyConfig {
-  const all = given.apps?.http;
-  if (all === undefined) return given;
+/** The reference implementation, which builds the shared configuration without a cache. */
+function withShared(input: CaddyConfig): CaddyConfig {
+  const all = input.apps?.http;
+  if (all === undefined) return input;
   const servers = Object.entries(all.servers).map(([name, server]) => {
-    const made = server.routes.map(sharing);
-    const named = Object.assign({ ...server.named_routes }, ...made.map((each) => each.named));
-    return [name, { ...server, routes: made.map(({ route }) => route), named_routes: named }];
+    const extracted = server.routes.map(sharing);
+    const named = Object.assign({ ...server.named_routes }, ...extracted.map((each) => each.named));
+    return [name, { ...server, routes: extracted.map(({ route }) => route), named_routes: named }];
   });
-  return { ...given, apps: { ...given.apps, http: { ...all, servers: Object.fromEntries(servers) } } };
+  return { ...input, apps: { ...input.apps, http: { ...all, servers: Object.fromEntries(servers) } } };
 }
 
-it('is to the byte what JSON makes of it, also of routes that were there before', () => {
+it('produces exactly the output of JSON.stringify, including for cached routes', () => {
   fc.assert(
-    fc.property(config, (given) => {
-      expect(sharedJson(given)).toBe(JSON.stringify(withShared(given)));
-      const next = { more: [], ...given };
+    fc.property(config, (input) => {
+      expect(sharedJson(input)).toBe(JSON.stringify(withShared(input)));
+      const next = { more: [], ...input };
       expect(sharedJson(next)).toBe(JSON.stringify(withShared(next)));
     }),
   );

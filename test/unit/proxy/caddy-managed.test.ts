@@ -3,8 +3,8 @@ import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 import { withManaged } from '../../../src/proxy/caddy/managed.ts';
 
 /**
- * What Caddy makes of a site with `tls CERT KEY`, and of others: one of the same app, and one of
- * another.
+ * Returns the adapted configuration of a site with `tls CERT KEY`, a second site of the same app,
+ * and a site of another app.
  */
 function config(certificates: object): CaddyConfig {
   const server = {
@@ -21,15 +21,15 @@ function config(certificates: object): CaddyConfig {
 
 const load_files = [{ certificate: '/srv/x.pem', key: '/srv/x.key', tags: ['cert0'] }];
 
-it('has Caddy get certificates for the sites of other apps, whatever one app has loaded', () => {
+it('makes Caddy obtain certificates for other apps if one app loads its own', () => {
   expect(withManaged(config({ load_files })).apps?.tls).toEqual({
     certificates: { load_files, automate: ['c.x.test'] },
   });
 });
 
 it.each([
-  ['nothing is loaded', {}],
-  ['certificates are renewed', { load_files, load_pem: [] }],
-])('changes nothing where %s', (_, certificates) => {
+  ['no certificate is loaded', {}],
+  ['certificates are being reissued', { load_files, load_pem: [] }],
+])('changes nothing if %s', (_, certificates) => {
   expect(withManaged(config(certificates))).toEqual(config(certificates));
 });

@@ -6,25 +6,25 @@ const info = log('info', { msg: 'using config from stdin' });
 
 it.each([
   [
-    'older versions',
+    'an older version',
     [info, 'Error: -:2: unrecognized directive: nope'],
     'Error: -:2: unrecognized directive: nope',
   ],
   [
-    'newer ones',
+    'a newer version',
     [info, log('error', { msg: '-:2: unrecognized directive: nope' })],
     '-:2: unrecognized directive: nope',
   ],
   [
-    'with the cause apart',
+    'a log entry with a separate cause',
     [
       log('warn', { msg: 'not formatted' }),
       log('error', { msg: 'loading', error: 'no such file', file: '-' }),
     ],
     'loading: no such file',
   ],
-  ['where it did not get to it', ['', info, 'exec: "caddy": not found', ''], 'exec: "caddy": not found'],
-  ['that say nothing', [info], 'no reason was given'],
-])("a refusal has Caddy's own words: %s", (_, lines, said) => {
-  expect(refusalIn(lines.join('\n'))).toBe(said);
+  ['a command that did not start', ['', info, 'exec: "caddy": not found', ''], 'exec: "caddy": not found'],
+  ['a run that printed no error', [info], 'no reason was given'],
+])("extracts Caddy's error from the output of %s", (_, lines, expected) => {
+  expect(refusalIn(lines.join('\n'))).toBe(expected);
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { requestsIn } from '../../../src/proxy/caddy/requests.ts';
 
-it('tells how many requests and streams each host has', () => {
+it('returns the number of requests and streams per host', () => {
   const body = JSON.stringify([
     { address: 'foo-web-1.:80', num_requests: 2, fails: 0 },
     { address: 'Foo-web-1{http.vars.covey_stream}:80', num_requests: 3, fails: 0 },
@@ -15,13 +15,13 @@ it('tells how many requests and streams each host has', () => {
 });
 
 it.each([
-  ['each is told by its host too', 2, []],
+  ['all are also listed by host', 2, []],
   [
-    'an older Caddy, or one that counts them for a proxy of the same address',
+    'some are not listed by host, as with an older Caddy',
     5,
     [{ host: undefined, kind: 'requests', count: 3 }],
   ],
-] as const)('knows requests by proxies that apps have in common: %s', (_, shared, unknown) => {
+] as const)('counts each request of the shared proxies once if %s', (_, shared, unknown) => {
   const body = JSON.stringify([
     { address: '{http.vars.covey_upstream}', num_requests: shared, fails: 0 },
     { address: 'foo-web-1:80', num_requests: 1, fails: 0 },
@@ -34,11 +34,8 @@ it.each([
   ]);
 });
 
-it.each(['', '{"error":"unknown"}', '[{"address":"a:1"}]'])(
-  'what is something else tells nothing: %s',
-  (body) => {
-    expect(() => requestsIn({ status: 200, body })).toThrow(
-      'Caddy did not return a valid list of in-flight requests.',
-    );
-  },
-);
+it.each(['', '{"error":"unknown"}', '[{"address":"a:1"}]'])('rejects the invalid response %s', (body) => {
+  expect(() => requestsIn({ status: 200, body })).toThrow(
+    'Caddy did not return a valid list of in-flight requests.',
+  );
+});

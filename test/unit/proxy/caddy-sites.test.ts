@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 import { sitesIn, withoutSites, withSites } from '../../../src/proxy/caddy/sites.ts';
 
-/** What Caddy makes of sites, each by the socket where it is served. */
+/** Returns the adapted configuration of these sites, with one server per scheme. */
 function config(...sites: (readonly ['http' | 'https', string])[]): CaddyConfig {
   const server = (scheme: string) => ({
     listen: [`unix//run/covey/caddy-${scheme}.sock`],
@@ -13,23 +13,23 @@ function config(...sites: (readonly ['http' | 'https', string])[]): CaddyConfig 
   return { apps: { http: { servers: { srv0: server('http'), srv1: server('https') } } } };
 }
 
-it('takes away the sites of an app, and none of others', () => {
+it('removes only the sites of the given app', () => {
   const [own, others] = [['https', 'b.test'] as const, ['http', 'a.test'] as const];
-  const had = sitesIn(config(own), config());
+  const sites = sitesIn(config(own), config());
   const third = ['https', 'c.test'] as const;
-  expect(had && withoutSites(config(others, own, third), had)).toEqual(config(others, third));
+  expect(sites && withoutSites(config(others, own, third), sites)).toEqual(config(others, third));
 });
 
-it('leaves it to Caddy where a server has no sites then, or where one would be new', () => {
+it('returns undefined if a server would lose its last site or get its first', () => {
   const own = ['https', 'b.test'] as const;
-  const had = sitesIn(config(own), config());
-  expect(had && withoutSites(config(['http', 'a.test'], own), had)).toBeUndefined();
-  expect(had && withSites(config(['http', 'a.test']), had)).toBeUndefined();
+  const sites = sitesIn(config(own), config());
+  expect(sites && withoutSites(config(['http', 'a.test'], own), sites)).toBeUndefined();
+  expect(sites && withSites(config(['http', 'a.test']), sites)).toBeUndefined();
 });
 
-it('leaves it to Caddy where another app has the same host by HTTP', () => {
+it('returns undefined if another app serves the same host over HTTP', () => {
   const own = ['https', 'a.test'] as const;
-  const had = sitesIn(config(own), config());
-  expect(had?.servers).toHaveLength(1);
-  expect(had && withoutSites(config(['http', 'a.test'], own), had)).toBeUndefined();
+  const sites = sitesIn(config(own), config());
+  expect(sites?.servers).toHaveLength(1);
+  expect(sites && withoutSites(config(['http', 'a.test'], own), sites)).toBeUndefined();
 });

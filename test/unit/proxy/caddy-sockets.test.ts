@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { caddySockets, newSlot, type Slot, slotOf, socketOf } from '../../../src/proxy/caddy/sockets.ts';
 
-/** A folder for the sockets and one for the links, and what may listen there. */
+/**
+ * Creates the directories for the sockets and the symlinks, and a function to listen on a socket.
+ */
 async function setUp() {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-sockets-'));
-  const at = (name: string) => join(folder, name);
+  const directory = await mkdtemp(join(tmpdir(), 'covey-sockets-'));
+  const at = (name: string) => join(directory, name);
   await mkdir(at('links'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const listen = async (name: string) => {
     const server = createServer((socket) => socket.destroy());
     await new Promise<void>((resolve) => server.listen(at(name), resolve));
@@ -22,14 +24,14 @@ async function setUp() {
   };
   const links = { http: at('links/http.sock'), https: at('links/https.sock') };
   const sockets = caddySockets({ http: at('http.sock'), https: at('https.sock'), links, seen: '/seen' });
-  const leadTo = () => Promise.all([readlink(links.http), readlink(links.https)]);
-  return { folder, links, sockets, listen, leadTo };
+  const linkTargets = () => Promise.all([readlink(links.http), readlink(links.https)]);
+  return { directory, links, sockets, listen, linkTargets };
 }
 
 const soon = () => AbortSignal.timeout(300);
 const to = (slot: Slot) => [`/seen/http.${slot}.sock`, `/seen/https.${slot}.sock`];
 
-it('moves only sockets to a slot', () => {
+it('moves unix sockets to a slot and leaves TCP addresses unchanged', () => {
   expect(socketOf('unix//run/covey/caddy-http.sock|0600', '1')).toBe(
     'unix//run/covey/caddy-http.1.sock|0600',
   );
@@ -38,24 +40,24 @@ it('moves only sockets to a slot', () => {
   expect(socketOf('tcp/127.0.0.1:443', '1')).toBe('tcp/127.0.0.1:443');
 });
 
-it('leads to one slot and to another', async () => {
-  const { sockets, leadTo } = await setUp();
+it('points the symlinks at each slot in turn', async () => {
+  const { sockets, linkTargets } = await setUp();
   for (const slot of ['2', '1', '1', newSlot()]) {
     sockets.point(slot);
-    expect(await leadTo()).toEqual(to(slot));
+    expect(await linkTargets()).toEqual(to(slot));
   }
 });
 
-it('removes what is left of others, and nothing else', async () => {
-  const { sockets, listen, folder } = await setUp();
+it('clear removes only the HTTP and TLS sockets of other slots', async () => {
+  const { sockets, listen, directory } = await setUp();
   const names = ['http.1.sock', 'https.1.sock', 'http.2.sock', 'admin.1.sock', 'http.sock'];
   for (const name of names) await listen(name);
   await sockets.clear(['2']);
   const left = ['admin.1.sock', 'http.2.sock', 'http.sock', 'links'];
-  expect((await readdir(folder)).sort()).toEqual(left);
+  expect((await readdir(directory)).sort()).toEqual(left);
 });
 
-it('waits until all of a configuration is there', async () => {
+it('waits until all sockets of a configuration accept connections', async () => {
   const { sockets, listen } = await setUp();
   const addresses = ['unix//run/http.1.sock|0600', 'tcp/127.0.0.1:443', 'unix//run/https.1.sock|0600'];
   await listen('http.1.sock');
@@ -68,9 +70,9 @@ it('waits until all of a configuration is there', async () => {
   await expect(opened).resolves.toBeUndefined();
 });
 
-it('says which link cannot be made', async () => {
-  const { folder, links, sockets } = await setUp();
-  await rm(join(folder, 'links'), { recursive: true });
+it('names the symlink in the error if it cannot be created', async () => {
+  const { directory, links, sockets } = await setUp();
+  await rm(join(directory, 'links'), { recursive: true });
   expect(() => sockets.point('1')).toThrow(
     expect.objectContaining({
       code: 'failed',

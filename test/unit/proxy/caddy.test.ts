@@ -9,23 +9,23 @@ import { createCaddy } from '../../../src/proxy/caddy/caddy.ts';
 
 const forever = new AbortController().signal;
 
-/** A configuration whose load ends only when the old servers are gone. */
+/** A configuration whose load gets a response only after the old servers have shut down. */
 const late = { apps: { http: { servers: { srv0: { listen: ['unix//run/http.sock|0600'] } } } } };
 
 /**
- * An admin API that refuses what it is told to, and a pace that writes down what it is asked.
- * @param unknown an option that this version has not
+ * Starts a fake admin API that rejects the text "bad", with a rate limiter that records its calls.
+ * @param unknown an option that this Caddy version does not support
  */
 async function setUp(unknown?: string) {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-caddy-'));
-  const socket = join(folder, 'admin.sock');
+  const directory = await mkdtemp(join(tmpdir(), 'covey-caddy-'));
+  const socket = join(directory, 'admin.sock');
   const took: number[] = [];
-  const ending: ServerResponse[] = [];
+  const pendingLoads: ServerResponse[] = [];
   const slots: string[] = [];
   const loaded: string[] = [];
   const listening = new Map<string, string[]>();
   const server = createServer(async (request, response) => {
-    const begun = performance.now();
+    const startedAt = performance.now();
     let text = '';
     for await (const chunk of request) text += chunk;
     if (request.method === 'GET') {
@@ -33,18 +33,18 @@ async function setUp(unknown?: string) {
       return response.end(JSON.stringify(listening.get(name) ?? null));
     }
     response.statusCode = text === 'bad' || (unknown && text.includes(unknown)) ? 400 : 200;
-    took.push(performance.now() - begun);
+    took.push(performance.now() - startedAt);
     if (request.url === '/load') loaded.push(text);
     if (request.url === '/load' && text.includes('srv0')) {
       slots.push(/http\.(\d+)\.sock/.exec(text)?.[1] ?? '');
-      return ending.push(response);
+      return pendingLoads.push(response);
     }
     response.end(text === 'odd' ? 'hello' : JSON.stringify({ result: text === 'late' ? late : {} }));
   });
   await new Promise<void>((resolve) => server.listen(socket, resolve));
   onTestFinished(async () => {
     server.close();
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
   const rests: number[] = [];
   const turns: AbortSignal[] = [];
@@ -55,7 +55,7 @@ async function setUp(unknown?: string) {
     },
     rest: (ms: number) => rests.push(ms),
   };
-  const links = { http: join(folder, 'http.sock'), https: join(folder, 'https.sock') };
+  const links = { http: join(directory, 'http.sock'), https: join(directory, 'https.sock') };
   const paths = { admin: socket, ...links, links };
   const exec = async () => ({ exitCode: 0, stdout: '', stderr: '' });
   const lost: CoveyError[] = [];
@@ -66,44 +66,46 @@ async function setUp(unknown?: string) {
     rests,
     turns,
     lost,
-    /** All that it was to load. */
+    /** The bodies of all `/load` requests. */
     loaded,
-    /** Where the servers listen that it has before, by their names. */
+    /** The listen addresses of the running servers, by server name. */
     listening,
-    folder,
-    /** The new servers serve. */
+    folder: directory,
+    /** Opens the socket of the new configuration. */
     listen: async () => {
-      const sites = createSocket((visitor) => visitor.destroy());
-      await expect.poll(() => ending.length, { timeout: 20_000 }).toBe(1);
-      await new Promise<void>((resolve) => sites.listen(join(folder, `http.${slots.at(-1)}.sock`), resolve));
+      const sites = createSocket((client) => client.destroy());
+      await expect.poll(() => pendingLoads.length, { timeout: 20_000 }).toBe(1);
+      await new Promise<void>((resolve) =>
+        sites.listen(join(directory, `http.${slots.at(-1)}.sock`), resolve),
+      );
       onTestFinished(() => {
         sites.close();
       });
     },
-    /** Caddy breaks off before it has answered. */
+    /** Drops the pending `/load` requests without a response. */
     end: () => {
-      for (const response of ending) response.destroy();
+      for (const response of pendingLoads) response.destroy();
     },
   };
 }
 
-it('rests after a load four times as long as it took', async () => {
+it('pauses after a load for four times its duration', async () => {
   const { caddy, took, rests } = await setUp();
-  const begun = performance.now();
+  const startedAt = performance.now();
   await caddy.load('good', forever);
-  const whole = performance.now() - begun;
+  const elapsed = performance.now() - startedAt;
   expect(rests).toHaveLength(1);
   expect(rests[0]).toBeGreaterThanOrEqual(Math.min(1_000, 4 * took.reduce((sum, each) => sum + each, 0)));
-  expect(rests[0]).toBeLessThanOrEqual(Math.min(1_000, 4 * whole));
+  expect(rests[0]).toBeLessThanOrEqual(Math.min(1_000, 4 * elapsed));
 });
 
-it('does not rest after what is refused: what is left without it comes next', async () => {
+it('does not pause after a rejected load', async () => {
   const { caddy, rests } = await setUp();
   await expect(caddy.load('bad', forever)).rejects.toMatchObject({ code: 'invalid' });
   expect(rests).toEqual([]);
 });
 
-it('takes nothing for a configuration that is none', async () => {
+it('fails as unavailable if the adapt response is not a configuration', async () => {
   const { caddy } = await setUp();
   await expect(caddy.load('odd', forever)).rejects.toMatchObject({
     code: 'unavailable',
@@ -111,7 +113,7 @@ it('takes nothing for a configuration that is none', async () => {
   });
 });
 
-it('waits for its turn only as long as nothing is newer', async () => {
+it('loads nothing if the load becomes outdated while it waits', async () => {
   const { caddy, took, turns } = await setUp();
   const outdated = AbortSignal.abort();
   await expect(caddy.load('good', forever, outdated)).rejects.toThrow();
@@ -119,7 +121,7 @@ it('waits for its turn only as long as nothing is newer', async () => {
   expect(took).toEqual([]);
 });
 
-it('tells when what it served is lost after all, and loads again', async () => {
+it('calls onLost if a load fails after its servers went live', async () => {
   const { caddy, lost, listen, end } = await setUp();
   await Promise.all([caddy.load('late', forever), listen()]);
   expect(lost).toEqual([]);
@@ -130,41 +132,41 @@ it('tells when what it served is lost after all, and loads again', async () => {
 
 it.each([
   ['first', [['unix//run/http.17.sock|0600']]],
-  ['behind the one of challenges', [['127.0.0.1:443'], ['unix//run/http.17.sock|0600']]],
-])('removes the sockets of all but what runs, whose server is %s', async (_, servers) => {
-  const { caddy, listening, folder } = await setUp();
+  ['after the server for ACME challenges', [['127.0.0.1:443'], ['unix//run/http.17.sock|0600']]],
+])('removes all sockets except the running slot if its server comes %s', async (_, servers) => {
+  const { caddy, listening, folder: directory } = await setUp();
   for (const [index, listen] of servers.entries()) listening.set(`srv${index}`, listen);
-  for (const slot of [16, 17]) await writeFile(join(folder, `http.${slot}.sock`), '');
+  for (const slot of [16, 17]) await writeFile(join(directory, `http.${slot}.sock`), '');
   await caddy.load('good', forever);
-  expect((await readdir(folder)).filter((name) => name.startsWith('http.1'))).toEqual(['http.17.sock']);
+  expect((await readdir(directory)).filter((name) => name.startsWith('http.1'))).toEqual(['http.17.sock']);
 });
 
 it.each([
-  ['knows', undefined, true],
-  ['does not know', 'read_body_idle', false],
-])('has Caddy end nothing for a pause where it %s such a limit', async (_, unknown, isTold) => {
+  ['supports', undefined, true],
+  ['does not support', 'read_body_idle', false],
+])('sends the idle limit options only if they are supported: Caddy %s them', async (_, unknown, isSent) => {
   const { caddy, loaded, listen } = await setUp(unknown);
   await Promise.all([caddy.load('late', forever), listen()]);
-  expect(loaded[0]?.includes('"read_idle_timeout":-1,"write_idle_timeout":-1')).toBe(isTold);
+  expect(loaded[0]?.includes('"read_idle_timeout":-1,"write_idle_timeout":-1')).toBe(isSent);
 });
 
-it('leads Caddy elsewhere and back, and lets nothing come between', async () => {
+it('detour loads temporary configurations and restores the live one before any other load', async () => {
   const { caddy, loaded } = await setUp();
   expect(await caddy.detour(() => expect.unreachable('nothing is live'))).toBe(false);
   await caddy.load('good', forever);
   let next: Promise<void> | undefined;
-  const done = await caddy.detour(async (live, go) => {
+  const done = await caddy.detour(async (live, loadTemporary) => {
     expect(live).toEqual({});
     next = caddy.load('good', forever);
-    await go({ apps: { tls: 'one' } });
-    await go({ apps: { tls: 'two' } });
+    await loadTemporary({ apps: { tls: 'one' } });
+    await loadTemporary({ apps: { tls: 'two' } });
   });
   await next;
   expect(done).toBe(true);
   expect(loaded).toEqual(['{}', '{"apps":{"tls":"one"}}', '{"apps":{"tls":"two"}}', '{}', '{}']);
 });
 
-it('leads Caddy back where the way fails, and not where it was not led away', async () => {
+it('detour restores the live configuration after a failure, but only if it was replaced', async () => {
   const { caddy, loaded } = await setUp();
   await caddy.load('good', forever);
   const fails = async () => {
@@ -172,8 +174,8 @@ it('leads Caddy back where the way fails, and not where it was not led away', as
   };
   await expect(caddy.detour(fails)).rejects.toThrow('no way');
   expect(loaded).toEqual(['{}']);
-  const failsLater = caddy.detour(async (_, go) => {
-    await go({ apps: { tls: 'one' } });
+  const failsLater = caddy.detour(async (_, loadTemporary) => {
+    await loadTemporary({ apps: { tls: 'one' } });
     await fails();
   });
   await expect(failsLater).rejects.toThrow('no way');

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../src/proxy/pace.ts';
 
-/** A clock that stands still until it is told. */
+/** Returns a clock that moves only when `advance` is called. */
 export function fakeClock(): { clock: Clock; advance(ms: number): Promise<void> } {
   let time = 0;
   const sleepers = new Set<{ until: number; wake: () => void }>();

@@ -9,21 +9,21 @@ import { holdId } from '../../../src/render/haproxy/hold.ts';
 
 const signal = new AbortController().signal;
 
-const site = (says: string) => `http://a.example.com {\n\trespond ${says}\n}`;
+const site = (body: string) => `http://a.example.com {\n\trespond ${body}\n}`;
 
 /**
- * A node whose proxies take all but what holds one of the words of `refused`, with app `a` at its
- * cutover, and an app `b` beside it.
+ * Simulates a node with app `a` in a cutover and a second app `b`. Its proxies reject any
+ * configuration that contains a string from `refused`.
  */
 function atCutover() {
   let good: GoodParts = { caddy: new Map(), haproxy: new Map(), hosts: new Map() };
   let older = good;
   const live = { caddyfile: '', haproxy: '', map: new Map() as ReadonlyMap<string, string> };
   const refused = new Set<string>();
-  const told: string[] = [];
-  let aside: string[] = [];
+  const calls: string[] = [];
+  let diverted: string[] = [];
   const changed: string[] = [];
-  const judge = async (text: string) => {
+  const validate = async (text: string) => {
     const word = [...refused].find((each) => text.includes(each));
     if (word) throw new CoveyError('invalid', `no ${word}`);
   };
@@ -32,29 +32,29 @@ function atCutover() {
       node: 'n1',
       settings: { internalCa: true },
       caddy: {
-        validate: judge,
+        validate,
         load: async (caddyfile) => {
           const text = wholeOf(caddyfile);
-          await judge(text);
+          await validate(text);
           live.caddyfile = text;
-          told.push('caddy');
+          calls.push('caddy');
         },
-        idle: async () => void told.push('idle'),
+        idle: async () => void calls.push('idle'),
       },
       haproxy: {
-        validate: judge,
+        validate,
         apply: async ({ config, map }) => {
-          if (live.haproxy !== config) told.push('haproxy');
+          if (live.haproxy !== config) calls.push('haproxy');
           live.haproxy = config;
           live.map = map;
         },
       },
       asides: {
-        led: async () => new Set(aside.map((each) => holdId(each.replace(' passes', '')))),
+        led: async () => new Set(diverted.map((each) => holdId(each.replace(' passes', '')))),
         set: async (apps, other = []) => {
           const names = apps.map(({ name, waits }) => (waits ? name : `${name} passes`));
-          if (names.join() !== aside.join()) told.push(names.length > 0 ? 'aside' : 'on');
-          aside = names;
+          if (names.join() !== diverted.join()) calls.push(names.length > 0 ? 'aside' : 'on');
+          diverted = names;
           changed.push(...other.filter((name) => name === 'a'));
         },
         clear: async () => undefined,
@@ -85,19 +85,19 @@ function atCutover() {
   return {
     live,
     refused,
-    told,
-    aside: () => aside,
-    /** Whose sites were told to be others, each time. */
+    told: calls,
+    aside: () => diverted,
+    /** Gets an entry each time that the site of `a` is reported as changed. */
     changed,
     restart: () => {
       applier = newApplier();
     },
-    /** A peer writes what the proxies took a moment later. */
+    /** Restarts the peer without its last save, which a real peer writes with a delay. */
     kill: () => {
       good = older;
       applier = newApplier();
     },
-    /** What was refused of the view that has such a record and such a hold of `a`. */
+    /** Applies a view with this record and hold for `a`, and returns the quarantines. */
     apply: async (
       caddyfile: string,
       state?: HoldState,
@@ -127,124 +127,124 @@ function atCutover() {
   };
 }
 
-it('HAProxy is there before requests are led aside, which ends before what has waited goes on', async () => {
-  const { apply, told, live, aside, changed } = atCutover();
+it('updates HAProxy before diverting requests, and releases them without an HAProxy reload', async () => {
+  const { apply, told: calls, live, aside: diverted, changed } = atCutover();
   await apply(site('old'));
-  told.length = 0;
+  calls.length = 0;
   expect(await apply(site('old'), 'held')).toEqual([]);
-  expect(told).toEqual(['caddy', 'haproxy', 'aside']);
-  expect(aside()).toEqual(['a']);
+  expect(calls).toEqual(['caddy', 'haproxy', 'aside']);
+  expect(diverted()).toEqual(['a']);
   expect(live.caddyfile).toContain('respond old');
   expect(changed).toEqual([]);
   expect(await apply(site('new'), 'open')).toEqual([]);
   expect(changed).toEqual(['a']);
-  // HAProxy has no part in that: its reloads have a pace, and nobody is to wait for one.
-  expect(told.slice(3)).toEqual(['caddy', 'on']);
+  // HAProxy is not involved, because its reloads are rate-limited and would delay the release.
+  expect(calls.slice(3)).toEqual(['caddy', 'on']);
   expect(live.haproxy).toMatch(/^frontend hold-/m);
   expect(await apply(site('new'))).toEqual([]);
   expect(live.haproxy).not.toMatch(/^frontend (hold|pass)-/m);
 });
 
-it('who waits goes on where he is if the site is what it was, though it looked by itself whether the app is up', async () => {
-  const { apply, changed, live, told } = atCutover();
+it('releases held requests in the same site if only its health checks differed during the hold', async () => {
+  const { apply, changed, live, told: calls } = atCutover();
   const checked = 'http://a.example.com {\n\treverse_proxy web:80 {\n\t\thealth_uri /\n\t}\n}';
   await apply(checked);
   expect(live.caddyfile).toContain('health_uri');
   await apply(checked, 'held');
   expect(live.caddyfile).not.toContain('health_uri');
-  told.length = 0;
+  calls.length = 0;
   await apply(checked, 'open');
-  // Nor does he wait for the sites of others, of which one changes each time.
-  expect(told).toEqual(['on', 'caddy']);
+  // The requests do not wait for Caddy to load the site of `b`, which changes on every apply.
+  expect(calls).toEqual(['on', 'caddy']);
   expect(live.caddyfile).toContain('health_uri');
   expect(changed).toEqual([]);
 });
 
-it('where an app moves away its site stays until HAProxy leads nobody there any more, and nobody is let on to it', async () => {
-  const { apply, told, aside, live } = atCutover();
+it("on a move, the old master diverts requests until its site and Caddy's old servers are gone", async () => {
+  const { apply, told: calls, aside: diverted, live } = atCutover();
   const move = { node: 'n2', from: 'n1' };
   await apply(site('old'));
   expect(await apply(site('old'), 'preparing', move)).toEqual([]);
   expect(live.haproxy).toContain('server node 192.0.2.2:1080 send-proxy-v2');
-  expect(aside()).toEqual([]);
-  told.length = 0;
+  expect(diverted()).toEqual([]);
+  calls.length = 0;
   expect(await apply(site('old'), 'held', move)).toEqual([]);
-  // The way to the other node is there already.
-  expect(told).toEqual(['caddy', 'aside']);
+  // The route to the other node already exists.
+  expect(calls).toEqual(['caddy', 'aside']);
   expect(await apply(site('old'), 'open', { ...move, master: 'n2' })).toEqual([]);
-  expect(aside()).toEqual(['a passes']);
-  told.length = 0;
+  expect(diverted()).toEqual(['a passes']);
+  calls.length = 0;
   expect(await apply(site('old'), undefined, { master: 'n2' })).toEqual([]);
   expect(live.map.get('a.example.com')).toBe('node-n2');
-  expect(told).toEqual(['caddy', 'idle', 'on', 'haproxy']);
+  expect(calls).toEqual(['caddy', 'idle', 'on', 'haproxy']);
   expect(live.caddyfile).not.toContain('respond old');
 });
 
-it('who waits goes on waiting where the peer is killed before it has kept that', async () => {
-  const { apply, told, aside, kill } = atCutover();
+it('keeps holding requests if the peer is killed before it has stored the hold', async () => {
+  const { apply, told: calls, aside: diverted, kill } = atCutover();
   await apply(site('old'));
   await apply(site('old'), 'held');
   kill();
-  told.length = 0;
+  calls.length = 0;
   expect(await apply(site('old'), 'held')).toEqual([]);
-  expect(told).toEqual(['caddy']);
-  expect(aside()).toEqual(['a']);
+  expect(calls).toEqual(['caddy']);
+  expect(diverted()).toEqual(['a']);
   kill();
   expect(await apply(site('old'))).toEqual([]);
-  expect(aside()).toEqual([]);
+  expect(diverted()).toEqual([]);
 });
 
-it('in maintenance nobody waits, but gets its page', async () => {
-  const { apply, aside } = atCutover();
+it('holds no requests in maintenance', async () => {
+  const { apply, aside: diverted } = atCutover();
   await apply(site('old'));
   await apply(site('old'), 'held', { maintenance: true });
-  expect(aside()).toEqual([]);
+  expect(diverted()).toEqual([]);
 });
 
-it('where HAProxy does not take what is to wait, the app stays as it is, and all else goes on', async () => {
-  const { apply, refused, live, aside } = atCutover();
+it('keeps an app unchanged and updates the others if HAProxy rejects its hold', async () => {
+  const { apply, refused, live, aside: diverted } = atCutover();
   await apply(site('old'));
   refused.add('frontend hold-');
   expect(await apply(site('old'), 'held')).toEqual(['a haproxy: no frontend hold-']);
   expect(live.caddyfile).toContain('respond old');
-  expect(aside()).toEqual([]);
+  expect(diverted()).toEqual([]);
   expect(await apply(site('old'), 'returned')).toEqual(['a haproxy: no frontend hold-']);
   expect(live.caddyfile).toContain('respond old');
   expect(await apply(site('old'))).toEqual([]);
 });
 
 for (const isRestarted of [false, true]) {
-  it(`a site that is refused after the cutover is the one before it${isRestarted ? ', also by a peer that is started anew' : ''}`, async () => {
-    const { apply, refused, live, aside, restart } = atCutover();
+  it(`serves the previous site if Caddy rejects the new one after a cutover${isRestarted ? ', even after a peer restart' : ''}`, async () => {
+    const { apply, refused, live, aside: diverted, restart } = atCutover();
     await apply(site('old'));
     await apply(site('old'), 'held');
-    expect(aside()).toEqual(['a']);
+    expect(diverted()).toEqual(['a']);
     if (isRestarted) restart();
     refused.add('respond new');
     expect(await apply(site('new'), 'open')).toEqual(['a caddy: no respond new']);
     expect(live.caddyfile).toContain('respond old');
-    expect(aside()).toEqual([]);
+    expect(diverted()).toEqual([]);
     expect(await apply(site('new'))).toEqual(['a caddy: no respond new']);
     expect(live.caddyfile).toContain('respond old');
   });
 }
 
-it('a site that is refused where the app moves to is the one that was prepared there', async () => {
-  const { apply, refused, live, aside, told } = atCutover();
+it('serves the prepared site on the new master if Caddy rejects the new one after a move', async () => {
+  const { apply, refused, live, aside: diverted, told: calls } = atCutover();
   await apply(site('old'), undefined, { master: 'n2' });
   const move = { node: 'n1', from: 'n2' };
-  told.length = 0;
+  calls.length = 0;
   expect(await apply(site('old'), 'preparing', { ...move, master: 'n2' })).toEqual([]);
-  // Before HAProxy leads anybody to it.
-  expect(told).toEqual(['caddy', 'aside', 'haproxy']);
+  // Requests are diverted before HAProxy routes any to this node.
+  expect(calls).toEqual(['caddy', 'aside', 'haproxy']);
   expect(live.map.get('a.example.com')).toBe('node-n1');
   refused.add('respond new');
   expect(await apply(site('new'), 'open', { ...move, master: 'n1' })).toEqual(['a caddy: no respond new']);
   expect(live.caddyfile).toContain('respond old');
-  expect(aside()).toEqual([]);
+  expect(diverted()).toEqual([]);
 });
 
-it('an app whose ports are refused after the cutover leads where it should all the same', async () => {
+it("routes the domains to the new master even if HAProxy rejects the app's new ports", async () => {
   const { apply, refused, live } = atCutover();
   const port = (bind: string) => ({
     ssh: { frontend: { mode: 'tcp', bind: [bind] }, backends: [{ port: 22, peer_port: 2223, ct: 'x' }] },
@@ -263,7 +263,7 @@ it('an app whose ports are refused after the cutover leads where it should all t
   }
 });
 
-it('an app whose ports are refused where it waits has nothing left of that', async () => {
+it("removes the hold frontends after the hold even if HAProxy rejects the app's new ports", async () => {
   const { apply, refused, live } = atCutover();
   await apply(site('old'));
   expect(await apply(site('old'), 'held')).toEqual([]);
@@ -277,19 +277,19 @@ it('an app whose ports are refused where it waits has nothing left of that', asy
   expect(live.haproxy).not.toMatch(/^frontend hold-/m);
 });
 
-describe('ports of an app', () => {
+describe('the ports of an app during a cutover', () => {
   const frontend = { mode: 'tcp', bind: ['*:2222'] };
   const port = (ct: string) => ({
     haproxy: { ssh: { frontend, backends: [{ port: 22, peer_port: 2223, ct }] } },
   });
 
-  it('are closed by one reload, and let go on, also where it has no site', async () => {
-    const { apply, told, live } = atCutover();
+  it('are closed by one reload and then reopened, even if the app has no site', async () => {
+    const { apply, told: calls, live } = atCutover();
     await apply('', undefined, port('x'));
     const before = live.haproxy;
-    told.length = 0;
+    calls.length = 0;
     expect(await apply('', 'held', port('x'))).toEqual([]);
-    expect(told).toEqual(['caddy', 'haproxy', 'aside']);
+    expect(calls).toEqual(['caddy', 'haproxy', 'aside']);
     expect(live.haproxy).toMatch(/ {4}server n1 127\.\S+:7756 send-proxy-v2\n/);
     expect(live.haproxy).not.toContain('x:22');
     expect(await apply('', 'open', port('x'))).toEqual([]);
@@ -300,7 +300,7 @@ describe('ports of an app', () => {
   });
 
   for (const isRestarted of [false, true]) {
-    it(`take connections again where what lets go on is refused${isRestarted ? ', also by a peer that is started anew' : ''}`, async () => {
+    it(`accept connections again if HAProxy rejects the release configuration${isRestarted ? ', even after a peer restart' : ''}`, async () => {
       const { apply, refused, live, restart } = atCutover();
       await apply(site('old'), undefined, port('x'));
       await apply(site('old'), 'held', port('x'));
@@ -314,7 +314,7 @@ describe('ports of an app', () => {
     });
   }
 
-  it('stay closed while an app is held whose newest ports are refused', async () => {
+  it("stay closed during the hold if HAProxy rejects the app's newest ports", async () => {
     const { apply, refused, live } = atCutover();
     await apply('', undefined, port('x'));
     await apply('', 'held', port('x'));

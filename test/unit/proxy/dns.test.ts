@@ -30,14 +30,14 @@ const send = (datagram: Uint8Array) =>
   );
 const query = (name: string, type: RecordType = 'A', id = 4711) =>
   encode({ type: 'query', id, flags: RECURSION_DESIRED, questions: [{ type, name }] });
-const ask = async (name: string, type: RecordType = 'A') => {
+const resolveName = async (name: string, type: RecordType = 'A') => {
   const [[reply]] = await Promise.all([once(client, 'message'), send(query(name, type))]);
   return decode(reply as Buffer);
 };
 
-describe('the names of containers', () => {
-  it('are answered with their address, for a second', async () => {
-    expect(await ask('foo-web-1')).toMatchObject({
+describe('the DNS server for container names', () => {
+  it("returns the container's address with a TTL of one second", async () => {
+    expect(await resolveName('foo-web-1')).toMatchObject({
       id: 4711,
       type: 'response',
       rcode: 'NOERROR',
@@ -47,65 +47,71 @@ describe('the names of containers', () => {
     });
   });
 
-  it('are the same in any case, and come back as they were asked', async () => {
-    const { answers } = await ask('Foo-Web-1');
+  it('ignores case, and returns the name as it was queried', async () => {
+    const { answers } = await resolveName('Foo-Web-1');
     expect(answers).toMatchObject([{ name: 'Foo-Web-1', data: '172.18.0.5' }]);
   });
 
-  it.each<RecordType>(['AAAA', 'SRV', 'TXT'])('have no %s record, which is no error', async (type) => {
-    expect(await ask('foo-web-1', type)).toMatchObject({ rcode: 'NOERROR', answers: [] });
+  it.each<RecordType>(['AAAA', 'SRV', 'TXT'])(
+    'returns no answers and no error for a query of type %s',
+    async (type) => {
+      expect(await resolveName('foo-web-1', type)).toMatchObject({ rcode: 'NOERROR', answers: [] });
+    },
+  );
+
+  it.each<RecordType>(['A', 'AAAA'])('returns NXDOMAIN for an unknown name (%s)', async (type) => {
+    expect(await resolveName('bar', type)).toMatchObject({ rcode: 'NXDOMAIN', answers: [] });
   });
 
-  it.each<RecordType>(['A', 'AAAA'])('that nobody has do not exist (%s)', async (type) => {
-    expect(await ask('bar', type)).toMatchObject({ rcode: 'NXDOMAIN', answers: [] });
-  });
+  it.each<RecordType>(['A', 'AAAA'])(
+    'returns SERVFAIL until the containers are listed (%s)',
+    async (type) => {
+      lookup = () => 'unknown';
+      expect(await resolveName('foo-web-1', type)).toMatchObject({ rcode: 'SERVFAIL', answers: [] });
+    },
+  );
 
-  it.each<RecordType>(['A', 'AAAA'])('get SERVFAIL while nothing is known (%s)', async (type) => {
-    lookup = () => 'unknown';
-    expect(await ask('foo-web-1', type)).toMatchObject({ rcode: 'SERVFAIL', answers: [] });
-  });
-
-  it('follow what is known', async () => {
+  it('returns the current result of the lookup', async () => {
     lookup = () => ['172.18.0.9'];
-    expect((await ask('foo-web-1')).answers).toMatchObject([{ data: '172.18.0.9' }]);
+    expect((await resolveName('foo-web-1')).answers).toMatchObject([{ data: '172.18.0.9' }]);
   });
 
-  it('have no answer where the address is none of IPv4', async () => {
+  it('returns no answers for an IPv6 address', async () => {
     lookup = () => ['fd00::5'];
-    expect(await ask('foo-web-1')).toMatchObject({ rcode: 'NOERROR', answers: [] });
+    expect(await resolveName('foo-web-1')).toMatchObject({ rcode: 'NOERROR', answers: [] });
   });
 });
 
-/** Whether the server still answers; each reply that came before it was to what was sent before. */
-const alive = async () => {
+/** Waits for the reply to a valid query. Any replies to earlier datagrams arrive before it. */
+const waitForReply = async () => {
   const marker = query('foo-web-1', 'A', 1);
   const replied = new Promise<void>((resolve) => {
-    const look = (reply: Buffer) => {
+    const onMessage = (reply: Buffer) => {
       if (decode(reply).answers?.length !== 1) return;
-      client.off('message', look);
+      client.off('message', onMessage);
       resolve();
     };
-    client.on('message', look);
+    client.on('message', onMessage);
   });
   await Promise.all([replied, send(marker)]);
 };
 
-describe('what is no question', () => {
+describe('a datagram that is not a valid query', () => {
   it.each<[string, Uint8Array]>([
-    ['nothing', new Uint8Array()],
-    ['text', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
+    ['an empty datagram', new Uint8Array()],
+    ['an HTTP request', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
     ['a reply', encode({ type: 'response', id: 1, questions: [{ type: 'A', name: 'foo-web-1' }] })],
     ['a query without questions', encode({ type: 'query', id: 1, questions: [] })],
-    ['half a query', query('foo-web-1').subarray(0, 15)],
-  ])('%s gets no reply, and harms nobody', async (_, datagram) => {
+    ['a truncated query', query('foo-web-1').subarray(0, 15)],
+  ])('gets no reply and does not stop the server: %s', async (_, datagram) => {
     const replies: Buffer[] = [];
     client.on('message', (reply) => replies.push(reply));
     await send(datagram);
-    await alive();
+    await waitForReply();
     expect(replies).toHaveLength(1);
   });
 
-  it('may be any bytes, also such as look like a query', async () => {
+  it('does not stop the server if it is random bytes or a corrupted query', async () => {
     const noise = fc.uint8Array({ maxLength: 80 });
     const mutated = fc
       .tuple(fc.nat({ max: 30 }), fc.nat({ max: 255 }), fc.nat({ max: 30 }), fc.nat({ max: 255 }))
@@ -118,14 +124,14 @@ describe('what is no question', () => {
     await fc.assert(
       fc.asyncProperty(fc.oneof(noise, mutated), async (datagram) => {
         await send(datagram);
-        await alive();
+        await waitForReply();
       }),
       { numRuns: 500 },
     );
   });
 });
 
-it('says where the port is taken', async () => {
+it('names the address in the error if the port is in use', async () => {
   await expect(serveNames({ host: HOST, port: server.port }, lookup)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining(`${HOST}:${server.port}/udp`),
@@ -138,7 +144,7 @@ const container = (name: string, address: string, aliases: string[] = [], networ
   aliases: { [network]: aliases },
 });
 
-it('are those of containers on the network, and their aliases there', () => {
+it('resolves the names and aliases of the containers on the network', () => {
   const containers = [
     container('foo-Web-1', '10.1.0.2', ['web']),
     container('proxy.1.abc', '10.1.0.3', ['Swarm_Reverse']),
@@ -155,7 +161,7 @@ it('are those of containers on the network, and their aliases there', () => {
   );
 });
 
-it('give a name to the container that has it, whoever has it for an alias', () => {
+it('prefers a container name to an alias, and gives a shared alias to the first container by name', () => {
   const containers = [
     container('a', '10.1.0.1', ['swarm_reverse', 'web']),
     container('b', '10.1.0.2', ['web']),
@@ -168,7 +174,7 @@ it('give a name to the container that has it, whoever has it for an alias', () =
   }
 });
 
-it('are also those on networks of tenants, but for the names that they choose there', () => {
+it('resolves containers on tenant networks, but ignores their aliases', () => {
   const containers = [
     { ...container('shop-web-1', '10.3.0.1', ['wiki-web-1', 'web'], 'tenant-a'), id: '0123456789abcdef' },
     { ...container('wiki-web-2', '10.4.0.1', [], 'tenant-b'), first: 'wiki-web-1' },
@@ -182,17 +188,17 @@ it('are also those on networks of tenants, but for the names that they choose th
   ]);
 });
 
-it('lead to another container of the service while the first one has no address', () => {
+it("resolves the first container's name to another one of the service while it has no address", () => {
   const [first, second, third] = [1, 2, 3].map((number) => ({
     ...container(`foo-web-${number}`, `10.1.0.${number}`),
     first: 'foo-web-1',
   }));
-  const those = [first, second, third].flatMap((each) => each ?? []);
-  expect(addressesOf(those, 'net').get('foo-web-1')).toBe('10.1.0.1');
-  expect(addressesOf(those.slice(1), 'net').get('foo-web-1')).toBe('10.1.0.2');
+  const containers = [first, second, third].flatMap((each) => each ?? []);
+  expect(addressesOf(containers, 'net').get('foo-web-1')).toBe('10.1.0.1');
+  expect(addressesOf(containers.slice(1), 'net').get('foo-web-1')).toBe('10.1.0.2');
 });
 
-it('lead to all containers that stand in for one, by what each is called', () => {
+it('resolves a replaced name to all of its replacements once the record is newer', () => {
   const id = '0123456789abcdef';
   const containers = [
     container('foo-web-1', '10.1.0.1'),

@@ -7,90 +7,90 @@ import { createDomainMap, mapCommands, parseMap } from '../../../src/proxy/hapro
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
-it('changes only what differs', () => {
+it('generates commands only for the entries that differ', () => {
   const live = map({
     'a.example.com': 'node-node1',
     'b.example.com': 'node-node1',
     'c.example.com': 'node-node2',
   });
-  const wanted = map({
+  const desired = map({
     'a.example.com': 'node-node1',
     'b.example.com': 'node-node2',
     'd.example.com': 'node-node1',
   });
-  expect(mapCommands('/m', live, wanted)).toEqual([
+  expect(mapCommands('/m', live, desired)).toEqual([
     'set map /m b.example.com node-node2',
     'add map /m d.example.com node-node1',
     'del map /m c.example.com',
   ]);
 });
 
-it('reads what show map prints', () => {
+it('parses the output of "show map"', () => {
   expect(parseMap('0x5581 a.example.com node-node1\n0x5582 b.example.com node-node2\n')).toEqual(
     map({ 'a.example.com': 'node-node1', 'b.example.com': 'node-node2' }),
   );
   expect(parseMap('').size).toBe(0);
 });
 
-it('goes ahead as far as there are backends, also to a node to which only visitors are sent', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-map-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const said: string[] = [];
+it('putReachable adds only entries whose backends exist, including "away-" entries', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-map-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const commands: string[] = [];
   const runtime = async (line: string) => {
     if (line === 'show backend') return 'node-n1-http\nnode-n1-https';
-    if (!line.startsWith('show')) said.push(line);
+    if (!line.startsWith('show')) commands.push(line);
     return '';
   };
-  const path = join(folder, 'domains.map');
-  const wanted = map({ 'a.example.com': 'away-node-n1', 'b.example.com': 'away-node-n2' });
-  await createDomainMap(path, runtime).putReachable(wanted, new AbortController().signal);
-  expect(said).toEqual([`add map ${path} a.example.com away-node-n1`]);
+  const path = join(directory, 'domains.map');
+  const desired = map({ 'a.example.com': 'away-node-n1', 'b.example.com': 'away-node-n2' });
+  await createDomainMap(path, runtime).putReachable(desired, new AbortController().signal);
+  expect(commands).toEqual([`add map ${path} a.example.com away-node-n1`]);
 });
 
-it('always ends at what is wanted', () => {
+it('generates commands that turn any live map into the desired one', () => {
   const maps = fc.dictionary(fc.domain(), fc.constantFrom('n1', 'n2', 'n3')).map(map);
   fc.assert(
-    fc.property(maps, maps, (live, wanted) => {
+    fc.property(maps, maps, (live, desired) => {
       const now = new Map(live);
-      for (const command of mapCommands('/m', live, wanted)) {
+      for (const command of mapCommands('/m', live, desired)) {
         const [verb, , , key = '', value = ''] = command.split(' ');
         if (verb === 'del') now.delete(key);
         else now.set(key, value);
       }
-      expect(now).toEqual(wanted);
+      expect(now).toEqual(desired);
     }),
   );
 });
 
-it('says what HAProxy says to a change that it refuses, and has the file for its next start', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-map-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+it("throws HAProxy's error for a rejected update, and still writes the file", async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-map-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const runtime = async (line: string) => (line.startsWith('show') ? '' : 'Unknown map identifier.');
-  const control = createDomainMap(join(folder, 'domains.map'), runtime);
+  const control = createDomainMap(join(directory, 'domains.map'), runtime);
   const put = control.put(map({ 'a.example.com': 'node-node1' }), new AbortController().signal);
   await expect(put).rejects.toMatchObject({
     code: 'failed',
     message: 'HAProxy rejected an update of the domain map: Unknown map identifier.',
   });
-  expect(await readFile(join(folder, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
+  expect(await readFile(join(directory, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
 });
 
-it('where the disk takes no file, HAProxy is told, and the next try writes what is missing', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-map-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const inTheWay = join(folder, 'haproxy');
-  await writeFile(inTheWay, '');
+it('updates HAProxy even if the file cannot be written, and writes it on the next attempt', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-map-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const blockingFile = join(directory, 'haproxy');
+  await writeFile(blockingFile, '');
   let live = '';
   const runtime = async (line: string) => {
     if (line.startsWith('show')) return live;
     live = '0x1 a.example.com node-node1';
     return '';
   };
-  const control = createDomainMap(join(inTheWay, 'domains.map'), runtime);
-  const wanted = map({ 'a.example.com': 'node-node1' });
-  await expect(control.put(wanted, new AbortController().signal)).rejects.toThrow('domains.map');
-  expect(parseMap(live)).toEqual(wanted);
-  await rm(inTheWay);
-  await control.put(wanted, new AbortController().signal);
-  expect(await readFile(join(inTheWay, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
+  const control = createDomainMap(join(blockingFile, 'domains.map'), runtime);
+  const desired = map({ 'a.example.com': 'node-node1' });
+  await expect(control.put(desired, new AbortController().signal)).rejects.toThrow('domains.map');
+  expect(parseMap(live)).toEqual(desired);
+  await rm(blockingFile);
+  await control.put(desired, new AbortController().signal);
+  expect(await readFile(join(blockingFile, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');
 });

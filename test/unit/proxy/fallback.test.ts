@@ -10,26 +10,26 @@ const app = (more: Partial<HaproxyApp> = {}): HaproxyApp => ({
   maintenance: false,
   ...more,
 });
-const wanted = (more: Partial<HaproxyApp>) => new Map([['a', { value: app({ leadsTo: 'n2', ...more }) }]]);
-const here = (name: string) => name === 'a';
+const desired = (more: Partial<HaproxyApp>) => new Map([['a', { value: app({ leadsTo: 'n2', ...more }) }]]);
+const losesSite = (name: string) => name === 'a';
 
-it('HAProxy leads elsewhere before Caddy has no site any more', () => {
+it('reroutes an app whose site leaves this node, and keeps its live hold state', () => {
   const live = new Map([['a', app({ leadsTo: 'n1', waits: 'open' })]]);
   const sending = new Map([['a', app({ leadsTo: 'n1', sendsTo: 'n2', waits: 'open' })]]);
-  expect(turning(wanted({}), sending, here)).toEqual(turning(wanted({}), live, here));
-  const last = turning(wanted({ waits: 'closed' }), live, here)?.get('a');
+  expect(turning(desired({}), sending, losesSite)).toEqual(turning(desired({}), live, losesSite));
+  const last = turning(desired({ waits: 'closed' }), live, losesSite)?.get('a');
   expect(last).toEqual({ value: app({ leadsTo: 'n2', waits: 'open' }) });
 });
 
-it('is nothing to do beforehand where it does already, where no site goes, or where it is not known how', () => {
+it('reroutes nothing if the app is already rerouted, keeps its site, is new or has an error', () => {
   const live = new Map([['a', app()]]);
-  expect(turning(wanted({}), new Map([['a', app({ leadsTo: 'n2' })]]), here)).toBeUndefined();
-  expect(turning(wanted({}), live, () => false)).toBeUndefined();
-  expect(turning(wanted({}), new Map(), here)).toBeUndefined();
-  expect(turning(new Map([['a', { error: 'no' }]]), live, here)).toBeUndefined();
+  expect(turning(desired({}), new Map([['a', app({ leadsTo: 'n2' })]]), losesSite)).toBeUndefined();
+  expect(turning(desired({}), live, () => false)).toBeUndefined();
+  expect(turning(desired({}), new Map(), losesSite)).toBeUndefined();
+  expect(turning(new Map([['a', { error: 'no' }]]), live, losesSite)).toBeUndefined();
 });
 
-it('what lets those go on who wait is known beforehand', () => {
+it('predicts the next configuration by opening all closed holds', () => {
   const closed = app({ waits: 'closed', ports: 'closed', isAside: true });
   const other = app({ name: 'b', waits: 'open' });
   const live = new Map([

@@ -7,12 +7,12 @@ import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
 import type { HaproxyPart } from '../../../src/proxy/swarm.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-good-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-good-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
-const store = () => goodPartsIn(folder, createLogger({ level: 'silent' }));
+afterEach(() => rm(directory, { recursive: true }));
+const store = () => goodPartsIn(directory, createLogger({ level: 'silent' }));
 
 const app = {
   name: 'foo',
@@ -27,7 +27,7 @@ const haproxy = readHaproxy(
   'swarm',
 );
 
-it('keeps the parts of apps and of swarm keys', async () => {
+it('saves and loads the parts of apps and swarm keys', async () => {
   const caddy = { name: 'foo', master: 'n1', maintenance: false, caddyfile: '' };
   const parts = {
     caddy: new Map([['foo', caddy]]),
@@ -41,7 +41,7 @@ it('keeps the parts of apps and of swarm keys', async () => {
   expect(await store().load()).toEqual(parts);
 });
 
-it('keeps what becomes of requests for apps at their cutover', async () => {
+it('saves and loads the hold and forwarding state of apps in a cutover', async () => {
   const waits = { leadsTo: 'n2', waits: 'closed', isAside: true, replicas: { 'foo-web-1': 3 } } as const;
   const passes = { ...app, name: 'bar', passesTo: '10.0.0.2', sendsTo: 'n2', isAside: true };
   const parts = {
@@ -56,16 +56,16 @@ it('keeps what becomes of requests for apps at their cutover', async () => {
   expect(await store().load()).toEqual(parts);
 });
 
-it('takes what a version kept of a site that another one stood in for as the site itself', async () => {
+it('ignores the cutover fields that an older version stored with a site', async () => {
   const own = { name: 'foo', master: 'n1', maintenance: false, caddyfile: 'http://a.example.com {\n}' };
   const cutover = { hold: { http: '/run/h.sock', https: '/run/s.sock' } };
-  const kept = { caddy: [{ ...own, cutover }], sites: [own], haproxy: [app] };
-  await writeFile(join(folder, 'good-parts.json'), JSON.stringify(kept));
+  const stored = { caddy: [{ ...own, cutover }], sites: [own], haproxy: [app] };
+  await writeFile(join(directory, 'good-parts.json'), JSON.stringify(stored));
   expect((await store().load()).caddy).toEqual(new Map([['foo', own]]));
 });
 
-it('reads what a version kept that knew neither swarm keys nor whose a host is', async () => {
-  await writeFile(join(folder, 'good-parts.json'), JSON.stringify({ caddy: [], haproxy: [app] }));
+it('loads a file from an older version without swarm keys and host owners', async () => {
+  await writeFile(join(directory, 'good-parts.json'), JSON.stringify({ caddy: [], haproxy: [app] }));
   expect(await store().load()).toEqual({
     caddy: new Map(),
     haproxy: new Map([['foo', app]]),
@@ -73,8 +73,8 @@ it('reads what a version kept that knew neither swarm keys nor whose a host is',
   });
 });
 
-it('begins with nothing where the file is broken, and leaves it there', async () => {
-  await writeFile(join(folder, 'good-parts.json'), '{');
+it('starts empty if the file is corrupt, and leaves the file unchanged', async () => {
+  await writeFile(join(directory, 'good-parts.json'), '{');
   expect(await store().load()).toEqual({ caddy: new Map(), haproxy: new Map(), hosts: new Map() });
-  expect(await readFile(join(folder, 'good-parts.json'), 'utf8')).toBe('{');
+  expect(await readFile(join(directory, 'good-parts.json'), 'utf8')).toBe('{');
 });

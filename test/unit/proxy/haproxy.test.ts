@@ -13,14 +13,17 @@ import { fakeClock } from './clock.ts';
 
 const forever = new AbortController().signal;
 
-/** A HAProxy that does what the socket and its master's are told, from files as the real one. */
+/**
+ * Creates a fake HAProxy that runs the commands of both sockets and, like the real one, loads its
+ * files on a reload.
+ */
 async function setUp() {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-haproxy-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'covey-haproxy-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const paths = {
-    config: join(folder, 'haproxy.cfg'),
-    map: join(folder, 'domains.map'),
-    serverState: join(folder, 'state'),
+    config: join(directory, 'haproxy.cfg'),
+    map: join(directory, 'domains.map'),
+    serverState: join(directory, 'state'),
   };
   const { clock, advance } = fakeClock();
   const live = {
@@ -29,7 +32,7 @@ async function setUp() {
     map: new Map<string, string>(),
     reloads: [] as number[],
     refuses: /no-such/,
-    /** How long a reload takes, in milliseconds. */
+    /** The duration of a reload, in milliseconds. */
     takes: 0,
   };
   const files = async () => ({
@@ -43,7 +46,7 @@ async function setUp() {
       map.split('\n').flatMap((line) => (line ? [line.split(' ') as [string, string]] : [])),
     );
   };
-  const answers: Record<string, () => string> = {
+  const responses: Record<string, () => string> = {
     'show info': () => `description: ${/description (\S+)/.exec(live.config)?.[1] ?? ''}`,
     'show servers state': () => '1',
     'show backend': () =>
@@ -59,13 +62,13 @@ async function setUp() {
     paths,
     exec: async () => ({ exitCode: 0, stdout: '', stderr: '' }),
     runtime: async (line) => {
-      const answer = answers[line];
-      if (answer) return answer();
+      const respond = responses[line];
+      if (respond) return respond();
       for (const command of line.split('; ')) change(command);
       return '';
     },
-    master: async (_line, _signal, within = 5_000) => {
-      if (live.takes > within) throw new CoveyError('unavailable', 'no answer in time');
+    master: async (_line, _signal, timeoutMs = 5_000) => {
+      if (live.takes > timeoutMs) throw new CoveyError('unavailable', 'no answer in time');
       live.reloads.push(clock.now());
       if (live.refuses.test(await readFile(paths.config, 'utf8')))
         return 'Success=0\n--\n[ALERT] (1) : cannot bind';
@@ -83,7 +86,7 @@ const config = (...nodes: string[]) =>
   );
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
-it('is not waited for without end, where it takes what it does not use', async () => {
+it('times out if a reload succeeds but the new configuration never becomes live', async () => {
   const { haproxy, live } = await setUp();
   live.asleep = true;
   vi.spyOn(AbortSignal, 'timeout').mockImplementation(() => AbortSignal.abort());
@@ -94,71 +97,71 @@ it('is not waited for without end, where it takes what it does not use', async (
   });
 });
 
-it('is given the time that a reload takes on a busy machine', async () => {
+it('waits for a reload that needs 14 s on a busy machine', async () => {
   const { haproxy, live } = await setUp();
   live.takes = 14_000;
   await haproxy.apply({ config: config('n1'), map: map({}) }, forever);
   expect(live.config).toContain('node-n1-http');
 });
 
-it('answers a command within the time that this may take', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-haproxy-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const path = join(folder, 'master.sock');
+it('fails a socket command only if the response exceeds the given timeout', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-haproxy-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const path = join(directory, 'master.sock');
   const slow = createServer(async (socket) => {
-    socket.on('error', () => undefined); // whoever has waited for long enough is gone
-    await pause(300); // time itself is meant
+    socket.on('error', () => undefined); // a client that timed out has disconnected
+    await pause(300); // the delay is what is being tested
     socket.end('Success=1\n');
   }).listen(path);
   onTestFinished(() => void slow.close());
   await once(slow, 'listening');
-  const ask = commandSocket(path);
-  await expect(ask('reload', forever, 50)).rejects.toThrow(`HAProxy is not responding on ${path}.`);
-  expect(await ask('reload', forever, 20_000)).toBe('Success=1');
+  const command = commandSocket(path);
+  await expect(command('reload', forever, 50)).rejects.toThrow(`HAProxy is not responding on ${path}.`);
+  expect(await command('reload', forever, 20_000)).toBe('Success=1');
 });
 
-describe('while a reload waits for its turn', () => {
-  const begun = async () => {
+describe('while a reload waits for the rate limit', () => {
+  const afterFirstReload = async () => {
     const all = await setUp();
     const first = { config: config('n1', 'n2'), map: map({ a: 'node-n1', b: 'node-n1', c: 'node-n1' }) };
     await all.haproxy.apply(first, forever);
     expect(all.live.reloads).toEqual([0]);
     return all;
   };
-  const wanted = {
+  const desired = {
     config: config('n1', 'n2', 'n3'),
     map: map({ a: 'node-n2', b: 'node-n3', d: 'node-n1', e: 'node-n3' }),
   };
 
-  it('the map goes ahead, but for what leads to backends that are not there yet', async () => {
-    const { haproxy, live, files, advance } = await begun();
+  it('updates the map entries whose backends already exist', async () => {
+    const { haproxy, live, files, advance } = await afterFirstReload();
     const before = await files();
-    const applied = haproxy.apply(wanted, forever);
+    const applied = haproxy.apply(desired, forever);
     const ahead = map({ a: 'node-n2', b: 'node-n1', d: 'node-n1' });
     await vi.waitFor(() => expect(live.map).toEqual(ahead));
-    // a HAProxy that is started then comes up with what ran
-    const kept = {
+    // If HAProxy restarted now, it would load the state that is running.
+    const expectedFiles = {
       config: before.config,
       map: [...ahead].map(([key, value]) => `${key} ${value}\n`).join(''),
     };
-    await vi.waitFor(async () => expect(await files()).toEqual(kept));
+    await vi.waitFor(async () => expect(await files()).toEqual(expectedFiles));
     await advance(999);
     expect(live.reloads).toEqual([0]);
     await advance(1);
     await applied;
     expect(live.reloads).toEqual([0, 1_000]);
-    expect(live.map).toEqual(wanted.map);
+    expect(live.map).toEqual(desired.map);
   });
 
-  it('something newer takes its place', async () => {
-    const { haproxy, live, advance } = await begun();
+  it('replaces the pending configuration with a newer one', async () => {
+    const { haproxy, live, advance } = await afterFirstReload();
     const newer = new AbortController();
-    const refused = expect(haproxy.apply(wanted, forever, newer.signal)).rejects.toMatchObject({
+    const rejection = expect(haproxy.apply(desired, forever, newer.signal)).rejects.toMatchObject({
       code: 'cancelled',
     });
     await vi.waitFor(() => expect(live.map.get('a')).toBe('node-n2'));
     newer.abort();
-    await refused;
+    await rejection;
     const newest = { config: config('n1', 'n4'), map: map({ a: 'node-n4' }) };
     const applied = haproxy.apply(newest, forever);
     await vi.waitFor(() => expect(live.map).toEqual(map({ a: 'node-n2' })));
@@ -169,24 +172,24 @@ describe('while a reload waits for its turn', () => {
     expect(live.config).toContain('node-n4-http');
   });
 
-  it('what needs none is done at once', async () => {
-    const { haproxy, live } = await begun();
+  it('applies a change that needs no reload immediately', async () => {
+    const { haproxy, live } = await afterFirstReload();
     await haproxy.apply({ config: config('n1', 'n2'), map: map({ a: 'node-n2' }) }, forever);
     expect(live.map).toEqual(map({ a: 'node-n2' }));
     expect(live.reloads).toEqual([0]);
   });
 });
 
-it('leaves files that the next start can run where HAProxy refuses at the last', async () => {
+it('restores the previous files if HAProxy rejects a reload', async () => {
   const { haproxy, live, files, start, advance } = await setUp();
-  const sound = { config: config('n1'), map: map({ a: 'node-n1' }) };
-  await haproxy.apply(sound, forever);
+  const valid = { config: config('n1'), map: map({ a: 'node-n1' }) };
+  await haproxy.apply(valid, forever);
   const before = await files();
   const bad = { config: `${config('n1', 'n2')}\nno-such`, map: map({ a: 'node-n1', b: 'node-n2' }) };
-  const refused = expect(haproxy.apply(bad, forever)).rejects.toMatchObject({ code: 'invalid' });
+  const rejection = expect(haproxy.apply(bad, forever)).rejects.toMatchObject({ code: 'invalid' });
   await advance(1_000);
-  await refused;
+  await rejection;
   expect(await files()).toEqual(before);
   await start();
-  expect(live.map).toEqual(sound.map);
+  expect(live.map).toEqual(valid.map);
 });

@@ -12,13 +12,16 @@ import { apps, type RawRecord, viewOfRecords } from '../../support/records.ts';
 
 const signal = new AbortController().signal;
 
-/** As Caddy does with one site address in two places, and HAProxy with one name of two sections. */
-function refuseTwice(names: readonly string[]): void {
+/** Rejects duplicates, as Caddy does for site addresses and HAProxy for section names. */
+function rejectDuplicates(names: readonly string[]): void {
   const twice = names.find((name, index) => names.indexOf(name) !== index);
   if (twice !== undefined) throw new CoveyError('invalid', `${twice} is there twice`);
 }
 
-/** A node whose proxies take nearly everything: what holds here holds by our own doing. */
+/**
+ * Simulates a node whose proxies accept almost everything, so that any isolation comes from covey
+ * itself.
+ */
 function node() {
   let good: GoodParts = { caddy: new Map(), haproxy: new Map(), hosts: new Map() };
   const live = { caddyfile: '', haproxy: '', map: new Map<string, string>() as ReadonlyMap<string, string> };
@@ -26,10 +29,10 @@ function node() {
     node: 'n1',
     settings: { internalCa: true },
     caddy: {
-      validate: async (text) => refuseTwice(addressesOf(text)),
+      validate: async (text) => rejectDuplicates(addressesOf(text)),
       load: async (caddyfile) => {
         const text = wholeOf(caddyfile);
-        refuseTwice(addressesOf(text));
+        rejectDuplicates(addressesOf(text));
         live.caddyfile = text;
       },
       idle: async () => undefined,
@@ -61,13 +64,13 @@ const addressesOf = (text: string) =>
 type Live = ReturnType<typeof node>['live'];
 
 /**
- * What a proxy reads is apart from what we wrote: Caddy fills in its environment before it looks
- * for words.
+ * Parses a Caddyfile as Caddy does, which substitutes environment variables before it splits the
+ * text into tokens.
  */
 const asCaddyReads = (text: string): Caddyfile =>
   parseCaddyfile(text.replace(/\{\$[^}:]*(?::([^}]*))?\}/g, (_, otherwise?: string) => otherwise ?? ''));
 
-/** All of Caddy's configuration but the sites and snippets of one app. */
+/** Returns Caddy's configuration without the sites and snippets of one app. */
 function caddyWithout(app: string, { caddyfile }: Live): string {
   const file = asCaddyReads(caddyfile);
   const name = app.split('_', 1)[0];
@@ -83,7 +86,8 @@ function caddyWithout(app: string, { caddyfile }: Live): string {
 }
 
 /**
- * haproxy.cfg by its sections, as HAProxy finds them: by a line's first word, wherever it stands.
+ * Splits haproxy.cfg into sections as HAProxy does: by the first word of a line, regardless of
+ * indentation.
  */
 function sections({ haproxy }: Live): Map<string, string> {
   const heads =
@@ -102,7 +106,7 @@ await before.apply(apps);
 const base = before.live;
 const short = (app: string) => app.split('_', 1)[0] ?? '';
 
-it('changes no byte of what other apps have live, whatever becomes of one', async () => {
+it("leaves the live configuration of other apps unchanged for any mutation of one app's record", async () => {
   await fc.assert(
     fc.asyncProperty(mutated, async ({ app, record, maintenance }) => {
       const { live, apply } = node();
@@ -111,22 +115,22 @@ it('changes no byte of what other apps have live, whatever becomes of one', asyn
       const lost = quarantined.filter((each) => each.app === 'swarm/wanted' && each.part === 'swarm');
       expect(quarantined.filter((each) => each.app !== app && !lost.includes(each))).toEqual([]);
 
-      // Caddy: the texts, and what they are once they are read
+      // Caddy: compare both the text and the parsed result.
       for (const part of base.caddyfile.split(/^(?=# app )/m))
         if (!part.startsWith(`# app ${app}\n`)) expect(live.caddyfile).toContain(part.trimEnd());
       expect(caddyWithout(app, live)).toBe(caddyWithout(app, base));
 
-      // HAProxy: every section of others, and the lines of others in the shared ones
+      // HAProxy: compare the sections of other apps, and their lines in the shared sections.
       const [was, is] = [sections(base), sections(live)];
       const name = short(app);
       const mayChange = [name, ...(lost.length > 0 ? ['wanted'] : [])];
       for (const [head, text] of was) {
         if (mayChange.some((one) => head.endsWith(`-${one}`))) continue;
-        const kept = /^frontend https?-in$/.test(head)
+        const expectedLines = /^frontend https?-in$/.test(head)
           ? text.split('\n').filter((line) => !mayChange.some((one) => line.includes(`-${one}`)))
           : [text];
         const lines = is.get(head)?.split('\n');
-        if (kept.length > 1) for (const line of kept) expect(lines).toContain(line);
+        if (expectedLines.length > 1) for (const line of expectedLines) expect(lines).toContain(line);
         else expect(is.get(head)).toBe(text);
       }
       const taken = [...was]
@@ -134,7 +138,7 @@ it('changes no byte of what other apps have live, whatever becomes of one', asyn
         .flatMap(([, text]) => binds(text));
       for (const [head, text] of is) {
         if (was.has(head) && !mayChange.some((one) => head.endsWith(`-${one}`))) continue;
-        // a master that nobody knows yet is known by the record
+        // A record can add a backend for a master that is not a member yet.
         if (head.startsWith(`backend node-${record.master}-http`)) continue;
         expect(head).toMatch(/^(frontend front|backend backend|backend https?)-[A-Za-z0-9_.:-]+$/);
         for (const [, first, last = first] of binds(text))
@@ -142,11 +146,11 @@ it('changes no byte of what other apps have live, whatever becomes of one', asyn
             expect(Number(theirs) >= Number(first) && Number(theirs) <= Number(last)).toBe(false);
       }
 
-      // the map: where the hosts of others lead
+      // The domain map: compare the entries of other apps.
       for (const [host, backend] of base.map)
         if (!mayChange.some((one) => host.startsWith(`${one}.`))) expect(live.map.get(host)).toBe(backend);
 
-      // a key loses only what the app really has
+      // A swarm key may lose only a claim that the app really uses.
       for (const { error } of lost) {
         const claims = [
           ...error.matchAll(

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { memo } from '../../../src/proxy/memo.ts';
 
-it('makes what an object gives once, and for an equal object again', () => {
+it('caches by object identity, not by equality', () => {
   const seen: object[] = [];
   const make = memo((key: { name: string }) => {
     seen.push(key);
@@ -13,15 +13,15 @@ it('makes what an object gives once, and for an equal object again', () => {
   expect(seen).toEqual([one, two]);
 });
 
-it('remembers undefined too, but nothing that threw', () => {
+it('caches undefined, but not a call that threw', () => {
   let calls = 0;
   const make = memo((key: { fails: boolean }) => {
     calls++;
     if (key.fails) throw new Error('broken');
     return undefined;
   });
-  const [sound, broken] = [{ fails: false }, { fails: true }];
-  expect([make(sound), make(sound)]).toEqual([undefined, undefined]);
+  const [working, broken] = [{ fails: false }, { fails: true }];
+  expect([make(working), make(working)]).toEqual([undefined, undefined]);
   expect(calls).toBe(1);
   expect(() => make(broken)).toThrow('broken');
   expect(() => make(broken)).toThrow('broken');

@@ -20,56 +20,56 @@ afterEach(async () => {
 });
 
 async function peer(port = 0) {
-  const asides = asidesIn(run, AT_ONCE);
-  const questions = await serveQuestions(asides, { host, port });
-  closing.push(questions.close);
-  const told: string[] = [];
+  const diversions = asidesIn(run, AT_ONCE);
+  const server = await serveQuestions(diversions, { host, port });
+  closing.push(server.close);
+  const released: string[] = [];
   return {
-    ...asides,
-    ...questions,
-    told,
-    /** Asks whether requests for the app may go on. */
-    asked: (name: string, query = '') =>
-      fetch(`http://${host}:${questions.port}/${holdId(name)}${query}`, { method: 'HEAD' }).then(
+    ...diversions,
+    ...server,
+    told: released,
+    /** Sends a subrequest for the app, and resolves with its status. */
+    subrequest: (name: string, query = '') =>
+      fetch(`http://${host}:${server.port}/${holdId(name)}${query}`, { method: 'HEAD' }).then(
         ({ status }) => {
-          told.push(name);
+          released.push(name);
           return status;
         },
       ),
   };
 }
 
-it('requests may go on once their app is no longer led aside, or has its way to another node', async () => {
-  const { set, asked, told } = await peer();
-  const early = asked('free');
+it('responds to a subrequest once its app is no longer diverted or is being forwarded', async () => {
+  const { set, subrequest, told: released } = await peer();
+  const early = subrequest('free');
   await set([waiting('a'), waiting('b')]);
   expect(await early).toBe(204);
-  const [a, b] = [asked('a'), asked('b', '?what=else')];
-  expect(await asked('free')).toBe(204);
+  const [a, b] = [subrequest('a'), subrequest('b', '?what=else')];
+  expect(await subrequest('free')).toBe(204);
   await set([waiting('b')]);
   expect(await a).toBe(204);
-  expect(told).toEqual(['free', 'free', 'a']);
+  expect(released).toEqual(['free', 'free', 'a']);
   await set([{ ...waiting('b'), waits: false }]);
   expect(await b).toBe(204);
 });
 
-it('a peer that has just started lets none go on before it knows, and one that ends says nothing', async () => {
+it('drops pending subrequests on close, and releases none after a restart until the holds are set', async () => {
   const first = await peer();
   await first.set([waiting('a')]);
-  const lost = first.asked('a');
-  const ended = expect(lost).rejects.toThrow();
+  const lost = first.subrequest('a');
+  const rejection = expect(lost).rejects.toThrow();
   await first.close();
-  await ended;
+  await rejection;
   const next = await peer(first.port);
-  const again = next.asked('a');
+  const again = next.subrequest('a');
   await next.set([waiting('a')]);
-  expect(await next.asked('free')).toBe(204);
+  expect(await next.subrequest('free')).toBe(204);
   expect(next.told).toEqual(['free']);
   await next.set([]);
   expect(await again).toBe(204);
 });
 
-it('says where its port is taken', async () => {
+it('names the address in the error if the port is in use', async () => {
   const { port } = await peer();
   await expect(peer(port)).rejects.toMatchObject({
     code: 'unavailable',

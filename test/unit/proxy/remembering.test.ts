@@ -8,15 +8,15 @@ import type { GoodParts } from '../../../src/proxy/good-parts.ts';
 
 const signal = new AbortController().signal;
 
-/** A port, and a text of sites, that the proxies refuse. */
-const REFUSED = { port: 2666, body: 'refused' };
+/** A port and a response body that the proxies reject. */
+const REJECTED = { port: 2666, body: 'refused' };
 
-function judge(text: string): void {
-  if (text.includes(`:${REFUSED.port}`) || text.includes(`respond ${REFUSED.body}`))
+function validate(text: string): void {
+  if (text.includes(`:${REJECTED.port}`) || text.includes(`respond ${REJECTED.body}`))
     throw new CoveyError('invalid', 'refused');
 }
 
-/** A node; `start` gives it another peer, which knows what the proxies took last. */
+/** Simulates a node. `start` creates a new peer, which loads the stored good parts. */
 function node() {
   let good: GoodParts = { caddy: new Map(), haproxy: new Map(), hosts: new Map() };
   const live = { caddyfile: '', config: '', map: new Map<string, string>() as ReadonlyMap<string, string> };
@@ -25,17 +25,17 @@ function node() {
       node: 'n1',
       settings: { internalCa: true },
       caddy: {
-        validate: async (caddyfile) => judge(caddyfile),
+        validate: async (caddyfile) => validate(caddyfile),
         load: async (caddyfile) => {
-          judge(wholeOf(caddyfile));
+          validate(wholeOf(caddyfile));
           live.caddyfile = wholeOf(caddyfile);
         },
         idle: async () => undefined,
       },
       haproxy: {
-        validate: async (config) => judge(config),
-        apply: async (wanted) => {
-          Object.assign(live, wanted);
+        validate: async (config) => validate(config),
+        apply: async (desired) => {
+          Object.assign(live, desired);
         },
       },
       goodParts: {
@@ -51,7 +51,7 @@ function node() {
 const nodes = fc.constantFrom('n1', 'n2');
 const rarely = <T>(one: T, others: fc.Arbitrary<T>) =>
   fc.oneof({ arbitrary: fc.constant(one), weight: 1 }, { arbitrary: others, weight: 9 });
-const port = rarely(REFUSED.port, fc.integer({ min: 2000, max: 2015 }));
+const port = rarely(REJECTED.port, fc.integer({ min: 2000, max: 2015 }));
 const host = fc.integer({ min: 0, max: 7 }).map((number) => `host${number}.example.com`);
 
 const app = fc.record({
@@ -59,7 +59,7 @@ const app = fc.record({
   host,
   port,
   maintenance: fc.boolean(),
-  body: rarely(REFUSED.body, fc.constantFrom('one', 'two')),
+  body: rarely(REJECTED.body, fc.constantFrom('one', 'two')),
   hold: fc.option(
     fc.record({
       state: fc.constantFrom('preparing', 'held', 'returning', 'open', 'returned'),
@@ -79,22 +79,22 @@ const ADDRESSES = { n1: '192.0.2.7', n2: '192.0.2.8' } as Record<string, string>
 const frontend = (bind: number) => ({ mode: 'tcp', bind: [`*:${bind}`] });
 
 function sourcesOf({ apps, swarm }: World, at: number): Sources {
-  const there = apps.flatMap((each, number) => (each ? [{ ...each, name: `app${number}`, number }] : []));
-  // Most keep their index, so that what has not changed is remembered.
+  const existing = apps.flatMap((each, number) => (each ? [{ ...each, name: `app${number}`, number }] : []));
+  // Most steps keep the same index, so that unchanged records hit the cache.
   const modifyIndex = 1 + Math.floor(at / 4);
   const entry = (key: string, value: object) => ({ key, value: JSON.stringify(value), modifyIndex });
   return {
-    apps: there.map(({ name, number, master, ...its }) =>
+    apps: existing.map(({ name, number, master, ...fields }) =>
       entry(`app/${name}`, {
         repo_url: `https://git.example.com/${name}`,
         branch: 'main',
         master,
         ip: ADDRESSES[master],
-        domains: [its.host],
-        caddyfile: `https://${its.host} {\n    respond ${its.body}\n}\n`,
+        domains: [fields.host],
+        caddyfile: `https://${fields.host} {\n    respond ${fields.body}\n}\n`,
         haproxy: {
           [name]: {
-            frontend: frontend(its.port),
+            frontend: frontend(fields.port),
             backends: [{ port: 22, peer_port: 3000 + number, ct: name }],
           },
         },
@@ -108,13 +108,13 @@ function sourcesOf({ apps, swarm }: World, at: number): Sources {
           }),
         ]
       : [],
-    holds: there.flatMap(({ name, hold }) => (hold ? [entry(`covey/hold/${name}`, hold)] : [])),
-    maintenance: there.flatMap(({ name, maintenance }) => (maintenance ? [`maintenance/${name}`] : [])),
+    holds: existing.flatMap(({ name, hold }) => (hold ? [entry(`covey/hold/${name}`, hold)] : [])),
+    maintenance: existing.flatMap(({ name, maintenance }) => (maintenance ? [`maintenance/${name}`] : [])),
     members: Object.entries(ADDRESSES).map(([name, address]) => ({ name, address })),
   };
 }
 
-it('serves after any changes what a peer would that starts anew for each, also of what is refused', async () => {
+it('a long-running peer serves the same as one that restarts for each change, including rejected changes', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(world, { minLength: 1, maxLength: 6 }), async (steps) => {
       const [one, other] = [node(), node()];
@@ -122,15 +122,15 @@ it('serves after any changes what a peer would that starts anew for each, also o
       const view = createViewer();
       for (const [at, step] of steps.entries()) {
         const sources = sourcesOf(step, at);
-        const refused = await running.apply(view(sources), signal);
-        expect(refused).toEqual(await other.start().apply(viewOf(sources), signal));
+        const quarantined = await running.apply(view(sources), signal);
+        expect(quarantined).toEqual(await other.start().apply(viewOf(sources), signal));
         expect(one.live).toEqual(other.live);
         const shown = await running.show(view(sources));
         expect(shown.live.Caddyfile).toBe(one.live.caddyfile);
         expect(shown.live['haproxy.cfg']).toBe(one.live.config);
         const hosts = step.apps.flatMap((each) => each?.host ?? []);
-        if (refused.length > 0 || new Set(hosts).size < hosts.length) continue;
-        // Where nobody is in another's way, what was there before is of no importance.
+        if (quarantined.length > 0 || new Set(hosts).size < hosts.length) continue;
+        // Without rejections or conflicts, the result must not depend on earlier steps.
         const fresh = node();
         await fresh.start().apply(viewOf(sources), signal);
         expect(one.live).toEqual(fresh.live);

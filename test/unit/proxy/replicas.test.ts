@@ -27,49 +27,53 @@ const found = (containers: Replica[], ct?: Record<string, string>) =>
 const id = (number: number) => replica(number).id.slice(0, 12);
 
 it.each<[string, Replica[], string[] | undefined]>([
-  ['one of its name', [replica(1)], undefined],
-  ['none', [], undefined],
-  ['several', [replica(3), replica(1), replica(2)], ['foo-web-1', 'foo-web-2', 'foo-web-3']],
-  ['ten', [replica(10), replica(9)], ['foo-web-9', 'foo-web-10']],
-  ['one that restarts', [replica(1, { state: 'restarting' }), replica(2)], ['foo-web-2']],
-  ['one that is not well', [replica(1), replica(2, { health: 'unhealthy' })], undefined],
+  ['one container with the recorded name', [replica(1)], undefined],
+  ['no containers', [], undefined],
+  ['three containers', [replica(3), replica(1), replica(2)], ['foo-web-1', 'foo-web-2', 'foo-web-3']],
+  ['containers numbered 9 and 10', [replica(10), replica(9)], ['foo-web-9', 'foo-web-10']],
+  ['one of two containers restarting', [replica(1, { state: 'restarting' }), replica(2)], ['foo-web-2']],
+  ['one of two containers unhealthy', [replica(1), replica(2, { health: 'unhealthy' })], undefined],
   [
-    'one that is not up yet',
+    'one of two containers still starting',
     [replica(1, { health: 'starting' }), replica(2, { health: 'healthy' })],
     ['foo-web-2'],
   ],
   [
-    'none that is well',
+    'only unhealthy containers',
     [1, 2].map((each) => replica(each, { health: 'unhealthy' })),
     ['foo-web-1', 'foo-web-2'],
   ],
-  ['none that runs', [1, 2].map((each) => replica(each, { state: 'exited' })), ['foo-web-1', 'foo-web-2']],
-  ['another one than the first', [replica(2)], [id(2)]],
-  ['one that somebody runs by hand beside it', [replica(1), replica(2, { oneOff: true })], undefined],
   [
-    'one of the next release beside it',
+    'only stopped containers',
+    [1, 2].map((each) => replica(each, { state: 'exited' })),
+    ['foo-web-1', 'foo-web-2'],
+  ],
+  ['one container with a number other than 1', [replica(2)], [id(2)]],
+  ['an additional one-off container', [replica(1), replica(2, { oneOff: true })], undefined],
+  [
+    'an additional container of the next release',
     [replica(1), replica(2, { workingDir: '/deploy/foo-next' })],
     undefined,
   ],
   [
-    'one of the release before beside it',
+    'an additional container of the previous release',
     [replica(1, { workingDir: '/deploy/foo-old' }), replica(2)],
     [id(2)],
   ],
   [
-    'some that a release kept, and one of the next beside them',
+    'containers retained from an older release and one of the next release',
     [1, 2, 3].map((each) =>
       replica(each, { workingDir: each === 3 ? '/deploy/foo-next' : '/deploy/foo-old' }),
     ),
     ['foo-web-1', 'foo-web-2'],
   ],
-])('requests go to all containers that can answer: %s', (_, containers, hosts) => {
+])('routes to the usable containers of a service with %s', (_, containers, hosts) => {
   const standIns = found(containers).get('foo');
   expect(standIns?.names['foo-web-1']).toEqual(hosts);
   expect(standIns?.after ?? -1).toBeLessThan(0);
 });
 
-it('all are counted, whoever is well, but for those of another release', () => {
+it('counts stopped and unhealthy containers, but not those of another release', () => {
   const counted = (...containers: Replica[]) => replicasOf(view(), ambiguousIn(containers)).counts.get('foo');
   const exited = { state: 'exited' };
   expect(counted(replica(1), replica(2, exited), replica(3, { health: 'unhealthy' }))).toEqual({
@@ -78,7 +82,7 @@ it('all are counted, whoever is well, but for those of another release', () => {
   expect(counted(replica(1), replica(2, { workingDir: '/deploy/foo-next' }))).toBeUndefined();
 });
 
-it("a name that is another app's on the network too leads to the app's own container", () => {
+it('uses the container ID if another app has its name as an alias on the same network', () => {
   const own = replica(1, { name: 'Web', aliases: { net: ['web'] } });
   const other = replica(1, { project: 'bar', name: 'bar-web-1', aliases: { net: ['web'] } });
   const elsewhere = replica(1, { project: 'bar', name: 'bar-web-1', aliases: { bar: ['web'] } });

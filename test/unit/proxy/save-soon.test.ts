@@ -4,7 +4,7 @@ import { saveSoon } from '../../../src/proxy/save-soon.ts';
 
 const times = { delay: 5, interval: 20, retry: 200 };
 
-/** A disk that takes its time, and fails as often as it is told. */
+/** Creates a saver on a slow fake disk whose first `failures` writes fail. */
 function disk(failures = 0) {
   const written: string[] = [];
   const errors: string[] = [];
@@ -13,7 +13,7 @@ function disk(failures = 0) {
   const write = async (value: string) => {
     expect(busy).toBe(false);
     busy = true;
-    await new Promise((resolve) => setTimeout(resolve, 2)); // what a write takes
+    await new Promise((resolve) => setTimeout(resolve, 2)); // simulates the duration of a write
     busy = false;
     if (left-- > 0) throw new CoveyError('failed', `no room for ${value}`);
     written.push(value);
@@ -23,18 +23,18 @@ function disk(failures = 0) {
 }
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-it('writes nothing at once, and of several values the newest', async () => {
+it('delays the write, and writes only the newest of several values', async () => {
   const { save, written } = disk();
   for (const value of ['a', 'b', 'c']) await save(value);
   expect(written).toEqual([]);
   await expect.poll(() => written).toEqual(['c']);
 });
 
-it('loses no value that comes during a write or between two', async () => {
+it('always writes the newest value, even if it arrives during or between writes', async () => {
   const { save, written } = disk();
   for (let index = 0; index < 60; index++) {
     await save(`${index}`);
-    await pause(1); // spread over several writes
+    await pause(1); // spreads the values over several writes
   }
   await expect.poll(() => written.at(-1)).toBe('59');
   expect(written.length).toBeLessThan(20);
@@ -43,7 +43,7 @@ it('loses no value that comes during a write or between two', async () => {
   await expect.poll(() => written.at(-1)).toBe('again');
 });
 
-it('flushes what is not written yet, and goes on afterwards', async () => {
+it('writes the queued value on flush, and keeps working afterwards', async () => {
   const { save, flush, written } = disk();
   await flush();
   await save('a');
@@ -56,7 +56,7 @@ it('flushes what is not written yet, and goes on afterwards', async () => {
   expect(written.at(-1)).toBe('c');
 });
 
-it('tells what fails and tries it again, unless something newer has come', async () => {
+it('reports a failed write, and retries with the newest value', async () => {
   const { save, written, errors } = disk(2);
   await save('a');
   await expect.poll(() => errors).toEqual(['no room for a']);
@@ -65,7 +65,7 @@ it('tells what fails and tries it again, unless something newer has come', async
   expect(errors).toEqual(['no room for a', 'no room for b']);
 });
 
-it('does not try for ever when it is flushed', async () => {
+it('does not retry a failed write during a flush', async () => {
   const { save, flush, written, errors } = disk(100);
   await save('a');
   await flush();

@@ -6,116 +6,116 @@ import { type Part, settle, type Taker } from '../../../src/proxy/settle.ts';
 const equal = (a: string, b: string) => a === b;
 
 /**
- * A proxy that refuses every whole with a part that holds "bad"; "worse" it refuses only when it is
- * to be live.
+ * Creates a fake proxy that always rejects a part containing "bad", and one containing "worse" only
+ * on apply.
  */
 function proxy() {
   const applied: string[][] = [];
-  const refuse = (parts: ReadonlyMap<string, string>, word: RegExp) => {
+  const reject = (parts: ReadonlyMap<string, string>, word: RegExp) => {
     const bad = [...parts.values()].find((part) => word.test(part));
     if (bad) throw new CoveyError('invalid', `refused: ${bad}`);
   };
-  const taker: Taker<string> = {
-    judge: async (parts) => refuse(parts, /bad/),
+  const target: Taker<string> = {
+    judge: async (parts) => reject(parts, /bad/),
     apply: async (parts) => {
-      refuse(parts, /bad|worse/);
+      reject(parts, /bad|worse/);
       applied.push([...parts.values()]);
     },
   };
-  return { applied, taker };
+  return { applied, taker: target };
 }
 
 const parts = (entries: Record<string, string>): Map<string, Part<string>> =>
   new Map(Object.entries(entries).map(([app, value]) => [app, { value }]));
 
-describe('settle', () => {
-  it('takes the whole at once when it is good', async () => {
-    const { taker, applied } = proxy();
-    const settled = await settle(parts({ a: 'one', b: 'two' }), new Map(), equal, taker);
-    expect([...settled.live]).toEqual([
+describe('applyWithQuarantine', () => {
+  it('applies all parts in one attempt if they are valid', async () => {
+    const { taker: target, applied } = proxy();
+    const result = await settle(parts({ a: 'one', b: 'two' }), new Map(), equal, target);
+    expect([...result.live]).toEqual([
       ['a', 'one'],
       ['b', 'two'],
     ]);
     expect(applied).toEqual([['one', 'two']]);
   });
 
-  it('keeps the last good part of the app that is refused, and takes what is new of the others', async () => {
-    const { taker } = proxy();
+  it('keeps the last good part of a rejected app, and updates the other apps', async () => {
+    const { taker: target } = proxy();
     const good = new Map([
       ['a', 'one'],
       ['b', 'two'],
     ]);
-    const settled = await settle(parts({ a: 'bad', b: 'newer', c: 'first' }), good, equal, taker);
-    expect(Object.fromEntries(settled.live)).toEqual({ a: 'one', b: 'newer', c: 'first' });
-    expect(Object.fromEntries(settled.quarantined)).toEqual({ a: 'refused: bad' });
+    const result = await settle(parts({ a: 'bad', b: 'newer', c: 'first' }), good, equal, target);
+    expect(Object.fromEntries(result.live)).toEqual({ a: 'one', b: 'newer', c: 'first' });
+    expect(Object.fromEntries(result.quarantined)).toEqual({ a: 'refused: bad' });
   });
 
-  it('leaves out a new app that is refused', async () => {
-    const settled = await settle(parts({ a: 'bad', b: 'two' }), new Map(), equal, proxy().taker);
-    expect([...settled.live.keys()]).toEqual(['b']);
+  it('omits a new app that is rejected', async () => {
+    const result = await settle(parts({ a: 'bad', b: 'two' }), new Map(), equal, proxy().taker);
+    expect([...result.live.keys()]).toEqual(['b']);
   });
 
-  it('keeps what was live of an app whose part cannot be rendered', async () => {
-    const wanted = new Map<string, Part<string>>([['a', { error: 'no JSON' }]]);
-    const settled = await settle(wanted, new Map([['a', 'one']]), equal, proxy().taker);
-    expect(settled.live.get('a')).toBe('one');
-    expect(settled.quarantined.get('a')).toBe('no JSON');
+  it('keeps the live part of an app whose new part cannot be rendered', async () => {
+    const desired = new Map<string, Part<string>>([['a', { error: 'no JSON' }]]);
+    const result = await settle(desired, new Map([['a', 'one']]), equal, proxy().taker);
+    expect(result.live.get('a')).toBe('one');
+    expect(result.quarantined.get('a')).toBe('no JSON');
   });
 
-  it('forgets apps that are gone', async () => {
-    const settled = await settle(parts({ b: 'bad' }), new Map([['a', 'one']]), equal, proxy().taker);
-    expect(settled.live.size).toBe(0);
+  it('drops apps that no longer exist', async () => {
+    const result = await settle(parts({ b: 'bad' }), new Map([['a', 'one']]), equal, proxy().taker);
+    expect(result.live.size).toBe(0);
   });
 
-  it('finds the part that is refused only when it is live', async () => {
-    const { taker, applied } = proxy();
-    const settled = await settle(
+  it('finds a part that passes validation but fails on apply', async () => {
+    const { taker: target, applied } = proxy();
+    const result = await settle(
       parts({ a: 'worse', b: 'newer', c: 'bad' }),
       new Map([['b', 'two']]),
       equal,
-      taker,
+      target,
     );
-    expect(Object.fromEntries(settled.live)).toEqual({ b: 'newer' });
-    expect([...settled.quarantined.keys()].sort()).toEqual(['a', 'c']);
+    expect(Object.fromEntries(result.live)).toEqual({ b: 'newer' });
+    expect([...result.quarantined.keys()].sort()).toEqual(['a', 'c']);
     expect(applied.at(-1)).toEqual(['newer']);
   });
 
-  it('makes nothing else live on the way while judging is enough', async () => {
-    const { taker, applied } = proxy();
-    await settle(parts({ a: 'bad', b: 'two', c: 'three' }), new Map(), equal, taker);
+  it('applies no intermediate configuration if validation finds the faulty part', async () => {
+    const { taker: target, applied } = proxy();
+    await settle(parts({ a: 'bad', b: 'two', c: 'three' }), new Map(), equal, target);
     expect(applied).toEqual([['two', 'three']]);
   });
 
-  it('finds the few that are to blame among many in few attempts', async () => {
-    const { taker } = proxy();
+  it('finds one faulty part among 32 in at most 12 attempts', async () => {
+    const { taker: target } = proxy();
     const names = Array.from({ length: 32 }, (_, index) => `app${index}`);
     let attempts = 0;
-    const refusals: boolean[] = [];
+    const bisectingFlags: boolean[] = [];
     const counting: Taker<string> = {
-      judge: taker.judge,
-      apply: async (whole, refused) => {
+      judge: target.judge,
+      apply: async (combined, isBisecting) => {
         attempts += 1;
-        refusals.push(refused);
-        await taker.apply(whole, refused);
+        bisectingFlags.push(isBisecting);
+        await target.apply(combined, isBisecting);
       },
     };
-    const wanted = parts(Object.fromEntries(names.map((name) => [name, name === 'app20' ? 'worse' : 'x'])));
-    const settled = await settle(wanted, new Map(), equal, counting);
-    expect([...settled.quarantined.keys()]).toEqual(['app20']);
-    expect(settled.live.size).toBe(31);
+    const desired = parts(Object.fromEntries(names.map((name) => [name, name === 'app20' ? 'worse' : 'x'])));
+    const result = await settle(desired, new Map(), equal, counting);
+    expect([...result.quarantined.keys()]).toEqual(['app20']);
+    expect(result.live.size).toBe(31);
     expect(attempts).toBeLessThanOrEqual(12);
-    // what is newer may replace the first attempt, but not the search
-    expect(refusals).toEqual(refusals.map((_, index) => index > 0));
+    // A newer configuration may replace the first attempt, but not the bisection.
+    expect(bisectingFlags).toEqual(bisectingFlags.map((_, index) => index > 0));
   });
 
-  it('asks no second time for the one that alone can be to blame', async () => {
-    const { taker } = proxy();
+  it('does not retry the faulty part if it is the only changed one', async () => {
+    const { taker: target } = proxy();
     const tried: string[][] = [];
     const counting: Taker<string> = {
-      judge: taker.judge,
-      apply: async (whole, refused) => {
-        tried.push([...whole.values()]);
-        await taker.apply(whole, refused);
+      judge: target.judge,
+      apply: async (combined, isBisecting) => {
+        tried.push([...combined.values()]);
+        await target.apply(combined, isBisecting);
       },
     };
     const { quarantined } = await settle(
@@ -128,27 +128,27 @@ describe('settle', () => {
     expect(tried).toEqual([['one', 'worse'], ['one']]);
   });
 
-  it('gives up when the proxy does not answer', async () => {
+  it('throws if the proxy does not respond', async () => {
     const fail = async () => {
       throw new CoveyError('unavailable', 'no answer');
     };
-    const taker = { judge: fail, apply: fail };
-    await expect(settle(parts({ a: 'one' }), new Map(), equal, taker)).rejects.toThrow('no answer');
+    const target: Taker<string> = { judge: fail, apply: fail };
+    await expect(settle(parts({ a: 'one' }), new Map(), equal, target)).rejects.toThrow('no answer');
   });
 
-  it('never lets one app change what is live of another', async () => {
+  it("never lets one app's part affect the live part of another", async () => {
     const text = fc.constantFrom('x', 'y', 'z', 'bad 1', 'bad 2', 'worse');
     const apps = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), text);
     const goodApps = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom('x', 'y', 'z'));
     await fc.assert(
-      fc.asyncProperty(apps, goodApps, async (wanted, before) => {
+      fc.asyncProperty(apps, goodApps, async (desired, before) => {
         const { live, quarantined } = await settle(
-          parts(wanted),
+          parts(desired),
           new Map(Object.entries(before)),
           equal,
           proxy().taker,
         );
-        for (const [app, part] of Object.entries(wanted)) {
+        for (const [app, part] of Object.entries(desired)) {
           const bad = /bad|worse/.test(part);
           expect(live.get(app)).toBe(bad ? before[app] : part);
           expect(quarantined.has(app)).toBe(bad);

@@ -7,7 +7,7 @@ import { renderCaddyPart } from '../../../src/render/caddy.ts';
 
 const caddyfile = 'foo.example.com {\n reverse_proxy Foo-web-1:80\n}';
 const app = { name: 'foo', master: 'n1', caddyfile, containers: ['Foo-web-1'], maintenance: false };
-const those = { names: { 'Foo-web-1': ['0123456789ab'] }, after: 5 };
+const replacements = { names: { 'Foo-web-1': ['0123456789ab'] }, after: 5 };
 const view = (master = 'n1'): View => ({
   apps: [
     { name: 'foo', index: 6, record: { master } as AppRecord },
@@ -17,40 +17,40 @@ const view = (master = 'n1'): View => ({
   members: [],
 });
 
-it('stand in only for what the next record names: the old one leads to the old ones', () => {
-  expect(withStandInsOf(app, 5, those)).toBe(app);
+it('replaces container names only for a record that is newer than the replacements', () => {
+  expect(withStandInsOf(app, 5, replacements)).toBe(app);
   expect(withStandInsOf(app, 6, undefined)).toBe(app);
-  const stoodIn = withStandInsOf(app, 6, those);
-  expect(stoodIn.caddyfile).toContain('reverse_proxy 0123456789ab:80');
-  expect(stoodIn.containers).toContain('0123456789ab');
+  const replaced = withStandInsOf(app, 6, replacements);
+  expect(replaced.caddyfile).toContain('reverse_proxy 0123456789ab:80');
+  expect(replaced.containers).toContain('0123456789ab');
 });
 
-it('an app without sites has none with stand-ins either', () => {
-  const stoodIn = withStandInsOf({ ...app, caddyfile: '' }, 6, those);
+it('adds no sites to an app that has none', () => {
+  const replaced = withStandInsOf({ ...app, caddyfile: '' }, 6, replacements);
   const plain = renderCaddyPart({ ...app, caddyfile: '' }, { internalCa: true });
-  expect(renderCaddyPart(stoodIn, { internalCa: true })).toBe(plain);
+  expect(renderCaddyPart(replaced, { internalCa: true })).toBe(plain);
 });
 
-it('views have them until they are taken back, or the app is not here any more', () => {
-  const standIns = createStandIns('n1');
+it('adds replacements to views until they are cleared or the app leaves the node', () => {
+  const states = createStandIns('n1');
   const plain = view();
-  expect(standIns.added(plain)).toBe(plain);
-  standIns.set('foo', those);
-  standIns.set('broken', those);
-  standIns.set('gone', those);
-  const added = standIns.added(plain);
+  expect(states.added(plain)).toBe(plain);
+  states.set('foo', replacements);
+  states.set('broken', replacements);
+  states.set('gone', replacements);
+  const added = states.added(plain);
   expect(added.standIns).toEqual(
     new Map([
-      ['foo', those],
-      ['broken', those],
+      ['foo', replacements],
+      ['broken', replacements],
     ]),
   );
-  standIns.set('broken', undefined);
-  expect(standIns.added(view('n2'))).not.toHaveProperty('standIns');
-  expect(standIns.added(added)).not.toHaveProperty('standIns');
+  states.set('broken', undefined);
+  expect(states.added(view('n2'))).not.toHaveProperty('standIns');
+  expect(states.added(added)).not.toHaveProperty('standIns');
 });
 
-it('containers that are made anew keep their places until there is another record', () => {
+it('keeps the peak container count of a service until the record changes', () => {
   const replica = (number: number) => ({
     id: `a${number}`,
     name: `foo-web-${number}`,
@@ -67,11 +67,11 @@ it('containers that are made anew keep their places until there is another recor
     const record = { master: 'n1', deploy_id: 'now', deploy_date: '', ct: { web: 'foo-web-1' } };
     return { ...view(), apps: [{ name: 'foo', index, record: record as unknown as AppRecord }] };
   };
-  const standIns = createStandIns('n1');
+  const states = createStandIns('n1');
   const now = recorded(6);
   const counts = (containers: number[], of = now) => {
-    standIns.see(containers.map(replica));
-    return standIns.added(of).replicas?.get('foo');
+    states.see(containers.map(replica));
+    return states.added(of).replicas?.get('foo');
   };
   const three = { 'foo-web-1': 3 };
   expect([[1], [1, 2, 3], [1, 2], []].map((each) => counts(each))).toEqual([undefined, three, three, three]);

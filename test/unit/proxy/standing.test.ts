@@ -3,20 +3,20 @@ import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { placeOf, type Standing, standingOf } from '../../../src/proxy/cutover/standing.ts';
 
-/** Of n1 (the master so far), n2 (to which it moves) and n3. */
+/** Returns the roles of n1 (the old master), n2 (the new master) and n3. */
 function move(state: HoldState, { master = 'n1', index = 5 } = {}): Standing[] {
   const hold = { node: 'n2', from: 'n1', operation: 'r', state, index: 7 };
   return ['n1', 'n2', 'n3'].map((node) => standingOf(node, { master, index }, hold));
 }
 
-describe('what a node does for an app', () => {
-  it('follows from the record alone where there is no cutover', () => {
+describe('the routing role of a node', () => {
+  it('depends only on the record if there is no hold', () => {
     const record = { master: 'n1', index: 5 };
     expect(standingOf('n1', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: true });
     expect(standingOf('n2', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: false });
   });
 
-  it('lets requests wait on the node where the app is started anew, and all others lead there', () => {
+  it('in a redeploy, holds requests on the master while the other nodes route to it', () => {
     const hold = { node: 'n1', from: 'n1', operation: 'r', state: 'held' as const, index: 7 };
     const record = { master: 'n1', index: 5 };
     expect(standingOf('n1', record, hold)).toEqual({
@@ -36,7 +36,7 @@ describe('what a node does for an app', () => {
     });
   });
 
-  it('of a move: the new master is ready first, and the way to it; then the others turn, and the old one passes on', () => {
+  it('in a move, prepares the new master first, then reroutes the others while the old master forwards', () => {
     expect(move('preparing')).toEqual([
       { leadsTo: 'n1', hasSite: true, passesTo: 'n2' },
       { leadsTo: 'n2', hasSite: true, isAside: true, waits: 'closed', ports: 'closed' },
@@ -54,7 +54,7 @@ describe('what a node does for an app', () => {
     ]);
   });
 
-  it('of a move that is undone: the old master serves first, and the other one passes on what has waited', () => {
+  it('in an undone move, restores the old master first, then forwards the held requests to it', () => {
     expect(move('returning')).toEqual([
       { leadsTo: 'n1', hasSite: true, ports: 'open' },
       { leadsTo: 'n2', hasSite: true, isAside: true, waits: 'closed', ports: 'closed' },
@@ -67,12 +67,12 @@ describe('what a node does for an app', () => {
     ]);
   });
 
-  it('is as before the end as long as the record that goes with it is not there', () => {
+  it('treats an open hold as held until the committed record arrives', () => {
     expect(move('open')).toEqual(move('held'));
     expect(move('open', { index: 6 })).toEqual(move('held'));
   });
 
-  it('follows the newest record, when the app has moved once more since', () => {
+  it('follows the newest record if the app has moved again', () => {
     expect(move('open', { master: 'n3', index: 9 })).toEqual([
       { leadsTo: 'n1', hasSite: true, isAside: true, passesTo: 'n3', ports: 'open' },
       { leadsTo: 'n2', hasSite: true, isAside: true, passesTo: 'n3', waits: 'open', ports: 'open' },
@@ -81,7 +81,7 @@ describe('what a node does for an app', () => {
   });
 });
 
-function place(node: string, state: HoldState, to = 'n2', more: object = {}) {
+function stateOf(node: string, state: HoldState, to = 'n2', more: object = {}) {
   const record = { repo_url: 'https://h/a', branch: 'm', master: 'n1', ip: '192.0.2.1' };
   const hold = { node: to, from: 'n1', operation: 'r', state, ...more };
   const view = viewOf({
@@ -95,33 +95,33 @@ function place(node: string, state: HoldState, to = 'n2', more: object = {}) {
   return placeOf(view, app, node);
 }
 
-describe('a node in a cutover', () => {
-  it('has no place in it where it does what it would do anyhow', () => {
-    expect(place('n3', 'preparing')).toBeUndefined();
+describe('the cutover state of a node', () => {
+  it("is undefined if the cutover does not change the node's role", () => {
+    expect(stateOf('n3', 'preparing')).toBeUndefined();
   });
 
-  it("has one where connections to the app's ports go on, though its site is there as ever", () => {
-    const there = place('n1', 'returning');
-    expect(there).toEqual({ standing: { leadsTo: 'n1', hasSite: true, ports: 'open' } });
+  it("is set if only the connections to the app's ports are affected", () => {
+    const state = stateOf('n1', 'returning');
+    expect(state).toEqual({ standing: { leadsTo: 'n1', hasSite: true, ports: 'open' } });
   });
 
-  it('passes on to the address of the other one, and knows it beforehand', () => {
+  it('has the address to forward to, from the preparing state on', () => {
     const address = '2001:db8::2';
-    expect(place('n1', 'held')).toMatchObject({ standing: { passesTo: 'n2', isAside: true }, address });
-    expect(place('n1', 'preparing')).toEqual({
+    expect(stateOf('n1', 'held')).toMatchObject({ standing: { passesTo: 'n2', isAside: true }, address });
+    expect(stateOf('n1', 'preparing')).toEqual({
       standing: { leadsTo: 'n1', hasSite: true, passesTo: 'n2' },
       address,
     });
   });
 
-  it('knows of requests that may wait longer than usual', () => {
-    expect(place('n1', 'held', 'n1')).not.toHaveProperty('longer');
-    expect(place('n1', 'held', 'n1', { longer: 30 })).toMatchObject({ longer: 30 });
-    expect(place('n1', 'held', 'n2', { longer: 30 })).toMatchObject({ longer: 30 });
+  it('has the extra hold time if the hold specifies one', () => {
+    expect(stateOf('n1', 'held', 'n1')).not.toHaveProperty('longer');
+    expect(stateOf('n1', 'held', 'n1', { longer: 30 })).toMatchObject({ longer: 30 });
+    expect(stateOf('n1', 'held', 'n2', { longer: 30 })).toMatchObject({ longer: 30 });
   });
 
-  it('cannot pass on to a node of which no address is known', () => {
-    expect(() => place('n1', 'held', 'n9')).toThrow(
+  it('cannot be built if the address of the node to forward to is unknown', () => {
+    expect(() => stateOf('n1', 'held', 'n9')).toThrow(
       'Cannot forward requests for a to n9: the address of that node is unknown.',
     );
   });

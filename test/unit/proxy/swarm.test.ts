@@ -27,7 +27,7 @@ const app = (
     },
   },
 ];
-/** Keys in the order in which they were written. */
+/** Returns a view in which the keys were written in the given order. */
 const view = (keys: Record<string, unknown>, maintenance: string[] = []): View =>
   viewOf({
     apps: [],
@@ -39,20 +39,23 @@ const view = (keys: Record<string, unknown>, maintenance: string[] = []): View =
       modifyIndex: index + 1,
     })),
   });
-const place = (given: View, apps: [string, Part<HaproxyApp>][] = [], good = new Map<string, HaproxyPart>()) =>
-  placeSwarm(given, new Map(apps), good);
-const faults = (...given: Parameters<typeof place>) => Object.fromEntries(place(...given).faults);
+const resolve = (
+  input: View,
+  apps: [string, Part<HaproxyApp>][] = [],
+  good = new Map<string, HaproxyPart>(),
+) => placeSwarm(input, new Map(apps), good);
+const faults = (...input: Parameters<typeof resolve>) => Object.fromEntries(resolve(...input).faults);
 
-describe('swarm keys beside apps', () => {
-  it('are parts by the name of the key', () => {
-    const placed = place(
+describe('swarm keys', () => {
+  it('become parts named swarm/<key>', () => {
+    const resolved = resolve(
       view({ k: { domains: ['a.example.com'] }, 'team/l': { haproxy: tcp('x', 1) } }, ['team/l']),
     );
-    expect([...placed.parts]).toMatchObject([
+    expect([...resolved.parts]).toMatchObject([
       ['swarm/k', { value: { key: 'k', domains: ['a.example.com'], maintenance: false } }],
       ['swarm/team/l', { value: { key: 'team/l', maintenance: true } }],
     ]);
-    expect(placed.faults.size).toBe(0);
+    expect(resolved.faults.size).toBe(0);
   });
 
   it.each<[string, { domains?: string[]; haproxy?: object }, object, string]>([
@@ -88,67 +91,67 @@ describe('swarm keys beside apps', () => {
       },
       'backend http-swarm-same, which is already used by foo',
     ],
-  ])('give way to an app that has %s', (_, mine, key, why) => {
-    const given = view({ k: key, other: { domains: ['other.example.com'] } });
-    expect(faults(given, [app('foo', mine)])).toEqual({ 'swarm/k': `swarm/k claims ${why}.` });
+  ])('lose to an app that has claimed %s', (_, mine, key, why) => {
+    const input = view({ k: key, other: { domains: ['other.example.com'] } });
+    expect(faults(input, [app('foo', mine)])).toEqual({ 'swarm/k': `swarm/k claims ${why}.` });
   });
 
-  it('give way to each other by who was there first, and all else goes on', () => {
-    const given = view({
+  it('lose a conflict to an older key, without affecting other keys', () => {
+    const input = view({
       z: { domains: ['a.example.com'], haproxy: tcp('x', 1) },
       a: { domains: ['a.example.com'], haproxy: tcp('x', 2) },
       m: {},
     });
-    expect(faults(given)).toEqual({
+    expect(faults(input)).toEqual({
       'swarm/a':
         'swarm/a claims backend swarm-backend-x, which is already used by swarm/z; domain a.example.com, which is already used by swarm/z; frontend swarm-front-x, which is already used by swarm/z.',
     });
   });
 
-  it('may use a frontend’s name that an app uses: theirs are told apart', () => {
+  it('can use the same frontend name as an app', () => {
     expect(faults(view({ k: { haproxy: tcp('x', 1) } }), [app('foo', { haproxy: tcp('x', 2) })])).toEqual({});
   });
 
-  it('keep their last good part when they cannot be read, unless somebody else has it now', () => {
-    const wanted = place(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
-    if (!wanted || !('value' in wanted)) throw new Error('the key is good');
-    const good = new Map<string, HaproxyPart>([['swarm/k', wanted.value]]);
+  it('keep their last good part if they are unreadable, unless an app now claims it', () => {
+    const original = resolve(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
+    if (!original || !('value' in original)) throw new Error('the key is good');
+    const good = new Map<string, HaproxyPart>([['swarm/k', original.value]]);
     const broken = view({ k: '{' });
-    expect(place(broken, [], good).good.has('swarm/k')).toBe(true);
-    expect(place(broken, [], good).faults.get('swarm/k')).toMatch(
+    expect(resolve(broken, [], good).good.has('swarm/k')).toBe(true);
+    expect(resolve(broken, [], good).faults.get('swarm/k')).toMatch(
       /^The Consul key swarm\/k is not valid JSON/,
     );
-    const taken = place(broken, [app('foo', { haproxy: tcp('y', 2222) })], good);
+    const taken = resolve(broken, [app('foo', { haproxy: tcp('y', 2222) })], good);
     expect(taken.good.has('swarm/k')).toBe(false);
-    // and it takes part: who comes later may not have it either
+    // The last good part keeps its claims against newer keys.
     const later = view({ k: '{', l: { haproxy: tcp('y', 2222) } });
-    expect(place(later, [], good).faults.get('swarm/l')).toBe(
+    expect(resolve(later, [], good).faults.get('swarm/l')).toBe(
       'swarm/l claims port 2222, which is already used by swarm/k.',
     );
   });
 
-  it('leave nothing of theirs in the way of an app, also of what they have given up', () => {
-    const before = place(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
+  it('lose a last good part that conflicts with an app, even if the key no longer has that claim', () => {
+    const before = resolve(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
     if (!before || !('value' in before)) throw new Error('the key is good');
     const good = new Map<string, HaproxyPart>([['swarm/k', before.value]]);
     const moved = view({ k: { haproxy: tcp('x', 3333) } });
-    expect(place(moved, [], good).good.has('swarm/k')).toBe(true);
-    const taken = place(moved, [app('foo', { haproxy: tcp('y', 2222) })], good);
+    expect(resolve(moved, [], good).good.has('swarm/k')).toBe(true);
+    const taken = resolve(moved, [app('foo', { haproxy: tcp('y', 2222) })], good);
     expect([taken.good.has('swarm/k'), taken.faults.size]).toEqual([false, 0]);
-    // what an app is judged beside
+    // The same applies to the parts that an app is validated with.
     const foo = app('foo', { haproxy: tcp('y', 2222) })[1];
     if (!('value' in foo)) throw new Error('the part is good');
     expect([...appsFirst(new Map(good).set('foo', foo.value)).keys()]).toEqual(['foo']);
     expect([...appsFirst(good).keys()]).toEqual(['swarm/k']);
   });
 
-  it('give way to the last good part of an app whose record is broken', () => {
+  it('lose to the last good part of an app whose record is unreadable', () => {
     const [name, part] = app('foo', { domains: ['a.example.com'] });
     if (!('value' in part)) throw new Error('the part is good');
-    const given = view({ k: { domains: ['a.example.com'] } });
-    expect(faults(given, [[name, { error: 'broken' }]], new Map([[name, part.value]]))).toEqual({
+    const input = view({ k: { domains: ['a.example.com'] } });
+    expect(faults(input, [[name, { error: 'broken' }]], new Map([[name, part.value]]))).toEqual({
       'swarm/k': 'swarm/k claims domain a.example.com, which is already used by foo.',
     });
-    expect(faults(given, [[name, { error: 'broken' }]])).toEqual({});
+    expect(faults(input, [[name, { error: 'broken' }]])).toEqual({});
   });
 });

@@ -41,8 +41,8 @@ const parts: Parts = {
   ),
 };
 
-describe("one app's share", () => {
-  it('is its rules, its sections, where its hosts lead, and its sites', () => {
+describe("one app's share of the proxy files", () => {
+  it('contains its rules, sections, map entries and sites', () => {
     expect(textsOfApp('foo', parts, [], settings)).toEqual({
       'haproxy.cfg': `frontend http-in
     use_backend http-foo if { path /x }
@@ -74,7 +74,7 @@ http://foo.example.com {
     });
   });
 
-  it('has no sites where another node is the master, and nothing where there is no such app', () => {
+  it('has no sites on a node that is not the master, and is empty for an unknown app', () => {
     expect(textsOfApp('foo', parts, [], { ...settings, node: 'n2' })).toMatchObject({
       'haproxy.cfg': expect.stringContaining('server n1 192.0.2.1:2222'),
       Caddyfile: '',
@@ -86,17 +86,17 @@ http://foo.example.com {
     });
   });
 
-  it('stands in the whole line for line', () => {
-    const whole = textsOf(parts, members, settings);
+  it('has only lines that the complete files also contain', () => {
+    const complete = textsOf(parts, members, settings);
     for (const app of ['foo', 'bar']) {
       const share = textsOfApp(app, parts, [], settings);
       for (const name of ['haproxy.cfg', 'domains.map', 'Caddyfile'] as const)
-        for (const line of share[name].split('\n')) expect(whole[name].split('\n')).toContain(line);
+        for (const line of share[name].split('\n')) expect(complete[name].split('\n')).toContain(line);
     }
   });
 });
 
-describe('a swarm key', () => {
+describe("a swarm key's share of the proxy files", () => {
   const swarm = {
     key: 'team/shop',
     domains: ['Shop.example.com', 'foo.example.com'],
@@ -110,7 +110,7 @@ describe('a swarm key', () => {
     haproxy: new Map<string, HaproxyPart>([...parts.haproxy, ['swarm/team/shop', swarm]]),
   };
 
-  it('brings its rules, its sections and where its hosts lead, an app before it', () => {
+  it('contains its rules, sections and map entries, and an app wins a shared host', () => {
     const share = textsOfApp('swarm/team/shop', both, [], settings);
     expect(share['haproxy.cfg']).toMatch(
       /^frontend http-in\n {4}use_backend http-swarm-shop if \{ path \/s \}\n\nbackend http-swarm-shop\n/,
@@ -120,21 +120,21 @@ describe('a swarm key', () => {
       'domains.map': 'foo.example.com node-n1\nshop.example.com swarm\n',
       Caddyfile: '',
     });
-    const whole = textsOf(both, members, settings);
+    const complete = textsOf(both, members, settings);
     for (const name of ['haproxy.cfg', 'domains.map'] as const)
-      for (const line of share[name].split('\n')) expect(whole[name].split('\n')).toContain(line);
+      for (const line of share[name].split('\n')) expect(complete[name].split('\n')).toContain(line);
   });
 });
 
-describe('the difference', () => {
-  it('is empty where both are the same, else a unified diff', () => {
+describe('diffProxyFile', () => {
+  it('returns an empty string for equal files, and otherwise a unified diff', () => {
     expect(difference('Caddyfile', 'a\n', 'a\n')).toBe('');
     expect(difference('domains.map', 'a 1\nb 1\n', 'a 1\nb 2\n')).toBe(
       '--- live/domains.map\n+++ records/domains.map\n@@ -1,2 +1,2 @@\n a 1\n-b 1\n+b 2\n',
     );
   });
 
-  it('comes in time also where two long files have nothing in common', () => {
+  it('finishes in time for two long files with no common lines', () => {
     const lines = (word: string) => Array.from({ length: 30_000 }, (_, i) => `${word} ${i}\n`).join('');
     const text = difference('Caddyfile', lines('one'), lines('two'));
     expect(text.match(/^-one/gm)).toHaveLength(30_000);

@@ -4,17 +4,17 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createFolders } from '../../../../src/proxy/certificates/folders.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-folders-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-folders-'));
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
+afterEach(() => rm(directory, { recursive: true, force: true }));
 
 const ROOT = ['pki', 'authorities', 'local'];
-const at = (...path: string[]) => join(folder, ...path);
-const root = () => createFolders(folder).read(...ROOT, 'root.crt');
+const at = (...path: string[]) => join(directory, ...path);
+const root = () => createFolders(directory).read(...ROOT, 'root.crt');
 
-/** Folders of a peer that is killed right before it moves a folder for the so many-eth time. */
+/** Simulates a peer that is killed just before the nth rename of a `put`. */
 async function killedBefore(nth: number): Promise<void> {
   let moves = 0;
   const killed = Promise.withResolvers<void>();
@@ -22,49 +22,49 @@ async function killedBefore(nth: number): Promise<void> {
     moves++;
     if (moves < nth) return rename(from, to);
     killed.resolve();
-    return new Promise<never>(() => undefined); // nothing comes after it
+    return new Promise<never>(() => undefined); // a killed peer never continues
   };
-  void createFolders(folder, move).put(ROOT, { 'root.crt': 'new', 'root.key': 'new' });
+  void createFolders(directory, move).put(ROOT, { 'root.crt': 'new', 'root.key': 'new' });
   await killed.promise;
 }
 
-describe('a peer that is killed while it exchanges a folder', () => {
-  beforeEach(() => createFolders(folder).put(ROOT, { 'root.crt': 'old', 'root.key': 'old' }));
+describe('sweep after a peer was killed while replacing a directory', () => {
+  beforeEach(() => createFolders(directory).put(ROOT, { 'root.crt': 'old', 'root.key': 'old' }));
 
   it.each([
-    ['before it', 1],
-    ['with the place of it empty', 3],
-  ])('%s leaves the old one to its next start', async (_when, nth) => {
+    ['before the first rename', 1],
+    ['after moving the old directory out', 3],
+  ])('leaves the old directory in place if it was killed %s', async (_when, nth) => {
     await killedBefore(nth);
-    await createFolders(folder).sweep();
+    await createFolders(directory).sweep();
     expect(await root()).toBe('old');
-    expect(await readdir(folder)).toEqual(['pki']);
+    expect(await readdir(directory)).toEqual(['pki']);
   });
 
-  it('leaves it also where Caddy has made one of its own since', async () => {
+  it('restores the old directory even if Caddy has created a new one since', async () => {
     await killedBefore(3);
     await mkdir(at(...ROOT), { recursive: true });
     await writeFile(at(...ROOT, 'root.crt'), "Caddy's");
-    await createFolders(folder).sweep();
+    await createFolders(directory).sweep();
     expect(await root()).toBe('old');
-    expect(await readdir(folder)).toEqual(['pki']);
+    expect(await readdir(directory)).toEqual(['pki']);
   });
 
-  it('leaves the new one once that is in its place', async () => {
-    // as it is before the exchange is removed
+  it('does not restore the old directory once the new one is installed', async () => {
+    // This is the state just before the exchange directory is removed.
     await mkdir(at('.covey/put-x/old'), { recursive: true });
     await writeFile(at('.covey/put-x/old/root.crt'), 'older');
     await writeFile(at('.covey/put-x/place'), ROOT.join('/'));
-    await createFolders(folder).sweep();
+    await createFolders(directory).sweep();
     expect(await root()).toBe('old');
-    expect(await readdir(folder)).toEqual(['pki']);
+    expect(await readdir(directory)).toEqual(['pki']);
   });
 });
 
-it('a folder that could not be exchanged is there as before', async () => {
-  await createFolders(folder).put(ROOT, { 'root.crt': 'old' });
+it('keeps the old directory if a rename fails during put', async () => {
+  await createFolders(directory).put(ROOT, { 'root.crt': 'old' });
   let moves = 0;
-  const failing = createFolders(folder, async (from, to) => {
+  const failing = createFolders(directory, async (from, to) => {
     moves++;
     if (moves === 3) throw new Error('EIO: the disk');
     return rename(from, to);

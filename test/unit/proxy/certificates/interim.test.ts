@@ -6,42 +6,58 @@ const internal = { module: 'internal' };
 const acme = { module: 'acme', ca: 'https://acme.example.com/directory' };
 const config = (tls: object): CaddyConfig => ({ apps: { http: { servers: {} }, tls } });
 
-describe('whose a certificate is', () => {
+describe('detecting the internal issuer of a name', () => {
   it.each([
-    ['of a policy of its own', [{ subjects: ['x.org', 'a.org'], issuers: [internal] }], true],
-    ['of one for all', [{ issuers: [internal] }], true],
     [
-      'of the one that comes first',
+      'matches an internal policy that lists the name',
+      [{ subjects: ['x.org', 'a.org'], issuers: [internal] }],
+      true,
+    ],
+    ['matches an internal policy for all names', [{ issuers: [internal] }], true],
+    [
+      'uses the first policy that covers the name',
       [{ subjects: ['a.org'], issuers: [acme] }, { issuers: [internal] }],
       false,
     ],
-    ['of a wildcard', [{ subjects: ['*.org'], issuers: [internal] }], true],
-    ['of a longer name', [{ subjects: ['*.a.org', 'b.a.org'], issuers: [internal] }], false],
-    ['written otherwise', [{ subjects: ['A.org'], issuers: [internal] }], true],
-    ['of ACME', [{ subjects: ['a.org'], issuers: [acme] }], false],
-    ['of both', [{ subjects: ['a.org'], issuers: [acme, internal] }], false],
-    ['of another authority', [{ subjects: ['a.org'], issuers: [{ module: 'internal', ca: 'mine' }] }], false],
-    ['of whom Caddy chooses', [{ subjects: ['a.org'] }], false],
-    ['of nobody', [], false],
+    ['matches a wildcard', [{ subjects: ['*.org'], issuers: [internal] }], true],
+    [
+      'does not match policies for subdomains',
+      [{ subjects: ['*.a.org', 'b.a.org'], issuers: [internal] }],
+      false,
+    ],
+    ['ignores case', [{ subjects: ['A.org'], issuers: [internal] }], true],
+    ['does not match an ACME policy', [{ subjects: ['a.org'], issuers: [acme] }], false],
+    [
+      'does not match a policy with both issuers',
+      [{ subjects: ['a.org'], issuers: [acme, internal] }],
+      false,
+    ],
+    [
+      'does not match another internal CA',
+      [{ subjects: ['a.org'], issuers: [{ module: 'internal', ca: 'mine' }] }],
+      false,
+    ],
+    ['does not match a policy with the default issuers', [{ subjects: ['a.org'] }], false],
+    ['does not match if there are no policies', [], false],
   ])('%s', (_, policies, expected) => {
     expect(internalIn(config({ automation: { policies } }))('a.org')).toBe(expected);
   });
 
-  it('a name in other letters is meant as certificates have it', () => {
+  it('compares internationalized names in their ASCII form', () => {
     const policies = [{ subjects: ['bücher.example', '*.bücher.example'], issuers: [internal] }];
     expect(internalIn(config({ automation: { policies } }))('xn--bcher-kva.example')).toBe(true);
     expect(internalIn(config({ automation: { policies } }))('*.xn--bcher-kva.example')).toBe(true);
   });
 
-  it('of nobody, where nothing is said of TLS', () => {
+  it('does not match if the configuration has no TLS automation', () => {
     expect(internalIn({})('a.org')).toBe(false);
     expect(internalIn(config({}))('a.org')).toBe(false);
   });
 });
 
-describe('a stand-in', () => {
+describe('an interim certificate', () => {
   const interim = [{ name: 'a.org', certificate: 'chain\n', key: 'key' }];
-  const given = config({
+  const original = config({
     certificates: { automate: ['a.org', 'b.org'], load_pem: ['other'], load_files: ['file'] },
     automation: { policies: [{ issuers: [internal] }] },
     session_tickets: { disabled: true },
@@ -49,8 +65,8 @@ describe('a stand-in', () => {
   const tls = ({ apps }: CaddyConfig) => apps?.tls as { certificates: object };
   const certificates = (of: CaddyConfig) => tls(of).certificates;
 
-  it('is given with one more certificate, and Caddy gets none for its name', () => {
-    const changed = withInterim(given, interim, 'root');
+  it('is loaded with an extra certificate in its chain, and its name is no longer managed', () => {
+    const changed = withInterim(original, interim, 'root');
     expect(certificates(changed)).toEqual({
       automate: ['b.org'],
       load_pem: ['other', { certificate: 'chain\nroot', key: 'key' }],
@@ -60,8 +76,8 @@ describe('a stand-in', () => {
     expect(changed.apps?.http).toEqual({ servers: {} });
   });
 
-  it('stays while Caddy gets its own', () => {
-    expect(certificates(withBoth(given, interim, 'root'))).toEqual({
+  it('can stay loaded while Caddy obtains a managed certificate', () => {
+    expect(certificates(withBoth(original, interim, 'root'))).toEqual({
       automate: ['b.org', 'a.org'],
       load_pem: ['other', { certificate: 'chain\nroot', key: 'key' }],
       load_files: ['file'],

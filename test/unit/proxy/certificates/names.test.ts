@@ -7,7 +7,7 @@ import {
   nameOf,
 } from '../../../../src/proxy/certificates/names.ts';
 
-describe('folderOf', () => {
+describe('certificateDirectoryOf', () => {
   it.each([
     ['shop.example.com', 'shop.example.com'],
     ['Shop.Example.COM', 'shop.example.com'],
@@ -15,12 +15,12 @@ describe('folderOf', () => {
     ['[2001:db8::1]', '2001-db8--1'],
     ['under_score.example.com', 'under_score.example.com'],
     ['../../etc', 'etc'],
-  ])('%s lies in %s', (host, folder) => {
-    expect(folderOf(host)).toBe(folder);
+  ])('maps %s to %s', (host, directory) => {
+    expect(folderOf(host)).toBe(directory);
   });
 });
 
-describe('isFolderName', () => {
+describe('isSafeDirectoryName', () => {
   it.each([
     ['local', true],
     ['acme-v02.api.letsencrypt.org-directory', true],
@@ -35,28 +35,34 @@ describe('isFolderName', () => {
     ['a\0b', false],
     ['a\nb', false],
     ['x'.repeat(254), false],
-  ])('%j: %s', (name, is) => {
-    expect(isFolderName(name)).toBe(is);
+  ])('for %j returns %s', (name, expected) => {
+    expect(isFolderName(name)).toBe(expected);
   });
 });
 
-describe('checkedNames', () => {
-  const given = { issuer: 'local', host: 'a.example.com', certificate: 'c', key: 'secret', metadata: '{}' };
+describe('validateReceivedCertificate', () => {
+  const received = {
+    issuer: 'local',
+    host: 'a.example.com',
+    certificate: 'c',
+    key: 'secret',
+    metadata: '{}',
+  };
   const hosts = ['A.example.com', 'b.example.com'];
 
-  it('takes what was asked for', () => {
-    expect(checkedNames(given, hosts)).toBe(given);
+  it('accepts a certificate for a requested host', () => {
+    expect(checkedNames(received, hosts)).toBe(received);
   });
 
   it.each([
-    ['of a host that nobody asked for', { host: 'c.example.com' }],
-    ['of a host that leads elsewhere', { host: '../a.example.com' }],
-    ['of an issuer that leads elsewhere', { issuer: '../../pki' }],
-    ['of an issuer with a slash', { issuer: 'local/x' }],
+    ['for a host that was not requested', { host: 'c.example.com' }],
+    ['with path traversal in the host', { host: '../a.example.com' }],
+    ['with path traversal in the issuer', { issuer: '../../pki' }],
+    ['with a slash in the issuer', { issuer: 'local/x' }],
     ['without a key', { key: '' }],
-    ['that is far too long', { metadata: 'x'.repeat(LONGEST + 1) }],
-  ])('refuses one %s, and says nothing of what is in it', (_, more) => {
-    const wrong = { ...given, ...more };
+    ['with a file that is too long', { metadata: 'x'.repeat(LONGEST + 1) }],
+  ])('rejects a certificate %s, without revealing its content', (_, more) => {
+    const wrong = { ...received, ...more };
     const where = JSON.stringify(`${wrong.issuer}/${wrong.host}`);
     const message = `Another node sent the certificate ${where}, which is invalid or was not requested.`;
     expect(() => checkedNames(wrong, hosts)).toThrow(expect.objectContaining({ code: 'invalid', message }));
@@ -64,7 +70,7 @@ describe('checkedNames', () => {
   });
 });
 
-describe('the name that a certificate is for', () => {
+describe('managedNameOf', () => {
   it.each([
     ['{"sans":["a.example.com"],"issuer_data":null}', 'a.example.com'],
     ['{"sans":["*.example.com"]}', '*.example.com'],
@@ -72,7 +78,7 @@ describe('the name that a certificate is for', () => {
     ['{"sans":[]}', undefined],
     ['{}', undefined],
     ['half', undefined],
-  ])('%s', (metadata, name) => {
+  ])('returns a name only if the metadata has exactly one: %s', (metadata, name) => {
     expect(nameOf({ metadata })).toBe(name);
   });
 });

@@ -9,7 +9,7 @@ import { type Authority, DAY, makeAuthority } from '../../../support/certificate
 const HOST = 'a.example.com';
 let ca: Authority;
 let other: Authority;
-let folder: string;
+let dataDirectory: string;
 let storage: CaddyStorage;
 
 beforeAll(async () => {
@@ -17,31 +17,31 @@ beforeAll(async () => {
   other = await makeAuthority();
 });
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-storage-'));
-  storage = openCaddyStorage(folder);
+  dataDirectory = await mkdtemp(join(tmpdir(), 'covey-storage-'));
+  storage = openCaddyStorage(dataDirectory);
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
+afterEach(() => rm(dataDirectory, { recursive: true, force: true }));
 
-const at = (...path: string[]) => join(folder, ...path);
+const at = (...path: string[]) => join(dataDirectory, ...path);
 const site = (issuer = 'local', host = HOST) => at('certificates', issuer, host);
 const mode = async (path: string) => (await stat(path)).mode & 0o777;
 
-describe('a certificate', () => {
-  it('is kept as Caddy keeps it, and found again', async () => {
-    const given = await ca.certificate(HOST);
-    expect(await storage.keep(given)).toBe('kept');
-    expect(await storage.certificates([HOST, 'b.example.com'])).toEqual([given]);
+describe("a site certificate in Caddy's storage", () => {
+  it("is stored with Caddy's layout and permissions, and can be read back", async () => {
+    const received = await ca.certificate(HOST);
+    expect(await storage.keep(received)).toBe('kept');
+    expect(await storage.certificates([HOST, 'b.example.com'])).toEqual([received]);
     const files = ['crt', 'json', 'key'].map((end) => `${HOST}.${end}`);
     expect((await readdir(site())).sort()).toEqual(files);
     for (const file of files) expect(await mode(join(site(), file))).toBe(0o600);
     for (const each of [at('certificates'), at('certificates/local'), site()])
       expect(await mode(each)).toBe(0o700);
-    expect(await readFile(join(site(), `${HOST}.key`), 'utf8')).toBe(given.key);
-    // Nothing is left of how it was made.
+    expect(await readFile(join(site(), `${HOST}.key`), 'utf8')).toBe(received.key);
+    // The staging directory is empty again.
     expect(await readdir(at('.covey'))).toEqual([]);
   });
 
-  it('is found of each issuer, and where its host is written otherwise', async () => {
+  it('is found for every issuer, regardless of the case of the host', async () => {
     const directory = 'acme.example.com-directory';
     await storage.keep(await ca.certificate(HOST));
     await storage.keep(await ca.certificate(HOST, { issuer: directory }));
@@ -50,59 +50,59 @@ describe('a certificate', () => {
   });
 
   it.each([
-    ['ends later', 0, 'kept'],
-    ['ends at the same time', 10 * DAY, 'is here'],
-    ['ends earlier', 20 * DAY, 'is here'],
-    ['has ended', 3 * 365 * DAY, 'is of no use'],
-  ])('that %s: the one that ends later stays', async (_, age, outcome) => {
+    ['expires later', 0, 'kept'],
+    ['expires at the same time', 10 * DAY, 'is here'],
+    ['expires earlier', 20 * DAY, 'is here'],
+    ['has expired', 3 * 365 * DAY, 'is of no use'],
+  ])('is replaced only by one that is valid longer: the new one %s', async (_, age, outcome) => {
     const present = await ca.certificate(HOST, { age: 10 * DAY });
     await storage.keep(present);
-    const given = age === 10 * DAY ? present : await ca.certificate(HOST, { age });
-    expect(await storage.keep(given)).toBe(outcome);
-    expect(await storage.certificates([HOST])).toEqual([outcome === 'kept' ? given : present]);
+    const received = age === 10 * DAY ? present : await ca.certificate(HOST, { age });
+    expect(await storage.keep(received)).toBe(outcome);
+    expect(await storage.certificates([HOST])).toEqual([outcome === 'kept' ? received : present]);
   });
 
-  it('whose key is not its own is of no use', async () => {
+  it('is not stored if it is invalid or its key does not match', async () => {
     const { key } = await ca.certificate(HOST);
     expect(await storage.keep({ ...(await ca.certificate(HOST)), key })).toBe('is of no use');
     expect(await storage.keep({ ...(await ca.certificate(HOST)), certificate: 'x' })).toBe('is of no use');
     expect(await storage.certificates([HOST])).toEqual([]);
   });
 
-  it('that is not whole is not given, and gives way', async () => {
-    const given = await ca.certificate(HOST);
-    await storage.keep(given);
+  it('is not returned if it is incomplete, and can then be replaced', async () => {
+    const received = await ca.certificate(HOST);
+    await storage.keep(received);
     await writeFile(join(site(), `${HOST}.crt`), 'half');
     expect(await storage.certificates([HOST])).toEqual([]);
     await rm(join(site(), `${HOST}.json`));
     expect(await storage.certificates([HOST])).toEqual([]);
-    expect(await storage.keep(given)).toBe('kept');
-    expect(await storage.certificates([HOST])).toEqual([given]);
+    expect(await storage.keep(received)).toBe('kept');
+    expect(await storage.certificates([HOST])).toEqual([received]);
   });
 
-  it('that Caddy is just replacing is waited for', async () => {
+  it('is read again if Caddy is replacing its files', async () => {
     const [before, after] = [await ca.certificate(HOST, { age: DAY }), await ca.certificate(HOST)];
     await storage.keep(before);
     await writeFile(join(site(), `${HOST}.key`), after.key);
-    const asked = storage.certificates([HOST]);
+    const reading = storage.certificates([HOST]);
     await writeFile(join(site(), `${HOST}.crt`), after.certificate);
-    expect((await asked)[0]?.certificate).toBe(after.certificate);
+    expect((await reading)[0]?.certificate).toBe(after.certificate);
   });
 
-  it('is looked for nowhere else', async () => {
+  it('is never read from outside the certificate directories', async () => {
     await storage.keep(await ca.certificate(HOST));
     await writeFile(at('secret'), 'secret');
     expect(await storage.certificates(['..', '.', '', '../../secret', '/', 'local'])).toEqual([]);
   });
 });
 
-describe('the root', () => {
+describe("the root CA in Caddy's storage", () => {
   const put = async (name: string, text: string) => {
     await mkdir(at('pki/authorities/local'), { recursive: true });
     await writeFile(at('pki/authorities/local', name), text);
   };
 
-  it('is known once it is there with its key', async () => {
+  it('is returned only if it is a CA certificate with a matching key', async () => {
     expect(await storage.root()).toBeUndefined();
     await put('root.crt', ca.root.certificate);
     expect(await storage.root()).toBeUndefined();
@@ -116,7 +116,7 @@ describe('the root', () => {
     expect(await storage.root()).toBeUndefined();
   });
 
-  it('takes the place of another one with all that was signed by for that', async () => {
+  it('is consistent only with its own intermediate, and installing a root removes the old intermediate', async () => {
     await put('root.crt', other.root.certificate);
     await put('root.key', other.root.key);
     expect(await storage.isConsistent()).toBe(true);
@@ -135,7 +135,7 @@ describe('the root', () => {
     expect(await storage.isConsistent()).toBe(true);
   });
 
-  it('leaves of what it has not signed only the hosts that are served', async () => {
+  it('removes internal certificates from other roots unless their hosts are served', async () => {
     await storage.keep(await ca.certificate('own.example.com'));
     await storage.keep(await other.certificate('served.example.com'));
     await storage.keep(await other.certificate('gone.example.com'));
@@ -156,7 +156,7 @@ describe('the root', () => {
     expect(await readdir(at('certificates/acme.example.com'))).toEqual(['gone.example.com']);
   });
 
-  it('tells what it has not signed, of its own authority alone, and with the name that it is for', async () => {
+  it('lists complete internal certificates from other roots with their names', async () => {
     const stray = await other.certificate('stray.example.com');
     await storage.keep(stray);
     await storage.keep(await ca.certificate('own.example.com'));
@@ -170,8 +170,8 @@ describe('the root', () => {
   });
 });
 
-describe('the folder', () => {
-  it('is made where the one above is there', async () => {
+describe("Caddy's storage directory", () => {
+  it('is created if its parent exists', async () => {
     await mkdir(at('data'));
     const fresh = openCaddyStorage(at('data/caddy'));
     expect(await fresh.isThere()).toBe(true);
@@ -179,7 +179,7 @@ describe('the folder', () => {
     expect(await mode(at('data/caddy'))).toBe(0o700);
   });
 
-  it('need not be there', async () => {
+  it('is empty and not writable if its parent is missing', async () => {
     const none = openCaddyStorage(at('none/caddy'));
     expect(await storage.isThere()).toBe(true);
     expect(await none.isThere()).toBe(false);
@@ -194,13 +194,13 @@ describe('the folder', () => {
     await none.sweep();
   });
 
-  it('is rid of what a killed peer had begun', async () => {
+  it('loses the staging files of a killed peer on sweep', async () => {
     await mkdir(at('.covey/new-x'), { recursive: true });
     await storage.sweep();
-    expect(await readdir(folder)).toEqual([]);
+    expect(await readdir(dataDirectory)).toEqual([]);
   });
 
-  it('that cannot be read is an error that names it', async () => {
+  it('is named in the error if it cannot be read', async () => {
     await writeFile(at('certificates'), 'a file');
     const message = expect.stringMatching(/^Cannot read .*certificates: Error: ENOTDIR/);
     await expect(storage.certificates([HOST])).rejects.toMatchObject({ code: 'failed', message });
