@@ -1,12 +1,15 @@
 import { type Check, checks, type Finding, ok, together, warning } from './check.ts';
 
-/** What other accounts of the machine get of a node. */
+/** Reports what other local users of the machine can access. */
 export interface AccountSource {
-  /** Folders that hold what apps keep and say, with their permission bits. */
+  /** Returns the directories with the data and logs of apps, and their permission bits. */
   folders(): Promise<readonly Place[]>;
-  /** The file of settings; undefined where there is none. */
+  /** Returns the settings file, or undefined if there is none. */
   settings(): Promise<(Place & { text: string }) | undefined>;
-  /** How the store is mounted; undefined where it is part of another filesystem. */
+  /**
+   * Returns the mount of the volume store, or undefined if the store is part of another file
+   * system.
+   */
   mount(): Promise<StoreMount | undefined>;
 }
 
@@ -18,7 +21,7 @@ export interface Place {
 export interface StoreMount {
   root: string;
   options: readonly string[];
-  /** The file that it is in, if it is in one. */
+  /** The backing file, if the store has one. */
   file: string | undefined;
 }
 
@@ -36,10 +39,10 @@ export function accountChecks(source: AccountSource): Check[] {
   );
 }
 
-const isOpen = ({ mode }: Place): boolean => (mode & 0o007) !== 0;
+const isWorldAccessible = ({ mode }: Place): boolean => (mode & 0o007) !== 0;
 
-export function judgeFolders(folders: readonly Place[]): Finding {
-  const open = folders.filter(isOpen).map(({ path }) => path);
+export function judgeFolders(directories: readonly Place[]): Finding {
+  const open = directories.filter(isWorldAccessible).map(({ path }) => path);
   if (open.length === 0) return ok('other local users cannot access the directories of apps');
   return warning(
     `every local user can access the data and passwords of apps in ${open.join(', ')}`,
@@ -48,11 +51,11 @@ export function judgeFolders(folders: readonly Place[]): Finding {
   );
 }
 
-/** Settings with a value that is nobody else's. */
+/** Matches the settings that contain a secret. */
 const SECRET = /^\s*webhooks\s*:|\b(?:token|secret)["']?\s*:/m;
 
 export function judgeSettings(settings: (Place & { text: string }) | undefined): Finding {
-  if (settings === undefined || !isOpen(settings) || !SECRET.test(settings.text)) return ok('');
+  if (settings === undefined || !isWorldAccessible(settings) || !SECRET.test(settings.text)) return ok('');
   const { path } = settings;
   return warning(`${path} contains secrets, and every local user can read it`, `Run \`chmod 600 ${path}\`.`);
 }

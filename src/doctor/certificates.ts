@@ -6,28 +6,31 @@ export interface Validity {
   to: Date;
 }
 
-/** The certificates of a node, as they lie on its disk. */
+/** Reads the node's certificates from its disk. */
 export interface CertificateSource {
   node: string;
-  /** Address that the others use, for the command that issues anew. */
+  /** The node's address, for the command that reissues its certificate. */
   address: string | undefined;
   keyFile: string;
-  /** PEM, if authority, certificate and key belong together and are this node's; dates apart. */
+  /**
+   * Returns the certificate as PEM if the CA, certificate and key match and belong to this node.
+   * Ignores the dates.
+   */
   load(): Promise<string>;
-  /** Of the authority and of the node. */
+  /** Returns the validity periods of the CA's certificate and the node's. */
   validity(): Promise<readonly Validity[]>;
-  /** Permission bits of the key's file. */
+  /** Returns the permission bits of the key file. */
   keyMode(): Promise<number>;
-  /** The certificate that the peer runs with, PEM. */
+  /** Returns the certificate that the peer is using, as PEM. */
   running(): string;
 }
 
-const DAY = 24 * 60 * 60 * 1000;
-/** It should have been renewed two months before this; there is time for somebody to see to it. */
-const SOON = 60 * DAY;
-const NOW = 14 * DAY;
+const DAY_MS = 24 * 60 * 60 * 1000;
+/** Renewal was due two months before this point, and an admin still has time to fix it. */
+const EXPIRY_WARNING_MS = 60 * DAY_MS;
+const EXPIRY_ERROR_MS = 14 * DAY_MS;
 
-/** @param source undefined: the settings switch certificates off */
+/** @param source undefined if the settings disable certificates */
 export function certificateChecks(source: CertificateSource | undefined): Check[] {
   if (source === undefined) {
     const hint =
@@ -36,7 +39,7 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
     const finding = warning("TLS is disabled: anyone who can reach the peer's port controls the peer", hint);
     return checks(hint, { certificates: async () => finding });
   }
-  const issue = reissue(source);
+  const issue = reissueHint(source);
   return checks(issue, {
     certificates: async () => judgeRunning(source.node, (await source.load()) === source.running()),
     'certificate dates': async () => judgeDates(await source.validity(), new Date(), issue),
@@ -44,7 +47,7 @@ export function certificateChecks(source: CertificateSource | undefined): Check[
   });
 }
 
-function reissue({ node, address }: CertificateSource): string {
+function reissueHint({ node, address }: CertificateSource): string {
   const san = address === undefined ? '' : ` --san ${address}`;
   return (
     'Renew the certificates of all nodes with `covey ca renew`, as shown in ' +
@@ -63,10 +66,10 @@ export function judgeRunning(node: string, isLoaded: boolean): Finding {
 }
 
 export function judgeDates(all: readonly Validity[], now: Date, hint: string): Finding {
-  return together(all.map((one) => judgeDate(one, now, hint)));
+  return together(all.map((one) => checkValidity(one, now, hint)));
 }
 
-function judgeDate({ file, from, to }: Validity, now: Date, hint: string): Finding {
+function checkValidity({ file, from, to }: Validity, now: Date, hint: string): Finding {
   const day = (date: Date) => date.toISOString().slice(0, 10);
   if (to <= now) return error(`${file} expired on ${day(to)}`, hint);
   if (from > now) {
@@ -77,13 +80,13 @@ function judgeDate({ file, from, to }: Validity, now: Date, hint: string): Findi
     );
   }
   const left = to.getTime() - now.getTime();
-  const ends = `${file} expires in ${Math.floor(left / DAY)} days, on ${day(to)}`;
-  if (left < NOW) return error(ends, hint);
-  if (left < SOON) return warning(ends, hint);
+  const expiry = `${file} expires in ${Math.floor(left / DAY_MS)} days, on ${day(to)}`;
+  if (left < EXPIRY_ERROR_MS) return error(expiry, hint);
+  if (left < EXPIRY_WARNING_MS) return warning(expiry, hint);
   return ok(`${file} is valid until ${day(to)}`);
 }
 
-/** A key that others can read is theirs too. */
+/** Reports an error if the group or other users can access a private key. */
 export function judgeKeyMode(file: string, mode: number): Finding {
   const digits = (mode & 0o777).toString(8).padStart(3, '0');
   if ((mode & 0o077) === 0) return ok(`${file} has mode ${digits}`);
@@ -93,26 +96,30 @@ export function judgeKeyMode(file: string, mode: number): Finding {
   );
 }
 
-/** The root of a node's internal certificates, and that of the cluster, by their fingerprints. */
+/** The fingerprints of the node's internal root CA and of the cluster's. */
 export interface Roots {
-  /** False where the peer does not see what Caddy keeps. */
+  /** False if the peer cannot access Caddy's storage. */
   isSeen: boolean;
-  /** Undefined before Caddy has made one. */
+  /** The node's root. Undefined until Caddy has created one. */
   own: string | undefined;
-  /** Undefined before a node has said which it is. */
+  /** The cluster's root. Undefined until a node has published it. */
   agreed: string | undefined;
 }
 
-/** @param look undefined: without TLS between peers each node has a root of its own */
-export function internalRootChecks(look: ((signal: AbortSignal) => Promise<Roots>) | undefined): Check[] {
+/**
+ * @param readRoots undefined without TLS between peers, in which case each node has its own root
+ */
+export function internalRootChecks(
+  readRoots: ((signal: AbortSignal) => Promise<Roots>) | undefined,
+): Check[] {
   const hint =
     'If the check "consul" also fails, fix that first. Otherwise, ' +
     "run `docker exec covey-peer ls -l /data/caddy` to check Caddy's storage.";
   return checks(hint, {
     'internal root': async (signal) =>
-      look === undefined
+      readRoots === undefined
         ? ok('TLS between peers is disabled, so each node has its own root CA')
-        : judgeRoots(await look(signal)),
+        : judgeRoots(await readRoots(signal)),
   });
 }
 
@@ -137,11 +144,11 @@ export function judgeRoots({ isSeen, own, agreed }: Roots): Finding {
 }
 
 export interface GitSource {
-  /** Folder with `id` and `known_hosts`. */
+  /** The directory with `id` and `known_hosts`. */
   folder: string;
-  /** Permission bits of the key; undefined where there is none. */
+  /** Returns the permission bits of the SSH key, or undefined if there is no key. */
   keyMode(): Promise<number | undefined>;
-  /** Text of `known_hosts`; undefined where there is none. */
+  /** Returns the text of `known_hosts`, or undefined if the file is missing. */
   knownHosts(): Promise<string | undefined>;
 }
 
@@ -151,15 +158,19 @@ export function gitChecks(source: GitSource): Check[] {
   });
 }
 
-export function judgeGit(folder: string, mode: number | undefined, knownHosts: string | undefined): Finding {
-  if (mode === undefined) return ok(`no SSH key in ${folder}: only public repositories can be read`);
+export function judgeGit(
+  directory: string,
+  mode: number | undefined,
+  knownHosts: string | undefined,
+): Finding {
+  if (mode === undefined) return ok(`no SSH key in ${directory}: only public repositories can be read`);
   if (!knownHosts?.trim()) {
     return error(
-      `${folder}/known_hosts lists no hosts, so the SSH key cannot be used to read repositories`,
-      `Run \`ssh-keyscan HOST >> ${folder}/known_hosts\`, then compare the fingerprints with those of the server.`,
+      `${directory}/known_hosts lists no hosts, so the SSH key cannot be used to read repositories`,
+      `Run \`ssh-keyscan HOST >> ${directory}/known_hosts\`, then compare the fingerprints with those of the server.`,
     );
   }
-  const key = judgeKeyMode(`${folder}/id`, mode);
-  // ssh does not use such a key
+  const key = judgeKeyMode(`${directory}/id`, mode);
+  // ssh ignores a key that other users can access.
   return key.state === 'ok' ? ok('an SSH key and known hosts are configured') : key;
 }

@@ -1,10 +1,10 @@
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
 
-/** How it stands: a warning does no harm yet, an error does. */
+/** A warning is a risk that has no effect yet. An error already has one. */
 type State = 'ok' | 'warning' | 'error';
 
-/** What a check found, for people, on one line. */
+/** The result of a check. `found` describes it for users, on one line. */
 export interface Finding {
   state: State;
   found: string;
@@ -14,7 +14,7 @@ export interface Finding {
   apps?: readonly AppFinding[];
 }
 
-/** A finding that mentions one app only, so that the app's tenant may see it. */
+/** A finding that mentions only one app, so that the app's tenant may see it. */
 export interface AppFinding extends Omit<Finding, 'apps'> {
   app: string;
   /** The reason of the status problem. docs/reference/problems.md lists the values. */
@@ -23,35 +23,41 @@ export interface AppFinding extends Omit<Finding, 'apps'> {
   subject?: string;
 }
 
-/** One look at one thing of a node. It changes nothing. */
+/** A read-only check of one aspect of a node. */
 export interface Check {
   name: string;
-  /** How to mend what hinders the look itself. */
+  /** The fix to suggest if the check itself fails to run. */
   hint: string;
-  /** May throw, which is an error too. The signal is the check's deadline and the caller's. */
+  /**
+   * Runs the check. A thrown error becomes an error finding. The signal aborts on timeout or if the
+   * caller cancels.
+   */
   look(signal: AbortSignal): Promise<Finding>;
 }
 
-/** Checks by name, of which one hint says how to mend what hinders the look itself. */
-export const checks = (hint: string, looks: Record<string, Check['look']>): Check[] =>
-  Object.entries(looks).map(([name, look]) => ({ name, hint, look }));
+/** Creates checks from functions by name. They share the hint for when a check fails to run. */
+export const checks = (hint: string, runners: Record<string, Check['look']>): Check[] =>
+  Object.entries(runners).map(([name, run]) => ({ name, hint, look: run }));
 
 export const ok = (found: string): Finding => ({ state: 'ok', found, hint: '' });
 export const warning = (found: string, hint: string): Finding => ({ state: 'warning', found, hint });
 export const error = (found: string, hint: string): Finding => ({ state: 'error', found, hint });
 
-const gravity: Record<State, number> = { ok: 0, warning: 1, error: 2 };
+const severity: Record<State, number> = { ok: 0, warning: 1, error: 2 };
 
-/** One finding for several: what is not ok, with the gravest state; where all is ok, all of it. */
+/**
+ * Combines findings into one with the most severe state. It includes the `ok` findings only if all
+ * are `ok`.
+ */
 export function together(findings: readonly Finding[]): Finding {
-  const wrong = findings.filter(({ state }) => state !== 'ok');
-  const told = wrong.length > 0 ? wrong : findings;
-  const states = told.map(({ state }) => state).toSorted((a, b) => gravity[b] - gravity[a]);
+  const problems = findings.filter(({ state }) => state !== 'ok');
+  const reported = problems.length > 0 ? problems : findings;
+  const states = reported.map(({ state }) => state).toSorted((a, b) => severity[b] - severity[a]);
   const distinct = (texts: readonly string[]) => [...new Set(texts.filter((text) => text !== ''))];
   return {
     state: states[0] ?? 'ok',
-    found: distinct(told.map(({ found }) => found.replace(/\.$/, ''))).join('; '),
-    hint: joinSentences(distinct(told.map(({ hint }) => hint))),
+    found: distinct(reported.map(({ found }) => found.replace(/\.$/, ''))).join('; '),
+    hint: joinSentences(distinct(reported.map(({ hint }) => hint))),
   };
 }
 
@@ -64,33 +70,32 @@ export interface Examined extends Finding {
   check: string;
 }
 
-/** Examines this node. Rejects only with the reason of the signal. */
+/** Runs the checks of this node. Rejects only with the reason of the signal. */
 export type Examine = (signal: AbortSignal) => Promise<Examined[]>;
 
-/** How long one check may take, in milliseconds. */
-const DEADLINE = 5_000;
+const CHECK_TIMEOUT_MS = 5_000;
 
-/** Runs all checks at once. One that throws, or gives no answer in time, is a finding too. */
+/** Runs all checks concurrently. A check that throws or times out yields an error finding. */
 export async function examine(
-  checks: readonly Check[],
+  allChecks: readonly Check[],
   signal: AbortSignal,
-  deadline = DEADLINE,
+  timeoutMs = CHECK_TIMEOUT_MS,
 ): Promise<Examined[]> {
-  const found = await Promise.all(checks.map((check) => examined(check, signal, deadline)));
+  const found = await Promise.all(allChecks.map((check) => runCheck(check, signal, timeoutMs)));
   if (signal.aborted) throw asCoveyError(signal.reason);
   return found;
 }
 
-async function examined(check: Check, signal: AbortSignal, deadline: number): Promise<Examined> {
+async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): Promise<Examined> {
   const { name, hint } = check;
-  const limit = AbortSignal.timeout(deadline);
-  const bounded = AbortSignal.any([signal, limit]);
+  const limit = AbortSignal.timeout(timeoutMs);
+  const checkSignal = AbortSignal.any([signal, limit]);
   try {
-    // What does not heed its signal must not hold up the others.
-    return { check: name, ...(await Promise.race([check.look(bounded), aborted(bounded)])) };
+    // A check that ignores its signal must not delay the other results.
+    return { check: name, ...(await Promise.race([check.look(checkSignal), aborted(checkSignal)])) };
   } catch (thrown) {
-    const late = new CoveyError('timeout', `The check timed out after ${deadline / 1000} s.`);
-    const { message } = limit.aborted ? late : asCoveyError(thrown);
+    const timeoutError = new CoveyError('timeout', `The check timed out after ${timeoutMs / 1000} s.`);
+    const { message } = limit.aborted ? timeoutError : asCoveyError(thrown);
     return { check: name, ...error(singleLine(message), hint) };
   }
 }

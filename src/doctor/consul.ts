@@ -2,18 +2,18 @@ import type { Member } from '../consul/members.ts';
 import type { OpenDoors } from '../consul/strangers.ts';
 import { type Check, checks, error, type Finding, ok, together, warning } from './check.ts';
 
-/** The node's Consul agent. Each call throws where it does not answer. */
+/** Queries the node's Consul agent. Each call throws if the agent does not respond. */
 export interface ConsulSource {
-  /** Name of this node by its settings. */
+  /** The node's name in the settings. */
   node: string;
-  /** Its address by its settings; undefined: whatever Consul says. */
+  /** The node's address in the settings. If undefined, any address in Consul is accepted. */
   address: string | undefined;
-  /** Address of the leader; undefined while there is none. */
+  /** Returns the leader's address, or undefined if there is no leader. */
   leader(signal: AbortSignal): Promise<string | undefined>;
   self(signal: AbortSignal): Promise<Member>;
   members(signal: AbortSignal): Promise<readonly Member[]>;
   doors(signal: AbortSignal): Promise<OpenDoors>;
-  /** Whether the peer, too, talks to whoever comes. */
+  /** Whether the peer also accepts unauthenticated callers. */
   insecure: boolean;
 }
 
@@ -41,16 +41,16 @@ export function judgeSelf(
   { node, address }: Pick<ConsulSource, 'node' | 'address'>,
   self: Pick<Member, 'name' | 'address'>,
 ): Finding {
-  const mend =
+  const fix =
     "In covey's directory, run `node/install.sh --name NAME --address IP`. " +
     'Set the same values in /etc/covey/covey.yml, then run `docker restart covey-consul covey-peer`.';
   return together([
     self.name === node
       ? ok(`this node is ${self.name} (${self.address})`)
-      : error(`this node is named ${self.name} in Consul, but ${node} in the settings`, mend),
+      : error(`this node is named ${self.name} in Consul, but ${node} in the settings`, fix),
     address === undefined || self.address === address
       ? ok('')
-      : error(`Consul advertises ${self.address}, but the address in the settings is ${address}`, mend),
+      : error(`Consul advertises ${self.address}, but the address in the settings is ${address}`, fix),
   ]);
 }
 
@@ -65,7 +65,7 @@ export function judgeMembers(members: readonly Pick<Member, 'name' | 'state'>[])
   );
 }
 
-/** A majority of the servers has to run. */
+/** Checks how many servers can fail. Consul needs a majority of them. */
 export function judgeServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
   const count = members.filter(({ state, server }) => server && state !== 'left').length;
   const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
@@ -78,7 +78,7 @@ export function judgeServers(members: readonly Pick<Member, 'state' | 'server'>[
   return ok(`${count} servers, of which ${Math.ceil(count / 2) - 1} can fail`);
 }
 
-/** Who can write records is master of all apps. */
+/** Checks for unauthenticated access to Consul. Anyone who can write records controls all apps. */
 export function judgeDoors({ server, api }: OpenDoors, insecure = false): Finding {
   if (insecure) return ok('not checked, because `insecure` is set');
   const open = [

@@ -2,16 +2,16 @@ import { type Check, checks, error, type Finding, ok, together, warning } from '
 
 export interface StoreSource {
   root: string;
-  /** Undefined: nothing is there. Sizes in bytes. */
+  /** Returns undefined if the root does not exist. Sizes are in bytes. */
   filesystem(): Promise<{ btrfs: boolean; size: number; free: number } | undefined>;
   writable(): Promise<boolean>;
   /** Returns undefined if the store is not in a file, or the peer cannot see that file. */
   backingFile(): Promise<BackingFile | undefined>;
-  /** Whether increments can be received; see `findsParents`. */
+  /** Whether the store can receive incremental snapshots. See `canReceiveIncrements`. */
   takesIncrements(): Promise<boolean>;
   leftovers(signal: AbortSignal): Promise<readonly string[]>;
-  /** Leftovers beside a volume that keep its place until somebody removes them. */
-  troubles(): Promise<readonly Trouble[]>;
+  /** Returns the leftovers that block a volume until they are removed manually. */
+  troubles(): Promise<readonly BlockingLeftover[]>;
 }
 
 /** The host's file that contains the store. Sizes are in bytes. */
@@ -21,19 +21,19 @@ export interface BackingFile {
   allocated: number;
 }
 
-interface Trouble {
+interface BlockingLeftover {
   volume: string;
   path: string;
   error: string;
 }
 
 const GIB = 1024 ** 3;
-const mount =
+const MOUNT_HINT =
   "In covey's directory, run `node/install.sh --storage-only && docker restart covey-peer` to mount the volume store.";
 
 export function storeChecks(source: StoreSource): Check[] {
   const { root } = source;
-  return checks(mount, {
+  return checks(MOUNT_HINT, {
     store: async () => {
       const filesystem = await source.filesystem();
       return judgeStore(root, filesystem, filesystem !== undefined && (await source.writable()));
@@ -46,9 +46,13 @@ export function storeChecks(source: StoreSource): Check[] {
   });
 }
 
-export function judgeStore(root: string, there: { btrfs: boolean } | undefined, writable: boolean): Finding {
-  if (there === undefined) return error(`${root} does not exist`, mount);
-  if (!there.btrfs) return error(`${root} is not on a BTRFS file system`, mount);
+export function judgeStore(
+  root: string,
+  filesystem: { btrfs: boolean } | undefined,
+  writable: boolean,
+): Finding {
+  if (filesystem === undefined) return error(`${root} does not exist`, MOUNT_HINT);
+  if (!filesystem.btrfs) return error(`${root} is not on a BTRFS file system`, MOUNT_HINT);
   if (writable) return ok(`${root} is on BTRFS and is writable`);
   return error(
     `${root} is read-only`,
@@ -59,19 +63,19 @@ export function judgeStore(root: string, there: { btrfs: boolean } | undefined, 
 }
 
 export function judgeSpace(disk: { size: number; free: number }): Finding {
-  const room =
+  const hint =
     'Enlarge the volume store, or delete old snapshots. See docs/guides/disk-space.md. ' +
     'Keep the newest snapshot of each volume and every snapshot with "@+" in its name: ' +
     'they may be the only copy.';
-  return judgeFree(disk, '', room);
+  return judgeFree(disk, '', hint);
 }
 
-/** @param where follows on how much is free */
-export function judgeFree({ size, free }: { size: number; free: number }, where: string, room: string) {
+/** @param location text to insert after "are free" */
+export function judgeFree({ size, free }: { size: number; free: number }, location: string, hint: string) {
   const share = size === 0 ? 0 : free / size;
-  const found = `${gib(free)} of ${gib(size)} GiB are free${where} (${(share * 100).toFixed(0)} %)`;
-  if (share < 0.02 || free < GIB) return error(found, room);
-  return share < 0.1 ? warning(found, room) : ok(found);
+  const found = `${gib(free)} of ${gib(size)} GiB are free${location} (${(share * 100).toFixed(0)} %)`;
+  if (share < 0.02 || free < GIB) return error(found, hint);
+  return share < 0.1 ? warning(found, hint) : ok(found);
 }
 
 export function checkBackingFile(file: BackingFile | undefined): Finding {
@@ -85,8 +89,8 @@ export function checkBackingFile(file: BackingFile | undefined): Finding {
   );
 }
 
-export function judgeSubvolume(root: string, takesIncrements: boolean): Finding {
-  if (takesIncrements) return ok('volumes can be received incrementally');
+export function judgeSubvolume(root: string, supportsIncremental: boolean): Finding {
+  if (supportsIncremental) return ok('volumes can be received incrementally');
   return warning(
     `${root} is a plain directory in a larger BTRFS file system, so every volume is received as a full copy`,
     'Convert it to a subvolume. Stop covey and the apps, ' +
@@ -100,7 +104,7 @@ export function judgeLeftovers(root: string, paths: readonly string[]): Finding 
   const names = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
   const staged = paths.some((path) => path.startsWith(`${root}/snapshots/.`));
   const rest = paths.filter((path) => !path.startsWith(`${root}/snapshots/.`));
-  const mends = [
+  const fixes = [
     ...(staged
       ? ['Run `docker restart covey-peer`. The peer removes the leftovers at startup, or logs why it cannot.']
       : []),
@@ -108,15 +112,15 @@ export function judgeLeftovers(root: string, paths: readonly string[]): Finding 
       ? [`Copy out any files that you need, then run \`btrfs subvolume delete ${rest.join(' ')}\`.`]
       : []),
   ];
-  return warning(`leftovers from interrupted transfers: ${names.join(', ')}`, mends.join(' '));
+  return warning(`leftovers from interrupted transfers: ${names.join(', ')}`, fixes.join(' '));
 }
 
-export function judgeTroubles(troubles: readonly Trouble[]): Finding {
-  if (troubles.length === 0) return ok('no volume is blocked by leftovers');
-  const found = troubles.map(
+export function judgeTroubles(leftovers: readonly BlockingLeftover[]): Finding {
+  if (leftovers.length === 0) return ok('no volume is blocked by leftovers');
+  const found = leftovers.map(
     ({ volume, path, error }) => `${path} blocks volume ${volume}: ${error.replace(/\.$/, '')}`,
   );
-  const paths = troubles.map(({ path }) => path).join(' ');
+  const paths = leftovers.map(({ path }) => path).join(' ');
   return error(
     found.join('; '),
     `Copy out any files that you need, then run \`btrfs subvolume delete ${paths}\`. ` +
@@ -128,7 +132,10 @@ function gib(bytes: number): string {
   return (bytes / GIB).toFixed(1);
 }
 
-/** A disk of the host, by a folder on it. Sizes in bytes; 0 files: it has no bound of them. */
+/**
+ * A disk of the host, identified by a directory on it. Sizes are in bytes. `files` is the number of
+ * inodes, or 0 if there is no limit.
+ */
 export interface Disk {
   folder: string;
   size: number;
@@ -137,25 +144,28 @@ export interface Disk {
   freeFiles: number;
 }
 
-const room =
+const HOST_DISK_HINT =
   'Check the usage with `df -h` and `docker system df`. ' +
   'Run `docker builder prune` to delete the build cache. If this disk fills up, ' +
   'a volume store in a sparse file on it turns read-only. See docs/guides/disk-space.md.';
 
-/** The disks of releases, images and the peer's own files, and by default the store's file. */
+/**
+ * Checks the disks that store releases, images, the peer's own files and, by default, the volume
+ * store's backing file.
+ */
 export function hostDiskChecks(disks: () => Promise<readonly Disk[]>): Check[] {
-  return checks(room, { 'host disk': async () => together((await disks()).map(judgeHostDisk)) });
+  return checks(HOST_DISK_HINT, { 'host disk': async () => together((await disks()).map(judgeHostDisk)) });
 }
 
-export function judgeHostDisk({ folder, size, free, files, freeFiles }: Disk): Finding {
+export function judgeHostDisk({ folder: directory, size, free, files, freeFiles }: Disk): Finding {
   const share = size === 0 ? 0 : free / size;
   const filesShare = files === 0 ? 1 : freeFiles / files;
   const percent = (part: number) => `${Math.floor(part * 100)} %`;
   const found =
     filesShare < share
-      ? `the disk of ${folder} has ${freeFiles} free inodes (${percent(filesShare)})`
-      : `${gib(free)} of ${gib(size)} GiB are free on the disk of ${folder} (${percent(share)})`;
+      ? `the disk of ${directory} has ${freeFiles} free inodes (${percent(filesShare)})`
+      : `${gib(free)} of ${gib(size)} GiB are free on the disk of ${directory} (${percent(share)})`;
   const least = Math.min(share, filesShare);
-  if (least < 0.05 || free < GIB / 2) return error(found, room);
-  return least < 0.15 ? warning(found, room) : ok(found);
+  if (least < 0.05 || free < GIB / 2) return error(found, HOST_DISK_HINT);
+  return least < 0.15 ? warning(found, HOST_DISK_HINT) : ok(found);
 }

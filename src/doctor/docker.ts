@@ -10,7 +10,7 @@ import {
 } from './check.ts';
 import { judgeFree } from './disks.ts';
 
-/** Docker on the node. Each call throws where Docker does not answer. */
+/** Queries the node's Docker engine. Each call throws if Docker does not respond. */
 export interface DockerSource {
   network: string;
   haproxyContainer: string;
@@ -18,39 +18,45 @@ export interface DockerSource {
   version(signal: AbortSignal): Promise<{ version: string; api: string }>;
   composeVersion(signal: AbortSignal): Promise<string>;
   networkExists(signal: AbortSignal): Promise<boolean>;
-  /** Whether HAProxy's container is in the host's network; undefined where there is none. */
+  /**
+   * Whether HAProxy's container uses the host network. Undefined if the container does not exist.
+   */
   haproxyOnHost(signal: AbortSignal): Promise<boolean | undefined>;
-  /** Where images and containers are, in bytes, and how many more files fit; undefined: any. */
+  /**
+   * Returns the disk of images and containers. Sizes are in bytes. `files` is the number of free
+   * inodes, or undefined if there is no limit.
+   */
   disk(signal: AbortSignal): Promise<{ root: string; size: number; free: number; files: number | undefined }>;
-  /** Why it could not make a further network; undefined: it could. */
+  /** Returns the reason why Docker cannot create another network, or undefined if it can. */
   networkProblem(signal: AbortSignal): Promise<string | undefined>;
   storage(signal: AbortSignal): Promise<{ driver: string; isContainerd: boolean }>;
   /** Name -> MTU of each bridge network that has a route to the outside. */
   networkMtus(signal: AbortSignal): Promise<ReadonlyMap<string, number>>;
-  /** What the plugin that listens under the driver's name says that it is. */
+  /** Returns the interfaces that the plugin under the driver's name implements. */
   driverKinds(signal: AbortSignal): Promise<readonly string[]>;
 }
 
 /** Older versions accept keys such as `post_start` and `gpus`, and ignore them. */
-const COMPOSE = { major: 2, minor: 40 };
+const MIN_COMPOSE = { major: 2, minor: 40 };
 
-const ENGINE = 'Run `systemctl start docker`. If it fails, run `systemctl status docker` to see the cause.';
+const ENGINE_HINT =
+  'Run `systemctl start docker`. If it fails, run `systemctl status docker` to see the cause.';
 
 export function dockerChecks(source: DockerSource): Check[] {
-  const image =
+  const imageHint =
     "In covey's directory, run `docker compose build peer && docker compose up -d`. " +
     "The peer's image contains the Compose plugin.";
   return [
-    ...checks(ENGINE, {
+    ...checks(ENGINE_HINT, {
       docker: async (signal) => {
         const { version, api } = await source.version(signal);
         return ok(`Docker ${version}, API ${api}`);
       },
     }),
-    ...checks(image, {
+    ...checks(imageHint, {
       'docker compose': async (signal) => judgeCompose(await source.composeVersion(signal)),
     }),
-    ...checks(ENGINE, {
+    ...checks(ENGINE_HINT, {
       'docker network': async (signal) => judgeNetwork(source.network, await source.networkExists(signal)),
       'docker disk': async (signal) => judgeDockerDisk(await source.disk(signal)),
       'docker addresses': async (signal) => judgeAddresses(await source.networkProblem(signal)),
@@ -65,13 +71,15 @@ export function dockerChecks(source: DockerSource): Check[] {
   ];
 }
 
-/** @param version as `docker compose version --short` says, `2.26.1-4` or `v2.39.0` */
+/**
+ * @param version the output of `docker compose version --short`, such as `2.26.1-4` or `v2.39.0`
+ */
 export function judgeCompose(version: string): Finding {
   const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
-  const isOld = major < COMPOSE.major || (major === COMPOSE.major && minor < COMPOSE.minor);
+  const isOld = major < MIN_COMPOSE.major || (major === MIN_COMPOSE.major && minor < MIN_COMPOSE.minor);
   if (!isOld) return ok(`Compose ${version}`);
   return error(
-    `Compose ${version || '(unknown version)'} is older than ${COMPOSE.major}.${COMPOSE.minor}`,
+    `Compose ${version || '(unknown version)'} is older than ${MIN_COMPOSE.major}.${MIN_COMPOSE.minor}`,
     "In covey's directory, run `docker compose build --pull peer && docker compose up -d`.",
   );
 }
@@ -85,11 +93,11 @@ export function judgeNetwork(network: string, exists: boolean): Finding {
 }
 
 export function judgeDockerDisk(disk: Awaited<ReturnType<DockerSource['disk']>>): Finding {
-  const room =
+  const hint =
     'Check the usage with `docker system df`. Run `docker builder prune` to delete the build cache.';
   if ((disk.files ?? Number.POSITIVE_INFINITY) < 1_000)
-    return error(`${disk.root} has fewer than 1,000 free inodes`, room);
-  return judgeFree(disk, ` in ${disk.root}`, room);
+    return error(`${disk.root} has fewer than 1,000 free inodes`, hint);
+  return judgeFree(disk, ` in ${disk.root}`, hint);
 }
 
 export function judgeAddresses(problem: string | undefined): Finding {
@@ -147,22 +155,26 @@ export function judgeDriver(driver: string, kinds: readonly string[]): Finding {
   );
 }
 
-/** An app that may reach another one where it asks for a service of its own. */
-interface Mistakable {
+/** An app that may reach another app's container when it resolves one of its own service names. */
+interface AmbiguousName {
   app: string;
-  /** Of the service, or what it is called besides. */
+  /** The service name or alias. */
   name: string;
-  /** Compose project of the other one. */
+  /** The other app's Compose project. */
   other: string;
 }
 
-/** @param look tells all of the node; throws where Docker does not answer */
-export function serviceNameChecks(look: (signal: AbortSignal) => Promise<readonly Mistakable[]>): Check[] {
-  return checks(ENGINE, { 'service names': async (signal) => judgeServiceNames(await look(signal)) });
+/** @param findAmbiguous returns all cases on the node, and throws if Docker does not respond */
+export function serviceNameChecks(
+  findAmbiguous: (signal: AbortSignal) => Promise<readonly AmbiguousName[]>,
+): Check[] {
+  return checks(ENGINE_HINT, {
+    'service names': async (signal) => checkServiceNames(await findAmbiguous(signal)),
+  });
 }
 
-function judgeServiceNames(mistakable: readonly Mistakable[]): Finding {
-  const apps = Map.groupBy(mistakable, ({ app }) => app);
+function checkServiceNames(ambiguous: readonly AmbiguousName[]): Finding {
+  const apps = Map.groupBy(ambiguous, ({ app }) => app);
   const findings = [...apps].map(([app, all]): AppFinding => {
     const names = [...new Set(all.map(({ name }) => name))].join(', ');
     const others = [...new Set(all.map(({ other }) => other))].join(', ');

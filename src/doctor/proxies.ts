@@ -1,37 +1,43 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Check, checks, error, type Finding, ok, together } from './check.ts';
 
-interface Contained {
+interface ContainerSource {
   container: string;
-  /** As Docker says, "running" for one; undefined where there is none. */
+  /** Returns the container's Docker state, such as "running", or undefined if it does not exist. */
   state(signal: AbortSignal): Promise<string | undefined>;
 }
 
-/** HAProxy on the node. Each call throws where it does not answer. */
-export interface HaproxySource extends Contained {
+/** Queries the node's HAProxy. Each call throws if HAProxy does not respond. */
+export interface HaproxySource extends ContainerSource {
   node: string;
-  /** The digest of what the worker runs, by runtime API and master; undefined: not the peer's. */
+  /**
+   * Returns the digest of the running configuration, and calls both the runtime API and the master
+   * process. Undefined if the peer did not write that configuration.
+   */
   live(signal: AbortSignal): Promise<string | undefined>;
-  /** The digest that the file says, and that of its content; undefined: not the peer's file. */
+  /**
+   * Returns the digest that the file declares (`said`) and the digest of its content (`is`).
+   * Undefined if the peer did not write the file.
+   */
   disk(): Promise<{ said: string; is: string } | undefined>;
 }
 
-/** Caddy on the node. Each call throws where it does not answer. */
-export interface CaddySource extends Contained {
+/** Queries the node's Caddy. Each call throws if Caddy does not respond. */
+export interface CaddySource extends ContainerSource {
   admin(signal: AbortSignal): Promise<void>;
   version(signal: AbortSignal): Promise<string>;
   modules(signal: AbortSignal): Promise<readonly string[]>;
 }
 
-/** HAProxy brings visitors with the PROXY protocol. */
+/** HAProxy connects to Caddy with the PROXY protocol. */
 const PROXY_PROTOCOL = 'caddy.listeners.proxy_protocol';
 
-/** Until a configuration that is just being applied is looked at again, in milliseconds. */
-const AGAIN = 500;
-const LOOKS = 5;
+/** The check retries, because a configuration may be in the process of being applied. */
+const RETRY_DELAY_MS = 500;
+const MAX_ATTEMPTS = 5;
 
 export function haproxyChecks(source: HaproxySource): Check[] {
-  return checks(restart(source), {
+  return checks(restartHint(source), {
     haproxy: async (signal) => {
       const finding = judgeContainer(source.container, await source.state(signal));
       if (finding.state !== 'ok') return finding;
@@ -39,18 +45,18 @@ export function haproxyChecks(source: HaproxySource): Check[] {
       return ok(`${finding.found}, and its runtime API and master process respond`);
     },
     'haproxy configuration': async (signal) => {
-      for (let looks = 1; ; looks++) {
+      for (let attempt = 1; ; attempt++) {
         const finding = judgeConfiguration(source, await source.disk(), await source.live(signal));
-        // The file is there a moment before the worker has it.
-        if (finding.state === 'ok' || looks === LOOKS) return finding;
-        await pause(AGAIN, undefined, { signal });
+        // The file is written shortly before the worker loads it.
+        if (finding.state === 'ok' || attempt === MAX_ATTEMPTS) return finding;
+        await pause(RETRY_DELAY_MS, undefined, { signal });
       }
     },
   });
 }
 
 export function caddyChecks(source: CaddySource): Check[] {
-  return checks(restart(source), {
+  return checks(restartHint(source), {
     caddy: async (signal) => {
       const finding = judgeContainer(source.container, await source.state(signal));
       if (finding.state !== 'ok') return finding;
@@ -62,7 +68,7 @@ export function caddyChecks(source: CaddySource): Check[] {
   });
 }
 
-const restart = ({ container }: Contained) =>
+const restartHint = ({ container }: ContainerSource) =>
   `Run \`docker restart ${container}\`. If that does not help, run \`docker logs --tail 20 ${container}\`.`;
 
 export function judgeContainer(container: string, state: string | undefined): Finding {
@@ -83,17 +89,17 @@ export function judgeConfiguration(
   disk: { said: string; is: string } | undefined,
   live: string | undefined,
 ): Finding {
-  const mend =
+  const fix =
     `Run \`covey render --node ${node} --diff\` to see the differences, ` +
     'and `docker restart covey-peer` to apply the configuration again.';
-  if (disk === undefined) return error('haproxy.cfg on disk was not written by the peer', mend);
-  if (disk.said !== disk.is) return error('haproxy.cfg on disk was edited manually', mend);
+  if (disk === undefined) return error('haproxy.cfg on disk was not written by the peer', fix);
+  if (disk.said !== disk.is) return error('haproxy.cfg on disk was edited manually', fix);
   if (live === disk.said) return ok(`HAProxy runs the configuration on disk (${live})`);
   return error(
     live === undefined
       ? 'the running configuration was not written by the peer'
       : `HAProxy runs configuration ${live}, but ${disk.said} is on disk`,
-    `Run \`docker restart ${container}\`. ${mend}`,
+    `Run \`docker restart ${container}\`. ${fix}`,
   );
 }
 
@@ -108,7 +114,7 @@ export function judgeModules(version: string, modules: readonly string[]): Findi
 
 export interface Listener {
   port: number;
-  /** By which the kernel's table and the file descriptors of a process name one socket. */
+  /** Identifies the socket in both the kernel's table and the file descriptors of a process. */
   inode: string;
 }
 
@@ -157,7 +163,10 @@ export function judgePorts(
   );
 }
 
-/** The inodes in what links of `/proc/PID/fd` point to, `socket:[4711]` a line. */
+/**
+ * Extracts the socket inodes from the link targets in `/proc/PID/fd`, which look like
+ * `socket:[4711]`.
+ */
 export function parseSockets(links: string): Set<string> {
   return new Set([...links.matchAll(/socket:\[(\d+)\]/g)].map(([, inode = '']) => inode));
 }

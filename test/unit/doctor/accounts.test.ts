@@ -4,22 +4,22 @@ import { storeMount } from '../../../src/peer/doctor/accounts.ts';
 
 const root = '/var/lib/buttervolume';
 
-describe('other accounts of a machine', () => {
+describe('the accounts check', () => {
   it.each<[number, string]>([
     [0o700, 'ok'],
     [0o750, 'ok'],
     [0o755, 'warning'],
     [0o711, 'warning'],
-  ])('with a folder of mode %i: %s', (mode, state) => {
+  ])('rates a directory with mode %i as %s', (mode, state) => {
     expect(judgeFolders([{ path: '/deploy', mode }]).state).toBe(state);
   });
 
-  it('are told with the command that keeps them out', () => {
-    const folders = [root, '/deploy', '/var/lib/covey'].map((path, index) => ({
+  it('lists the accessible directories and suggests the chmod command', () => {
+    const directories = [root, '/deploy', '/var/lib/covey'].map((path, index) => ({
       path,
       mode: index ? 0o755 : 0o700,
     }));
-    expect(judgeFolders(folders)).toMatchObject({
+    expect(judgeFolders(directories)).toMatchObject({
       found: expect.stringMatching(/passwords of apps in \/deploy, \/var\/lib\/covey$/),
       hint: expect.stringContaining('`chmod o= /deploy /var/lib/covey`'),
     });
@@ -33,13 +33,13 @@ describe('other accounts of a machine', () => {
     ['webhooks:\n  - url: https://a/5e88', 0o640, 'ok'],
     ['webhooks:\n  - url: https://a/5e88', 0o644, 'warning'],
     ['node: token', 0o644, 'ok'],
-  ])('read settings such as %j of mode %i: %s', (text, mode, state) => {
+  ])('rates the settings %j with mode %i as %s', (text, mode, state) => {
     const finding = judgeSettings({ path: '/etc/covey/covey.yml', mode, text });
     expect(finding.state).toBe(state);
     expect(finding.hint).toBe(state === 'ok' ? '' : 'Run `chmod 600 /etc/covey/covey.yml`.');
   });
 
-  it('run programs of volumes with the rights of their owner unless the mount forbids it', () => {
+  it('warns if the volume store is mounted without nosuid', () => {
     const file = '/var/lib/buttervolume.img';
     expect(judgeMount(undefined).state).toBe('ok');
     expect(judgeMount({ root, file, options: ['rw', 'nosuid', 'nodev'] }).state).toBe('ok');
@@ -50,11 +50,11 @@ describe('other accounts of a machine', () => {
   });
 });
 
-describe('the mount of the store', () => {
-  const line = (from: string, place: string, options: string) =>
-    `915 444 0:267 ${from} ${place} ${options} master:107 - btrfs /dev/loop4 rw,subvolid=5`;
+describe('the mount of the volume store', () => {
+  const line = (from: string, mountPoint: string, options: string) =>
+    `915 444 0:267 ${from} ${mountPoint} ${options} master:107 - btrfs /dev/loop4 rw,subvolid=5`;
 
-  it('is the last one at its place', () => {
+  it('is the last entry for its mount point', () => {
     const text = [
       line('/', root, 'rw'),
       line('/', '/deploy', 'rw'),
@@ -64,7 +64,7 @@ describe('the mount of the store', () => {
     expect(storeMount(root, text)).toEqual({ options: ['rw', 'nosuid', 'nodev'], device: '/dev/loop4' });
   });
 
-  it('is none where the store is a part of the disk', () => {
+  it('is undefined if the store is part of another file system', () => {
     expect(storeMount(root, line('/var/lib/buttervolume', root, 'rw'))).toBeUndefined();
     expect(storeMount(root, line('/', '/deploy', 'rw'))).toBeUndefined();
   });

@@ -9,7 +9,7 @@ import {
   judgeRunning,
 } from '../../../src/doctor/certificates.ts';
 
-describe('certificates', () => {
+describe('the certificate checks', () => {
   const now = new Date('2026-03-01T00:00:00Z');
   const at = (days: number, milliseconds = 0) => new Date(now.getTime() + days * 86_400_000 + milliseconds);
 
@@ -22,13 +22,13 @@ describe('certificates', () => {
     [at(-1), at(0), 'error', 'expired on 2026-03-01'],
     [at(0), at(90), 'ok', 'is valid until'],
     [at(0, 1), at(90), 'error', 'is not valid until 2026-03-01T00:00:00.001Z'],
-  ])('valid from %s to %s is %s', (from, to, state, found) => {
+  ])('rate a certificate valid from %s to %s as %s', (from, to, state, found) => {
     const finding = judgeDates([{ file: 'node.pem', from, to }], now, 'issue');
     expect(finding).toMatchObject({ state, found: expect.stringContaining(`node.pem ${found}`) });
     expect(finding.hint.includes('issue')).toBe(state !== 'ok');
   });
 
-  it('of two the one that is wrong is told', () => {
+  it('report only the expired one of two certificates', () => {
     const good = { file: 'ca.pem', from: at(-1), to: at(99) };
     expect(judgeDates([good, { file: 'node.pem', from: at(-9), to: at(-1) }], now, 'issue')).toEqual({
       state: 'error',
@@ -43,14 +43,14 @@ describe('certificates', () => {
     [0o640, 'error'],
     [0o604, 'error'],
     [0o644, 'error'],
-  ])('a key of mode %o is %s', (mode, state) => {
+  ])('rate a key with mode %o as %s', (mode, state) => {
     expect(judgeKeyMode('/k', mode)).toMatchObject({
       state,
       hint: state === 'ok' ? '' : 'Run `chmod 600 /k`.',
     });
   });
 
-  it('one that the peer has not read yet is a warning', () => {
+  it('warn if the peer has not loaded the current certificate yet', () => {
     expect(judgeRunning('node1', true).state).toBe('ok');
     expect(judgeRunning('node1', false)).toMatchObject({
       state: 'warning',
@@ -58,13 +58,13 @@ describe('certificates', () => {
     });
   });
 
-  it('none at all, by the settings, is a warning', async () => {
+  it('warn if the settings disable certificates', async () => {
     const [check, ...more] = certificateChecks(undefined);
     expect(more).toEqual([]);
     expect(await check?.look(new AbortController().signal)).toMatchObject({ state: 'warning' });
   });
 
-  it('a new one is issued for the name and the address of the node', () => {
+  it("suggest a reissue command with the node's name and address", () => {
     const source = { node: 'node1', address: '10.0.0.1' } as Parameters<typeof certificateChecks>[0];
     expect(certificateChecks(source)[0]?.hint).toContain(
       'covey ca issue node1 --dir DIR --out OUT --san 10.0.0.1',
@@ -78,13 +78,13 @@ it.each([
   [{ isSeen: true, own: 'AB:CD', agreed: undefined }, 'warning', 'docker logs --tail 50 covey-peer'],
   [{ isSeen: true, own: undefined, agreed: 'AB:CD' }, 'warning', 'docker logs --tail 20 covey-caddy'],
   [{ isSeen: false, own: undefined, agreed: 'AB:CD' }, 'warning', 'docker compose up -d'],
-])('%j is %s', (roots, state, hint) => {
+])('rates the root fingerprints %j as %s', (roots, state, hint) => {
   const finding = judgeRoots(roots);
   expect(finding.state).toBe(state);
   expect(finding.hint).toContain(hint);
 });
 
-it('without TLS there is nothing to agree on', async () => {
+it('rates the internal root as ok if TLS between peers is disabled', async () => {
   const [check] = internalRootChecks(undefined);
   expect(await check?.look(new AbortController().signal)).toMatchObject({ state: 'ok' });
 });
@@ -95,7 +95,7 @@ it.each([
   [0o600, undefined, 'error', 'ssh-keyscan HOST >> /s/known_hosts'],
   [0o600, ' \n', 'error', 'ssh-keyscan HOST >> /s/known_hosts'],
   [0o644, 'host key', 'error', 'chmod 600 /s/id'],
-])('a git key of mode %j with known_hosts %j is %s', (mode, knownHosts, state, hint) => {
+])('rates a git key with mode %j and known_hosts %j as %s', (mode, knownHosts, state, hint) => {
   const finding = judgeGit('/s', mode, knownHosts);
   expect(finding.state).toBe(state);
   expect(finding.hint).toContain(hint);

@@ -3,10 +3,10 @@ import { type Check, error, examine, ok, together, warning } from '../../../src/
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 const never = new AbortController().signal;
-const check = (name: string, look: Check['look']): Check => ({ name, hint: `mend ${name}`, look });
+const check = (name: string, run: Check['look']): Check => ({ name, hint: `mend ${name}`, look: run });
 
-describe('examine', () => {
-  it('gives what each check found, in their order; one that throws is an error with its hint', async () => {
+describe('runChecks', () => {
+  it("returns the findings in order, and an error with the check's hint for a check that throws", async () => {
     const found = await examine(
       [
         check('a', async () => ok('fine')),
@@ -26,20 +26,24 @@ describe('examine', () => {
     ]);
   });
 
-  it('waits for none longer than the deadline, not even for one that does not heed its signal', async () => {
-    const deaf = check('deaf', () => new Promise(() => undefined));
-    const heedful = check(
+  it('times out slow checks, including one that ignores its signal', async () => {
+    const ignoresSignal = check('deaf', () => new Promise(() => undefined));
+    const obeysSignal = check(
       'heedful',
       (signal) => new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('x')))),
     );
-    const began = Date.now();
-    const found = await examine([deaf, heedful, check('quick', async () => ok('fine'))], never, 50);
-    expect(Date.now() - began).toBeLessThan(2_000);
-    const late = { state: 'error', found: 'The check timed out after 0.05 s.' };
-    expect(found).toMatchObject([late, late, { state: 'ok' }]);
+    const startedAt = Date.now();
+    const found = await examine(
+      [ignoresSignal, obeysSignal, check('quick', async () => ok('fine'))],
+      never,
+      50,
+    );
+    expect(Date.now() - startedAt).toBeLessThan(2_000);
+    const timedOut = { state: 'error', found: 'The check timed out after 0.05 s.' };
+    expect(found).toMatchObject([timedOut, timedOut, { state: 'ok' }]);
   });
 
-  it('ends with the reason of its signal when the caller gives up', async () => {
+  it('rejects with the reason of the signal if the caller cancels', async () => {
     const controller = new AbortController();
     const running = examine([check('deaf', () => new Promise(() => undefined))], controller.signal);
     controller.abort(new CoveyError('cancelled', 'gave up'));
@@ -47,7 +51,7 @@ describe('examine', () => {
   });
 });
 
-it('several findings become the gravest, with what is wrong alone', () => {
+it('combines findings into the most severe state, and omits the ok ones if any is not ok', () => {
   expect(together([])).toEqual({ state: 'ok', found: '', hint: '' });
   expect(together([ok('a'), ok('b')])).toEqual({ state: 'ok', found: 'a; b', hint: '' });
   expect(together([ok('a'), warning('b', 'do b'), error('c', 'do c'), error('d', 'do c')])).toEqual({

@@ -7,8 +7,8 @@ import {
   judgeServers,
 } from '../../../src/doctor/consul.ts';
 
-describe('consul', () => {
-  it('without a leader is an error', () => {
+describe('the Consul checks', () => {
+  it('report an error if there is no leader', () => {
     expect(judgeLeader('10.0.0.1:8300')).toMatchObject({ state: 'ok' });
     expect(judgeLeader(undefined)).toMatchObject({
       state: 'error',
@@ -25,11 +25,11 @@ describe('consul', () => {
       'error',
       'Consul advertises 10.0.0.1, but the address in the settings is 10.0.0.9',
     ],
-  ] as const)('%j by the settings is %s', (settings, state, found) => {
+  ] as const)("rate the agent's identity with the settings %j as %s", (settings, state, found) => {
     expect(judgeSelf(settings, { name: 'n1', address: '10.0.0.1' })).toMatchObject({ state, found });
   });
 
-  it('names who is not alive; who has left is nobody', () => {
+  it('name failed members and ignore those that left', () => {
     const members = [
       { name: 'n1', state: 'alive' },
       { name: 'n2', state: 'left' },
@@ -47,9 +47,9 @@ describe('consul', () => {
     [{ server: undefined, api: false }, false, 'ok', 'only nodes'],
     [{ server: true, api: true }, false, 'warning', 'port 8300 of this node and every local user can'],
     [{ server: false, api: true }, false, 'warning', 'every local user can'],
-    // On a developer's machine.
+    // `insecure` is for a developer's machine.
     [{ server: true, api: true }, true, 'ok', '`insecure` is set'],
-  ])('that lets in others (%j, %s) is %s', (doors, insecure, state, found) => {
+  ])('rate the open access %j with insecure=%s as %s', (doors, insecure, state, found) => {
     expect(judgeDoors(doors, insecure)).toMatchObject({ state, found: expect.stringContaining(found) });
   });
 
@@ -60,7 +60,7 @@ describe('consul', () => {
     [3, 'ok', '3 servers, of which 1 can fail'],
     [4, 'ok', '4 servers, of which 1 can fail'],
     [5, 'ok', '5 servers, of which 2 can fail'],
-  ])('%i servers are %s', (count, state, found) => {
+  ])('rate %i servers as %s', (count, state, found) => {
     const members = Array.from({ length: count }, () => ({ state: 'alive', server: true }) as const);
     const others = [{ state: 'left', server: true } as const, { state: 'alive', server: false } as const];
     expect(judgeServers([...members, ...others])).toMatchObject({

@@ -12,17 +12,20 @@ import {
 const root = '/var/lib/buttervolume';
 const GIB = 1024 ** 3;
 
-describe('store', () => {
+describe('the volume store checks', () => {
   it.each([
     [undefined, false, 'error', 'does not exist', 'node/install.sh'],
     [{ btrfs: false }, true, 'error', 'is not on a BTRFS', 'node/install.sh'],
     [{ btrfs: true }, false, 'error', 'is read-only', `mount -o remount,rw ${root}`],
     [{ btrfs: true }, true, 'ok', 'is writable', ''],
-  ] as const)('%j, writable: %j is %s', (filesystem, writable, state, found, hint) => {
-    const finding = judgeStore(root, filesystem, writable);
-    expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
-    expect(finding.hint).toContain(hint);
-  });
+  ] as const)(
+    'rate the file system %j with writable=%j as %s',
+    (filesystem, writable, state, found, hint) => {
+      const finding = judgeStore(root, filesystem, writable);
+      expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
+      expect(finding.hint).toContain(hint);
+    },
+  );
 
   it.each([
     [10 * GIB, 100 * GIB, 'ok'],
@@ -32,11 +35,11 @@ describe('store', () => {
     [GIB, 2 * GIB, 'ok'],
     [GIB - 1, 2 * GIB, 'error'],
     [0, 0, 'error'],
-  ])('%i of %i bytes free is %s', (free, size, state) => {
+  ])('rate %i of %i bytes free as %s', (free, size, state) => {
     expect(judgeSpace({ free, size }).state).toBe(state);
   });
 
-  it('tells how much is free', () => {
+  it('report the free space, with a hint about which snapshots to keep', () => {
     expect(judgeSpace({ free: 3 * GIB, size: 40 * GIB })).toEqual({
       state: 'warning',
       found: '3.0 of 40.0 GiB are free (8 %)',
@@ -44,7 +47,7 @@ describe('store', () => {
     });
   });
 
-  it('a plain folder is a warning, since it takes no increments', () => {
+  it('warn if the store is a plain directory, which cannot receive increments', () => {
     expect(judgeSubvolume(root, true).state).toBe('ok');
     expect(judgeSubvolume(root, false)).toMatchObject({
       state: 'warning',
@@ -52,7 +55,7 @@ describe('store', () => {
     });
   });
 
-  it('names what is in the way of a volume', () => {
+  it('name the leftover that blocks a volume', () => {
     expect(judgeTroubles([]).state).toBe('ok');
     expect(judgeTroubles([{ volume: 'db', path: '/s/.old@db', error: 'busy' }])).toEqual({
       state: 'error',
@@ -61,7 +64,7 @@ describe('store', () => {
     });
   });
 
-  it('names leftovers, each kind with what takes it away', () => {
+  it('name leftovers, with the cleanup command for each kind', () => {
     expect(judgeLeftovers(root, []).state).toBe('ok');
     expect(judgeLeftovers(root, [`${root}/snapshots/.incoming-1`])).toEqual({
       state: 'warning',
@@ -83,19 +86,19 @@ it.each([
   [{ free: 5 * GIB - 1 }, 'error', '4 %'],
   [{ size: 2 * GIB, free: GIB / 2 - 1 }, 'error', '0.5 of 2.0 GiB'],
   [{ size: 0, free: 0 }, 'error', '0.0 of 0.0 GiB'],
-  // An image of many small files fills the table of files first.
+  // An image with many small files uses up the inodes first.
   [{ freeFiles: 149 }, 'warning', 'the disk of /deploy has 149 free inodes (14 %)'],
   [{ freeFiles: 0 }, 'error', '0 free inodes'],
-  // BTRFS has no such table.
+  // BTRFS has no inode limit.
   [{ files: 0, freeFiles: 0 }, 'ok', '50 %'],
-])('%j is %s', (change, state, found) => {
+])('rates a host disk with %j as %s', (change, state, found) => {
   expect(judgeHostDisk({ ...disk, ...change })).toMatchObject({
     state,
     found: expect.stringContaining(found),
   });
 });
 
-it('of several disks the one that is nearly full is told', async () => {
+it('reports only the full one of several host disks', async () => {
   const [check] = hostDiskChecks(async () => [disk, { ...disk, folder: '/var/lib/covey', free: 0 }]);
   expect(await check?.look(new AbortController().signal)).toMatchObject({
     state: 'error',

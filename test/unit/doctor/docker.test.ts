@@ -15,7 +15,7 @@ import {
 } from '../../../src/doctor/docker.ts';
 import { serviceNames } from '../../../src/peer/doctor/programs.ts';
 
-describe('docker', () => {
+describe('the Docker checks', () => {
   it.each([
     ['2.40.0', 'ok'],
     ['2.26.1-4', 'error'],
@@ -24,11 +24,11 @@ describe('docker', () => {
     ['2.19.9', 'error'],
     ['v1.29.2', 'error'],
     ['', 'error'],
-  ])('compose %j is %s', (version, state) => {
+  ])('rate the Compose version %j as %s', (version, state) => {
     expect(judgeCompose(version).state).toBe(state);
   });
 
-  it('misses the network, or HAProxy on the host', () => {
+  it('report an error if the network is missing or HAProxy is not on the host network', () => {
     expect(judgeNetwork('cluster_default', true).state).toBe('ok');
     expect(judgeNetwork('cluster_default', false)).toMatchObject({
       state: 'error',
@@ -53,13 +53,13 @@ describe('docker', () => {
     [5 * gib, 0.9 * gib, 1e6, 'error', '18 %'],
     [0, 0, undefined, 'error', '0 %'],
     [100 * gib, 50 * gib, 12, 'error', 'fewer than 1,000 free inodes'],
-  ])('has %d bytes, %d of them free, and %s files: %s', (size, free, files, state, found) => {
+  ])('rate a disk of %d bytes with %d bytes and %s inodes free as %s', (size, free, files, state, found) => {
     const finding = judgeDockerDisk({ root: '/d', size, free, files });
     expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
     expect(finding.hint).toEqual(state === 'ok' ? '' : expect.stringContaining('docker system df'));
   });
 
-  it('warns before an app needs a network that it cannot get', () => {
+  it('warn if Docker cannot create another network', () => {
     expect(judgeAddresses(undefined).state).toBe('ok');
     expect(judgeAddresses('no available pool')).toMatchObject({
       state: 'warning',
@@ -72,11 +72,11 @@ describe('docker', () => {
     ['overlay2', false, 'ok'],
     ['overlayfs', true, 'ok'],
     ['btrfs', false, 'warning'],
-  ])('the storage driver %s (containerd: %s) is %s', (driver, isContainerd, state) => {
+  ])('rate the storage driver %s (containerd: %s) as %s', (driver, isContainerd, state) => {
     expect(checkStorageDriver({ driver, isContainerd }).state).toBe(state);
   });
 
-  it('warns of networks with a larger MTU than that of the host', () => {
+  it("warn about networks with a larger MTU than the host's", () => {
     const mtus = (bridge: number) => new Map(Object.entries({ shared: 1450, bridge, small: 1400 }));
     expect(checkMtus('shared', mtus(1450)).state).toBe('ok');
     expect(checkMtus('shared', mtus(1500))).toMatchObject({
@@ -85,7 +85,7 @@ describe('docker', () => {
     });
   });
 
-  it('wants a volume driver under the name of ours', () => {
+  it('report an error if the plugin is not a volume driver', () => {
     expect(judgeDriver('any:1', ['VolumeDriver']).state).toBe('ok');
     expect(judgeDriver('any:1', ['NetworkDriver'])).toMatchObject({
       state: 'error',
@@ -102,43 +102,49 @@ const container = (project: string, service: string, more: object = {}) =>
     aliases: { net: [`${project}-${service}-1`, service], [project]: [service] },
     ...more,
   }) as unknown as Container;
-const sealed = (project: string, service: string) =>
+const linked = (project: string, service: string) =>
   container(project, service, { aliases: { net: [service, `${service}.${project}`] } });
 
 const two = (project: string, more?: object) => ['web', 'api'].map((each) => container(project, each, more));
 
-const look = async (containers: Container[]) => {
+const runCheck = async (containers: Container[]) => {
   const deps = { config: { deploy: '/deploy' }, engine: { containers: async () => containers } };
   const [finding] = await examine(serviceNameChecks(serviceNames(deps)), new AbortController().signal);
   return finding;
 };
 
 it.each<[string, Container[]]>([
-  ['none that runs', []],
-  ['other names', [container('shop', 'web'), container('blog', 'api')]],
-  ['one service each', [container('shop', 'web'), container('blog', 'web')]],
+  ['no running containers', []],
+  ['different service names', [container('shop', 'web'), container('blog', 'api')]],
+  ['one service per app', [container('shop', 'web'), container('blog', 'web')]],
   [
-    'a common name on networks of their own',
+    'the same service name on separate networks',
     [...two('shop'), container('blog', 'api', { aliases: { blog: ['api'] } })],
   ],
-  ['links to their own', [sealed('shop', 'web'), sealed('shop', 'api'), sealed('blog', 'api')]],
   [
-    'a task beside a service, which nobody finds by its name',
+    'apps that link to their own services',
+    [linked('shop', 'web'), linked('shop', 'api'), linked('blog', 'api')],
+  ],
+  [
+    'a one-off container that has no service alias',
     [
-      ...['web', 'api'].map((each) => sealed('shop', each)),
+      ...['web', 'api'].map((each) => linked('shop', each)),
       container('shop', 'web', { oneOff: true, aliases: { net: ['shop-web-run-1a2b'] } }),
-      sealed('blog', 'api'),
+      linked('blog', 'api'),
     ],
   ],
-  ["nothing of covey's", [...two('shop', { workingDir: '/home/a' }), sealed('blog', 'api')]],
-  ['containers that compose did not make', [...two('', { workingDir: '' }), sealed('blog', 'api')]],
-])('apps with %s are fine', async (_, containers) => {
-  expect(await look(containers)).toMatchObject({ check: 'service names', state: 'ok' });
+  [
+    'containers that covey did not deploy',
+    [...two('shop', { workingDir: '/home/a' }), linked('blog', 'api')],
+  ],
+  ['containers that Compose did not create', [...two('', { workingDir: '' }), linked('blog', 'api')]],
+])('finds no ambiguous service name with %s', async (_, containers) => {
+  expect(await runCheck(containers)).toMatchObject({ check: 'service names', state: 'ok' });
 });
 
-it('an app that an older version has started is named where it may take containers of others for its own', async () => {
-  const apps = [...two('shop'), sealed('blog', 'api')];
-  expect(await look(apps)).toMatchObject({
+it('warns about an app started by an older version if its service names can resolve to another app', async () => {
+  const apps = [...two('shop'), linked('blog', 'api')];
+  expect(await runCheck(apps)).toMatchObject({
     state: 'warning',
     found:
       'shop_master.12345 may reach containers of blog by the name api: an older version of covey started the app',

@@ -4,7 +4,7 @@ import { CoveyError } from '../../../src/lib/errors.ts';
 
 const signal = new AbortController().signal;
 
-describe('clock', () => {
+describe('the clock check', () => {
   it.each([
     [0, 0, 'ok'],
     [1_000, 0, 'ok'],
@@ -16,13 +16,13 @@ describe('clock', () => {
     [30_001, 0, 'error'],
     [-30_001, 0, 'error'],
     [30_001, 1, 'warning'],
-  ])('%i ms ahead, ± %i, is %s', (ahead, error, state) => {
+  ])('rates a clock %i ms ahead (± %i) as %s', (ahead, error, state) => {
     const finding = judgeClock([{ node: 'n2', ahead, error }], 1);
     expect(finding.state).toBe(state);
     if (state !== 'ok') expect(finding.hint).toMatch(/timedatectl set-ntp true.*Snapshot.*certificate/);
   });
 
-  it('says which node, and which way', () => {
+  it('names the node and the direction of its drift', () => {
     const drifts = [
       { node: 'n2', ahead: 12, error: 3 },
       { node: 'n3', ahead: -40_000, error: 4 },
@@ -30,14 +30,14 @@ describe('clock', () => {
     expect(judgeClock(drifts, 2).found).toBe('n3 is 40.000 s behind (± 0.004 s)');
   });
 
-  it('is compared with nobody where nobody is or answers', () => {
+  it('is ok without other nodes, and warns if none of them responds', () => {
     expect(judgeClock([], 0).state).toBe('ok');
     expect(judgeClock([], 2).state).toBe('warning');
   });
 });
 
-describe('peers', () => {
-  it('names who is not reached, and why', () => {
+describe('the peers check', () => {
+  it('names each unreachable node and the reason', () => {
     const drift = { node: 'n2', ahead: 0, error: 0 };
     expect(judgePeers(7700, []).state).toBe('ok');
     expect(judgePeers(7700, [['n2', drift]])).toMatchObject({ state: 'ok', found: 'n2 is reachable' });
@@ -53,7 +53,7 @@ describe('peers', () => {
     });
   });
 
-  it('are asked for their time; one that fails hinders no other', async () => {
+  it('still measures the clocks of the other nodes if one is unreachable', async () => {
     const source: PeerSource = {
       port: 7700,
       others: async () => ['n2', 'n3'],
@@ -62,7 +62,7 @@ describe('peers', () => {
         return Date.now() + 5_000;
       },
     };
-    const found = await Promise.all(peerChecks(source).map(({ look }) => look(signal)));
+    const found = await Promise.all(peerChecks(source).map(({ look: run }) => run(signal)));
     expect(found).toMatchObject([
       { state: 'error', found: 'n3 is unreachable on port 7700: refused' },
       { state: 'warning', found: expect.stringMatching(/^n2 is [45]\.\d{3} s ahead/) },

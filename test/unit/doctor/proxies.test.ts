@@ -8,13 +8,13 @@ import {
   parseSockets,
 } from '../../../src/doctor/proxies.ts';
 
-describe('haproxy and caddy', () => {
+describe('the HAProxy and Caddy checks', () => {
   it.each([
     ['running', 'ok', ''],
     ['exited', 'error', 'docker start c'],
     ['restarting', 'error', 'docker start c'],
     [undefined, 'error', 'docker compose up -d'],
-  ])('a container that is %j is %s', (container, state, hint) => {
+  ])('rate the container state %j as %s', (container, state, hint) => {
     const finding = judgeContainer('c', container);
     expect(finding.state).toBe(state);
     expect(finding.hint).toContain(hint);
@@ -27,22 +27,22 @@ describe('haproxy and caddy', () => {
     [{ said: 'a', is: 'a' }, undefined, 'error', 'the running configuration was not written by the peer'],
     [{ said: 'a', is: 'b' }, 'a', 'error', 'haproxy.cfg on disk was edited manually'],
     [undefined, 'a', 'error', 'haproxy.cfg on disk was not written by the peer'],
-  ])('%j on disk and %j live is %s', (disk, live, state, found) => {
+  ])('rate the digests %j on disk and %j live as %s', (disk, live, state, found) => {
     expect(judgeConfiguration(node, disk, live)).toMatchObject({ state, found });
   });
 
-  it('waits for a configuration that is just being applied', async () => {
-    let asked = 0;
+  it('retry while a configuration is being applied', async () => {
+    let calls = 0;
     const [, configuration] = haproxyChecks({
       ...node,
       state: async () => 'running',
-      live: async () => (++asked < 2 ? 'old' : 'new'),
+      live: async () => (++calls < 2 ? 'old' : 'new'),
       disk: async () => ({ said: 'new', is: 'new' }),
     });
     expect(await configuration?.look(AbortSignal.timeout(5_000))).toMatchObject({ state: 'ok' });
   });
 
-  it('Caddy needs the PROXY protocol', () => {
+  it('report an error if Caddy does not support the PROXY protocol', () => {
     expect(judgeModules('v2.10.0', ['http', 'caddy.listeners.proxy_protocol']).state).toBe('ok');
     expect(judgeModules('v2.6.2', ['http'])).toMatchObject({
       state: 'error',
@@ -51,13 +51,13 @@ describe('haproxy and caddy', () => {
   });
 });
 
-describe('ports', () => {
+describe('the ports check', () => {
   const expected = [
     { port: 80, owner: 'haproxy' },
     { port: 7700, owner: 'peer' },
   ] as const;
   const sockets = { haproxy: new Set(['1']), peer: new Set(['2']) };
-  const judge = (...listeners: [number, string][]) =>
+  const check = (...listeners: [number, string][]) =>
     judgePorts(
       { expected, haproxyContainer: 'h' },
       listeners.map(([port, inode]) => ({ port, inode })),
@@ -104,13 +104,16 @@ describe('ports', () => {
       'a program other than haproxy is listening on port 80',
       'ss -ltnp',
     ],
-  ] as [[number, string][], string, string, string][])('%j is %s', (listeners, state, found, hint) => {
-    const finding = judge(...listeners);
-    expect(finding).toMatchObject({ state, found });
-    expect(finding.hint).toContain(hint);
-  });
+  ] as [[number, string][], string, string, string][])(
+    'rates the listeners %j as %s',
+    (listeners, state, found, hint) => {
+      const finding = check(...listeners);
+      expect(finding).toMatchObject({ state, found });
+      expect(finding.hint).toContain(hint);
+    },
+  );
 
-  it('reads links of descriptors', () => {
+  it('parses socket inodes from file descriptor links', () => {
     expect(parseSockets('socket:[42]\n/dev/null\nsocket:[7]\n')).toEqual(new Set(['42', '7']));
   });
 });
