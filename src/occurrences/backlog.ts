@@ -1,54 +1,60 @@
 import { createWatched } from '../lib/watched.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 
-/** What waits until somebody takes it. More than `most` pushes out the oldest, and is told. */
+/**
+ * A queue of cluster events for one consumer. Above `maxSize`, it drops the oldest events and
+ * reports their number as `watch.missed`.
+ */
 export interface Backlog {
-  /** Never waits. */
-  push(occurrence: Occurrence): void;
-  /** No more comes; what waits is still given. With an error that follows then. */
+  /** Adds an event without blocking. */
+  push(event: Occurrence): void;
+  /**
+   * Closes the queue. `items` still yields the queued events, and then throws `error` if there is
+   * one.
+   */
   end(error?: unknown): void;
   items(): AsyncGenerator<Occurrence, void, undefined>;
 }
 
-export function createBacklog({ most, now }: { most: number; now: () => number }): Backlog {
-  const waiting: Occurrence[] = [];
+export function createBacklog({ most: maxSize, now }: { most: number; now: () => number }): Backlog {
+  const queue: Occurrence[] = [];
   const pushed = createWatched<void>(undefined);
-  const ended = new AbortController();
+  const closed = new AbortController();
   let failure: unknown;
   let missed = 0;
 
-  function* taken(): Generator<Occurrence> {
-    while (waiting.length > 0) {
+  function* drain(): Generator<Occurrence> {
+    while (queue.length > 0) {
       const count = missed;
       missed = 0;
-      if (count > 0) yield missedOf(count, now());
-      yield* waiting.splice(0, 1);
+      if (count > 0) yield missedEvent(count, now());
+      yield* queue.splice(0, 1);
     }
   }
 
   return {
-    push: (occurrence) => {
-      if (ended.signal.aborted) return;
-      waiting.push(occurrence);
-      if (waiting.length > most) {
-        waiting.shift();
+    push: (event) => {
+      if (closed.signal.aborted) return;
+      queue.push(event);
+      if (queue.length > maxSize) {
+        queue.shift();
         missed += 1;
       }
       pushed.set();
     },
     end: (error) => {
-      if (!ended.signal.aborted) failure = error;
-      ended.abort();
+      if (!closed.signal.aborted) failure = error;
+      closed.abort();
     },
     async *items() {
-      for await (const _ of pushed.changes(ended.signal)) yield* taken();
-      yield* taken();
+      for await (const _ of pushed.changes(closed.signal)) yield* drain();
+      yield* drain();
       if (failure !== undefined) throw failure;
     },
   };
 }
 
-function missedOf(count: number, at: number): Occurrence {
+function missedEvent(count: number, at: number): Occurrence {
   const text = `Dropped ${count} ${count === 1 ? 'event' : 'events'} because the client read too slowly.`;
   return occurred('watch.missed', { at }, text, { count: `${count}` });
 }

@@ -5,7 +5,10 @@ import { type Problem, problemKey, problemText } from '../lib/problem.ts';
 import { type Occurrence, occurred } from './occurrence.ts';
 import { hasTold, type Lost, lostNodes, present, replicaKey, type Seen } from './seen.ts';
 
-/** What has happened between two moments. What a picture does not know yet is no change. */
+/**
+ * Returns the cluster events between two observations. Missing information is not treated as a
+ * change.
+ */
 export function diff(before: Seen, after: Seen): Occurrence[] {
   return [
     ...consulChanges(before, after),
@@ -22,8 +25,8 @@ export function diff(before: Seen, after: Seen): Occurrence[] {
 function problemChanges({ problems: before = [] }: Seen, { at, problems: after = [] }: Seen): Occurrence[] {
   const event = (name: 'problem.begun' | 'problem.ended', problem: Problem, text: string) => {
     const { app, node, kind, reason, volume = '', subject = '' } = problem;
-    const about = { at, ...(app && { app }), ...(node && { node }) };
-    return occurred(name, about, text, { kind, reason, volume, subject });
+    const subjectFields = { at, ...(app && { app }), ...(node && { node }) };
+    return occurred(name, subjectFields, text, { kind, reason, volume, subject });
   };
   return [
     ...without(after, before).map((problem) => event('problem.begun', problem, problemText(problem))),
@@ -49,17 +52,20 @@ function consulChanges(before: Seen, { at, self: node, consulAnswers }: Seen): O
   return [occurred('consul.lost', { at, node }, text, {})];
 }
 
-interface Refused {
+interface Quarantine {
   app: string;
   part: string;
   error: string;
   node?: string;
 }
 
-/** A record or swarm key that can't be read is refused by all nodes: it is told once. */
-function refusedIn({ nodes }: Seen): Map<string, Refused> {
+/**
+ * Returns the quarantines by key. All nodes reject an unreadable record or swarm key, so it is
+ * listed once, without a node.
+ */
+function quarantinesIn({ nodes }: Seen): Map<string, Quarantine> {
   const found = nodes.flatMap(({ name = '', quarantines = [] }) =>
-    quarantines.map(({ app = '', part = '', error = '' }): Refused => {
+    quarantines.map(({ app = '', part = '', error = '' }): Quarantine => {
       return { app, part, error, ...(part !== 'record' && part !== 'swarm' && { node: name }) };
     }),
   );
@@ -68,25 +74,25 @@ function refusedIn({ nodes }: Seen): Map<string, Refused> {
 
 function quarantineChanges(before: Seen, after: Seen): Occurrence[] {
   const { at } = after;
-  const told = (seen: Seen): Seen => ({
-    ...seen,
-    nodes: seen.nodes.filter(({ name }) =>
+  const withReportingNodes = (observation: Seen): Seen => ({
+    ...observation,
+    nodes: observation.nodes.filter(({ name }) =>
       [before, after].every(({ nodes }) => nodes.some((node) => node.name === name && hasTold(node))),
     ),
   });
-  const were = refusedIn(told(before));
-  const are = refusedIn(told(after));
-  const onNode = ({ node }: Pick<Refused, 'node'>) => (node === undefined ? '' : ` on ${node}`);
-  const begun = [...are].flatMap(([key, refused]) => (were.has(key) ? [] : [refused]));
-  const ended = [...were].flatMap(([key, refused]) => (are.has(key) ? [] : [refused]));
+  const were = quarantinesIn(withReportingNodes(before));
+  const are = quarantinesIn(withReportingNodes(after));
+  const onNode = ({ node }: Pick<Quarantine, 'node'>) => (node === undefined ? '' : ` on ${node}`);
+  const added = [...are].flatMap(([key, quarantine]) => (were.has(key) ? [] : [quarantine]));
+  const removed = [...were].flatMap(([key, quarantine]) => (are.has(key) ? [] : [quarantine]));
   return [
-    ...begun.map(({ error, part, ...about }) => {
-      const text = `${about.app} is quarantined${onNode(about)} (${part}): ${singleLine(error)}`;
-      return occurred('quarantine.begun', { at, ...about }, text, { part, error });
+    ...added.map(({ error, part, ...origin }) => {
+      const text = `${origin.app} is quarantined${onNode(origin)} (${part}): ${singleLine(error)}`;
+      return occurred('quarantine.begun', { at, ...origin }, text, { part, error });
     }),
-    ...ended.map(({ error: _, part, ...about }) => {
-      const text = `${about.app} is no longer quarantined${onNode(about)} (${part}).`;
-      return occurred('quarantine.ended', { at, ...about }, text, { part });
+    ...removed.map(({ error: _, part, ...origin }) => {
+      const text = `${origin.app} is no longer quarantined${onNode(origin)} (${part}).`;
+      return occurred('quarantine.ended', { at, ...origin }, text, { part });
     }),
   ];
 }
@@ -97,14 +103,14 @@ function replicaChanges(before: Seen, after: Seen): Occurrence[] {
     const { app, volume, master, slave, state, text } = each;
     const was = were.get(replicaKey(each)) ?? 'unknown';
     if (state === was || state === 'unknown') return [];
-    const about = { at: after.at, app, node: master };
+    const origin = { at: after.at, app, node: master };
     const details = { volume, slave };
-    if (state !== 'well') return [occurred(`replication.${state}`, about, text, details)];
+    if (state !== 'well') return [occurred(`replication.${state}`, origin, text, details)];
     if (was === 'unknown') return [];
     return [
       occurred(
         'replication.well',
-        about,
+        origin,
         `Replication of volume ${volume} to ${slave} has recovered.`,
         details,
       ),
@@ -134,22 +140,24 @@ function appChanges(before: Seen, after: Seen): Occurrence[] {
   if (before.view === undefined || after.view === undefined) return [];
   const were = new Map(before.view.apps.map((app) => [app.name, app]));
   const are = new Set(after.view.apps.map(({ name }) => name));
-  const wereOff = before.view.maintenance;
-  const areOff = after.view.maintenance;
+  const maintenanceBefore = before.view.maintenance;
+  const maintenanceAfter = after.view.maintenance;
   const lost = new Set([...lostNodes(before).keys(), ...lostNodes(after).keys()]);
   const isLost = (node: string) => lost.has(node);
   const gone = [...were.keys()].filter((app) => !are.has(app));
-  const on = [...areOff].filter((app) => !wereOff.has(app));
-  const off = [...wereOff].filter((app) => !areOff.has(app));
+  const entered = [...maintenanceAfter].filter((app) => !maintenanceBefore.has(app));
+  const exited = [...maintenanceBefore].filter((app) => !maintenanceAfter.has(app));
   return [
-    ...after.view.apps.flatMap((app) => changeOf(were.get(app.name), app, { at, isLost })),
+    ...after.view.apps.flatMap((app) => recordEvents(were.get(app.name), app, { at, isLost })),
     ...gone.map((app) => occurred('app.gone', { at, app }, `${app} was removed.`, {})),
-    ...on.map((app) => occurred('maintenance.on', { at, app }, `${app} is in maintenance.`, {})),
-    ...off.map((app) => occurred('maintenance.off', { at, app }, `${app} is no longer in maintenance.`, {})),
+    ...entered.map((app) => occurred('maintenance.on', { at, app }, `${app} is in maintenance.`, {})),
+    ...exited.map((app) =>
+      occurred('maintenance.off', { at, app }, `${app} is no longer in maintenance.`, {}),
+    ),
   ];
 }
 
-function changeOf(
+function recordEvents(
   before: ViewedApp | undefined,
   after: ViewedApp,
   { at, isLost }: { at: number; isLost: (node: string) => boolean },
@@ -166,7 +174,8 @@ function changeOf(
           was.master !== is.master ||
           was.slave !== is.slave ||
           was.commit !== is.commit)));
-  // Also where one of both cannot be read: what it says is not known then.
+  // This includes the case that the old or the new record is unreadable, so that they cannot be
+  // compared.
   if (!isRelease)
     return [
       occurred('app.changed', { at, app }, `The record of ${app} changed.`, { generation: `${index}` }),
@@ -182,29 +191,39 @@ function changeOf(
     fromSlave: was?.slave ?? '',
   };
   const where = slave === null ? `on ${master}` : `on ${master}, with ${slave} as its slave`;
-  const about = { at, app, node: master };
+  const origin = { at, app, node: master };
   if (was !== undefined && was.master !== master && isLost(was.master))
     return [
       occurred(
         'app.takeover',
-        about,
+        origin,
         `${app} failed over from ${was.master} and now runs ${where}.`,
         details,
       ),
     ];
   const from = was === undefined || was.master === master ? '' : ` It previously ran on ${was.master}.`;
-  return [occurred('app.deployed', about, `${app} was deployed ${where}.${from}`, details)];
+  return [occurred('app.deployed', origin, `${app} was deployed ${where}.${from}`, details)];
 }
 
-/** So long, in ms, a node fails to reach another one before it is told: that may be lost. */
-const CUT_OFF = 15_000;
+/**
+ * How long a node must fail to reach another before that is reported. The other node may turn out
+ * to be lost.
+ */
+const UNREACHABLE_REPORT_MS = 15_000;
 
-/** What has become of the members: who came, went, is lost or back, and who does not reach whom. */
+/**
+ * Returns the events for nodes that joined, left, were lost, came back, lost contact or changed
+ * their version.
+ */
 function nodeChanges(before: Seen, after: Seen): Occurrence[] {
-  return [...comings(before, after), ...losses(before, after), ...versions(before, after)];
+  return [
+    ...membershipChanges(before, after),
+    ...reachabilityChanges(before, after),
+    ...versionChanges(before, after),
+  ];
 }
 
-function comings(before: Seen, after: Seen): Occurrence[] {
+function membershipChanges(before: Seen, after: Seen): Occurrence[] {
   if (before.members === undefined) return [];
   const { at } = after;
   const were = new Set(present(before).map(({ name }) => name));
@@ -219,17 +238,20 @@ function comings(before: Seen, after: Seen): Occurrence[] {
   ];
 }
 
-function losses(before: Seen, after: Seen): Occurrence[] {
+function reachabilityChanges(before: Seen, after: Seen): Occurrence[] {
   const { at } = after;
   const were = lostNodes(before);
   const are = lostNodes(after);
-  const known = new Set([...before.nodes.map(({ name = '' }) => name), ...present(before).map(nameOf)]);
-  const isHere = new Set(present(after).map(nameOf));
-  const lost = [...are].filter(([node]) => known.has(node) && !were.has(node));
-  const back = [...were.keys()].filter((node) => isHere.has(node) && !are.has(node));
-  const wasCut = new Set(cutOffs(before, were).map(pairKey));
-  const cut = cutOffs(after, are).filter((pair) => !wasCut.has(pairKey(pair)));
-  const reached = reaches(after).filter((pair) => pair.reached && wasCut.has(pairKey(pair)));
+  const previousNodes = new Set([
+    ...before.nodes.map(({ name = '' }) => name),
+    ...present(before).map(nameOf),
+  ]);
+  const currentMembers = new Set(present(after).map(nameOf));
+  const lost = [...are].filter(([node]) => previousNodes.has(node) && !were.has(node));
+  const back = [...were.keys()].filter((node) => currentMembers.has(node) && !are.has(node));
+  const wasCut = new Set(unreachablePairs(before, were).map(pairKey));
+  const cut = unreachablePairs(after, are).filter((pair) => !wasCut.has(pairKey(pair)));
+  const reached = reachPairs(after).filter((pair) => pair.reached && wasCut.has(pairKey(pair)));
   return [
     ...lost.map(([node, cause]) => occurred('node.lost', { at, node }, reasonOf(node, cause), { cause })),
     ...back.map((node) => occurred('node.back', { at, node }, `${node} is reachable again.`, {})),
@@ -258,7 +280,7 @@ interface Pair {
 
 const pairKey = ({ from, to }: Pair): string => `${from} ${to}`;
 
-function reaches({ nodes }: Seen): Pair[] {
+function reachPairs({ nodes }: Seen): Pair[] {
   return nodes.flatMap(({ name: from = '', reach = [] }) =>
     reach.map(({ node: to = '', reached = false, since }) => {
       return { from, to, reached, since: Number(since ?? 0) };
@@ -266,16 +288,23 @@ function reaches({ nodes }: Seen): Pair[] {
   );
 }
 
-/** Of two that are both there: what a lost one tells is old. */
-function cutOffs(seen: Seen, lost: ReadonlyMap<string, Lost>): Pair[] {
-  const here = new Set(present(seen).map(nameOf));
-  return reaches(seen).filter(
+/**
+ * Returns the broken connections between nodes that are both up. The reports of a lost node are
+ * stale.
+ */
+function unreachablePairs(observation: Seen, lost: ReadonlyMap<string, Lost>): Pair[] {
+  const here = new Set(present(observation).map(nameOf));
+  return reachPairs(observation).filter(
     ({ from, to, reached, since }) =>
-      !reached && !lost.has(from) && !lost.has(to) && here.has(to) && seen.at - since >= CUT_OFF,
+      !reached &&
+      !lost.has(from) &&
+      !lost.has(to) &&
+      here.has(to) &&
+      observation.at - since >= UNREACHABLE_REPORT_MS,
   );
 }
 
-function versions(before: Seen, after: Seen): Occurrence[] {
+function versionChanges(before: Seen, after: Seen): Occurrence[] {
   const were = new Map(before.nodes.map(({ name, version = '' }) => [name, version]));
   return after.nodes.flatMap(({ name: node = '', version = '' }): Occurrence[] => {
     const was = were.get(node) ?? '';
@@ -285,12 +314,12 @@ function versions(before: Seen, after: Seen): Occurrence[] {
   });
 }
 
-interface Placed {
+interface NodeContainer {
   node: string;
   container: Required<ContainerStatus>;
 }
 
-/** What has become of the containers of apps, node by node. */
+/** Returns the events for the containers of apps on each node. */
 function containerChanges(before: Seen, after: Seen): Occurrence[] {
   return after.nodes.flatMap((node) => {
     const old = before.nodes.find(({ name }) => name === node.name);
@@ -300,18 +329,23 @@ function containerChanges(before: Seen, after: Seen): Occurrence[] {
     const are = new Set((node.containers ?? []).map((each) => each.name));
     const gone = (old.containers ?? []).filter((each) => !are.has(each.name) && isUp(each));
     return [
-      ...gone.map((each) => died({ node: name, container: whole({ ...each, state: 'removed' }) }, after.at)),
+      ...gone.map((each) =>
+        diedEvent({ node: name, container: withDefaults({ ...each, state: 'removed' }) }, after.at),
+      ),
       ...(node.containers ?? []).flatMap((each) =>
-        changesOf(were.get(each.name), { node: name, container: whole(each) }, after.at),
+        containerEvents(were.get(each.name), { node: name, container: withDefaults(each) }, after.at),
       ),
     ];
   });
 }
 
-/** Between two starts by its restart policy it counts as up: what is told is the restart. */
+/**
+ * A container that waits for its restart policy is treated as up, because the restart is reported
+ * instead.
+ */
 const isUp = ({ state }: ContainerStatus): boolean => state === 'running' || state === 'restarting';
 
-const whole = (container: ContainerStatus): Required<ContainerStatus> => ({
+const withDefaults = (container: ContainerStatus): Required<ContainerStatus> => ({
   app: '',
   service: '',
   name: '',
@@ -326,29 +360,38 @@ const whole = (container: ContainerStatus): Required<ContainerStatus> => ({
   ...container,
 });
 
-function changesOf(before: ContainerStatus | undefined, placed: Placed, at: number): Occurrence[] {
-  const { container, node } = placed;
+function containerEvents(
+  before: ContainerStatus | undefined,
+  nodeContainer: NodeContainer,
+  at: number,
+): Occurrence[] {
+  const { container, node } = nodeContainer;
   const { app, name, service, state, health, restarts } = container;
-  const about = { at, app, node };
+  const origin = { at, app, node };
   const details = { container: name, service, state };
   const was = before ?? { state: '', health: '', restarts: 0 };
   const found: Occurrence[] = [];
   if (restarts > (was.restarts ?? 0)) {
     const text = `Docker restarted container ${name} of ${app} on ${node} (restart count: ${restarts}).`;
-    found.push(occurred('container.restarted', about, text, { ...details, restarts: `${restarts}` }));
+    found.push(occurred('container.restarted', origin, text, { ...details, restarts: `${restarts}` }));
   } else if (isUp(container) && (!isUp(was) || restarts < (was.restarts ?? 0)))
     found.push(
-      occurred('container.started', about, `Container ${name} of ${app} started on ${node}.`, details),
+      occurred('container.started', origin, `Container ${name} of ${app} started on ${node}.`, details),
     );
-  else if (isUp(was) && !isUp(container)) found.push(died(placed, at));
+  else if (isUp(was) && !isUp(container)) found.push(diedEvent(nodeContainer, at));
   if (health !== was.health && isUp(container) && (health === 'unhealthy' || health === 'healthy'))
     found.push(
-      occurred(`container.${health}`, about, `Container ${name} of ${app} on ${node} is ${health}.`, details),
+      occurred(
+        `container.${health}`,
+        origin,
+        `Container ${name} of ${app} on ${node} is ${health}.`,
+        details,
+      ),
     );
   return found;
 }
 
-function died({ node, container }: Placed, at: number): Occurrence {
+function diedEvent({ node, container }: NodeContainer, at: number): Occurrence {
   const { app, name, service, state } = container;
   const text = `Container ${name} of ${app} is no longer running on ${node} (${state}).`;
   return occurred('container.died', { at, app, node }, text, { container: name, service, state });

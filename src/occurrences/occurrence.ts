@@ -1,6 +1,8 @@
 import { CoveyError } from '../lib/errors.ts';
 
-/** What can happen, by its name, each as a sentence: docs/guides/webhooks.md has the same. */
+/**
+ * The kinds of cluster events and their descriptions. docs/guides/webhooks.md has the same list.
+ */
 export const kinds = {
   'node.joined': 'A node joined the cluster',
   'node.left': 'A node left the cluster permanently',
@@ -43,85 +45,88 @@ export const kinds = {
 
 export type Kind = keyof typeof kinds;
 
-type Nothing = Record<never, string>;
-/** Of a container: `state` as Docker says, or "removed". */
-type OfContainer = {
+type NoDetails = Record<never, string>;
+/** `state` is the container's Docker state, or "removed". */
+type ContainerDetails = {
   container: string;
   service: string;
   state: string;
 };
-type OfRecord = {
+type RecordDetails = {
   generation: string;
   master: string;
   slave: string;
   commit: string;
   deployId: string;
 };
-type OfReplica = {
+type ReplicaDetails = {
   volume: string;
   slave: string;
 };
-type OfProblem = {
+type ProblemDetails = {
   kind: string;
   reason: string;
   volume: string;
   subject: string;
 };
-type OfOperation = {
+type OperationDetails = {
   operation: string;
   id: string;
   by: string;
 };
-type Ended = OfOperation & { elapsedMs: string };
+type FinishedOperationDetails = OperationDetails & { elapsedMs: string };
 
-/** What else is told of each kind. All are texts; one of which nothing is known is empty. */
+/** The details of each kind of event. All values are strings, and an unknown value is empty. */
 interface Details {
   'node.joined': { address: string };
-  'node.left': Nothing;
+  'node.left': NoDetails;
   'node.lost': { cause: 'consul' | 'peer' };
-  'node.back': Nothing;
+  'node.back': NoDetails;
   'node.version': { version: string; before: string };
   'reach.lost': { to: string };
   'reach.back': { to: string };
-  'app.deployed': OfRecord & { fromMaster: string; fromSlave: string };
-  'app.takeover': OfRecord & { fromMaster: string; fromSlave: string };
+  'app.deployed': RecordDetails & { fromMaster: string; fromSlave: string };
+  'app.takeover': RecordDetails & { fromMaster: string; fromSlave: string };
   'app.changed': { generation: string };
-  'app.gone': Nothing;
-  'maintenance.on': Nothing;
-  'maintenance.off': Nothing;
-  'container.started': OfContainer;
-  'container.restarted': OfContainer & { restarts: string };
-  'container.died': OfContainer;
-  'container.unhealthy': OfContainer;
-  'container.healthy': OfContainer;
+  'app.gone': NoDetails;
+  'maintenance.on': NoDetails;
+  'maintenance.off': NoDetails;
+  'container.started': ContainerDetails;
+  'container.restarted': ContainerDetails & { restarts: string };
+  'container.died': ContainerDetails;
+  'container.unhealthy': ContainerDetails;
+  'container.healthy': ContainerDetails;
   'quarantine.begun': { part: string; error: string };
   'quarantine.ended': { part: string };
-  'replication.failed': OfReplica;
-  'replication.late': OfReplica;
-  'replication.well': OfReplica;
+  'replication.failed': ReplicaDetails;
+  'replication.late': ReplicaDetails;
+  'replication.well': ReplicaDetails;
   'data.diverged': { volume: string; snapshot: string };
-  'operation.started': OfOperation;
-  'operation.done': Ended;
-  'operation.failed': Ended & { error: string };
-  'operation.cancelled': Ended & { error: string };
+  'operation.started': OperationDetails;
+  'operation.done': FinishedOperationDetails;
+  'operation.failed': FinishedOperationDetails & { error: string };
+  'operation.cancelled': FinishedOperationDetails & { error: string };
   'operation.settled': { operation: string; id: string; outcome: string };
-  'problem.begun': OfProblem;
-  'problem.ended': OfProblem;
-  'consul.lost': Nothing;
-  'consul.back': Nothing;
-  'watch.begun': Nothing;
+  'problem.begun': ProblemDetails;
+  'problem.ended': ProblemDetails;
+  'consul.lost': NoDetails;
+  'consul.back': NoDetails;
+  'watch.begun': NoDetails;
   'watch.missed': { count: string };
 }
 
 export type Occurrence = {
   [K in Kind]: {
     kind: K;
-    /** When it was seen, in unix ms; of operations when it was so. */
+    /**
+     * When the event was observed, in Unix milliseconds. For an operation, when it actually
+     * happened.
+     */
     at: number;
     app?: string;
-    /** Node that it is about; of operations the one whose peer ran it. */
+    /** The node that the event concerns. For an operation, the node whose peer ran it. */
     node?: string;
-    /** For people: one sentence, with the names in it. */
+    /** One sentence for users that names the affected objects. */
     text: string;
     details: Details[K];
   };
@@ -129,42 +134,42 @@ export type Occurrence = {
 
 export function occurred<K extends Kind>(
   kind: K,
-  about: Pick<Occurrence, 'at' | 'app' | 'node'>,
+  origin: Pick<Occurrence, 'at' | 'app' | 'node'>,
   text: string,
   details: Details[K],
 ): Occurrence {
-  return { kind, ...about, text, details } as Occurrence;
+  return { kind, ...origin, text, details } as Occurrence;
 }
 
-/** Which occurrences somebody wants; what is empty is no condition. */
+/** A filter for cluster events. An empty field matches everything. */
 export interface Wanted {
   app: string;
   node: string;
   kinds: ReadonlySet<Kind>;
 }
 
-const all = Object.keys(kinds) as Kind[];
+const allKinds = Object.keys(kinds) as Kind[];
 const groupOf = (kind: string): string => kind.split('.')[0] ?? '';
 
-/** The kinds that are meant by name or first part, as `container`. Errors: `invalid`. */
+/** Resolves names and prefixes, such as `container`, to kinds of events. Errors: `invalid`. */
 export function readKinds(names: readonly string[]): Set<Kind> {
   return new Set(
     names.flatMap((name) => {
-      const found = all.filter((kind) => kind === name || groupOf(kind) === name);
+      const found = allKinds.filter((kind) => kind === name || groupOf(kind) === name);
       if (found.length > 0) return found;
       throw new CoveyError('invalid', `"${name}" is not a kind of cluster event.`, {
-        hint: `Use one of these kinds, or a prefix such as \`container\`: ${all.join(', ')}.`,
+        hint: `Use one of these kinds, or a prefix such as \`container\`: ${allKinds.join(', ')}.`,
       });
     }),
   );
 }
 
-/** What is said of the watch itself is never left out. */
-export function isWanted(wanted: Wanted, { kind, app, node }: Occurrence): boolean {
+/** Whether the event matches the filter. The `watch.…` events always match. */
+export function isWanted(filter: Wanted, { kind, app, node }: Occurrence): boolean {
   if (groupOf(kind) === 'watch') return true;
   return (
-    (wanted.app === '' || wanted.app === app) &&
-    (wanted.node === '' || wanted.node === node) &&
-    (wanted.kinds.size === 0 || wanted.kinds.has(kind))
+    (filter.app === '' || filter.app === app) &&
+    (filter.node === '' || filter.node === node) &&
+    (filter.kinds.size === 0 || filter.kinds.has(kind))
   );
 }

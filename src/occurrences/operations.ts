@@ -8,7 +8,10 @@ import { type Occurrence, occurred } from './occurrence.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value'>;
 
-/** What a journal tells of an operation as a whole; the rest is for who ends it. */
+/**
+ * The fields of a journal that describe the operation. The other fields are needed only to finish
+ * or undo it.
+ */
 const journal = z.object({
   operation: z.string(),
   requestId: z.string(),
@@ -16,7 +19,7 @@ const journal = z.object({
   draft: z.object({ operation: z.string(), by: z.string(), begun: z.number() }).optional(),
 });
 
-interface Begun {
+interface StartedOperation {
   app: string;
   operation: string;
   id: string;
@@ -25,7 +28,10 @@ interface Begun {
   begun: number;
 }
 
-/** The operations that have begun between two looks at Consul's keys of journals. */
+/**
+ * Returns the events for the operations that started between two reads of the journal keys in
+ * Consul.
+ */
 export function beginnings(before: readonly Entry[], after: readonly Entry[], at: number): Occurrence[] {
   const were = new Set(before.flatMap(readJournal).map(keyOf));
   return after
@@ -35,88 +41,98 @@ export function beginnings(before: readonly Entry[], after: readonly Entry[], at
 }
 
 export function started(
-  { app, operation, id, by, coordinator }: Omit<Begun, 'begun'>,
+  { app, operation, id, by, coordinator }: Omit<StartedOperation, 'begun'>,
   at: number,
 ): Occurrence {
-  const text = `Operation "${operation}" of ${app} started on ${coordinator}${asked(by)}.`;
+  const text = `Operation "${operation}" of ${app} started on ${coordinator}${requestedBy(by)}.`;
   return occurred('operation.started', { at, app, node: coordinator }, text, { operation, id, by });
 }
 
-const keyOf = ({ app, id }: Begun): string => `${app} ${id}`;
+const keyOf = ({ app, id }: StartedOperation): string => `${app} ${id}`;
 
-const asked = (by: string): string => (by === '' ? '' : `, requested by ${by}`);
+const requestedBy = (by: string): string => (by === '' ? '' : `, requested by ${by}`);
 
-/** As in the history: they follow a move or a takeover, which is told. */
-const UNTOLD = ['leave', 'recover', 'follow'];
+/**
+ * These operations follow a move or a failover, which has its own event. The history omits them
+ * too.
+ */
+const UNREPORTED_OPERATIONS = ['leave', 'recover', 'follow'];
 
-export const isTold = (operation: string): boolean => !UNTOLD.includes(operation);
+export const isTold = (operation: string): boolean => !UNREPORTED_OPERATIONS.includes(operation);
 
-/** None where it cannot be read: `covey status` and the next operation tell that. */
-function readJournal({ key, value }: Entry): Begun[] {
-  const read = readJson(value, journal);
-  if (read === undefined) return [];
-  const { operation, requestId, coordinator, draft } = read;
+/** Returns nothing for an unreadable journal. `covey status` and the next operation report it. */
+function readJournal({ key, value }: Entry): StartedOperation[] {
+  const parsed = readJson(value, journal);
+  if (parsed === undefined) return [];
+  const { operation, requestId, coordinator, draft } = parsed;
   const app = key.slice(JOURNAL_PREFIX.length);
-  const about = draft ?? { operation, by: '', begun: 0 };
-  return isTold(about.operation) ? [{ app, id: requestId, coordinator, ...about }] : [];
+  const summary = draft ?? { operation, by: '', begun: 0 };
+  return isTold(summary.operation) ? [{ app, id: requestId, coordinator, ...summary }] : [];
 }
 
-/** What has ended, or was settled, between two looks at Consul's keys of past operations. */
+/**
+ * Returns the events for the operations that finished or were recovered between two reads of the
+ * history keys in Consul.
+ */
 export function endings(before: readonly Entry[], after: readonly Entry[], at: number): Occurrence[] {
   const were = new Map(before.map((entry) => [entry.key, entry]));
   return after.flatMap((entry) => {
     const old = were.get(entry.key);
     if (old?.value === entry.value) return [];
-    const known = new Map((old ? read(old) : []).map((each) => [identityOf(each), each]));
+    const previous = new Map((old ? readHistory(old) : []).map((each) => [identityOf(each), each]));
     const app = entry.key.slice(OPERATIONS_PREFIX.length);
-    return read(entry).flatMap((each) => changeOf(app, known.get(identityOf(each)), each, at));
+    return readHistory(entry).flatMap((each) => historyEvents(app, previous.get(identityOf(each)), each, at));
   });
 }
 
-/** Maintenance is told as such. */
-function read({ key, value }: Entry): PastOperation[] {
+/** Omits maintenance, which has its own events. */
+function readHistory({ key, value }: Entry): PastOperation[] {
   try {
     return parseOperations(key, value).filter(
       ({ operation }) =>
         operation !== maintenanceOperation(true) && operation !== maintenanceOperation(false),
     );
   } catch {
-    return []; // covey history says that it cannot be read
+    return []; // `covey history` reports an unreadable history
   }
 }
 
-/** One that is asked for again by the same id, as events are, ends again. */
-const identityOf = ({ operation, id, ended }: PastOperation): string => `${operation} ${id} ${ended}`;
+/**
+ * Includes the end time, because an operation can run again under the same ID, as those from Consul
+ * events do.
+ */
+const identityOf = ({ operation, id, ended: endedAt }: PastOperation): string =>
+  `${operation} ${id} ${endedAt}`;
 
-function changeOf(
+function historyEvents(
   app: string,
   before: PastOperation | undefined,
   past: PastOperation,
   at: number,
 ): Occurrence[] {
-  const { operation, id, by, coordinator: node, begun, error, outcome } = past;
+  const { operation, id, by, coordinator: node, begun: startedAt, error, outcome } = past;
   if (before !== undefined) {
     if (!before.pending || past.pending) return [];
     const text = `The interrupted operation "${operation}" of ${app} was ${outcome === 'done' ? 'completed' : 'undone'}.`;
-    const about = { at, app, node: past.endedBy ?? node };
-    return [occurred('operation.settled', about, text, { operation, id, outcome })];
+    const origin = { at, app, node: past.endedBy ?? node };
+    return [occurred('operation.settled', origin, text, { operation, id, outcome })];
   }
-  const end = { app, operation, id, by, coordinator: node, outcome, elapsedMs: past.ended - begun };
-  return [ended({ ...end, error: error?.message }, past.ended)];
+  const finished = { app, operation, id, by, coordinator: node, outcome, elapsedMs: past.ended - startedAt };
+  return [ended({ ...finished, error: error?.message }, past.ended)];
 }
 
-interface End extends Omit<Begun, 'begun'> {
+interface FinishedOperation extends Omit<StartedOperation, 'begun'> {
   outcome: PastOperation['outcome'];
   elapsedMs: number;
   error?: string | undefined;
 }
 
-export function ended(end: End, at: number): Occurrence {
-  const { app, operation, id, by, coordinator: node, outcome, error = '' } = end;
-  const about = { at, app, node };
-  const details = { operation, id, by, elapsedMs: `${end.elapsedMs}` };
+export function ended(finished: FinishedOperation, at: number): Occurrence {
+  const { app, operation, id, by, coordinator: node, outcome, error = '' } = finished;
+  const origin = { at, app, node };
+  const details = { operation, id, by, elapsedMs: `${finished.elapsedMs}` };
   const subject = `Operation "${operation}" of ${app}`;
-  if (outcome === 'done') return occurred('operation.done', about, `${subject} succeeded.`, details);
+  if (outcome === 'done') return occurred('operation.done', origin, `${subject} succeeded.`, details);
   const text = outcome === 'cancelled' ? 'was cancelled.' : `failed: ${singleLine(error)}`;
-  return occurred(`operation.${outcome}`, about, `${subject} ${text}`, { ...details, error });
+  return occurred(`operation.${outcome}`, origin, `${subject} ${text}`, { ...details, error });
 }

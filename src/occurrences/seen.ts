@@ -4,23 +4,23 @@ import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { Occurrence } from './occurrence.ts';
 
-/** How the replica of a volume is; `unknown` while its master does not tell. */
+/** The state of a volume's replica. It is `unknown` while the master does not report it. */
 export interface Replica {
   app: string;
   volume: string;
   master: string;
   slave: string;
   state: 'well' | 'failed' | 'late' | 'unknown';
-  /** What is wrong; empty where nothing is. */
+  /** A description of the problem, or empty if there is none. */
   text: string;
 }
 
-/** The cluster as one node sees it at one moment. */
+/** The cluster as one node observes it at one moment. */
 export interface Seen {
   at: number;
   self: string;
   consulAnswers: boolean;
-  /** Undefined: not known yet. */
+  /** Undefined until the members are first loaded. */
   members: readonly Member[] | undefined;
   view: Pick<View, 'apps' | 'maintenance'> | undefined;
   nodes: readonly NodeStatus[];
@@ -29,10 +29,13 @@ export interface Seen {
   problems?: readonly Problem[];
 }
 
-/** It has told what it has: of one that has just started, nothing can be said to be gone. */
+/**
+ * Whether the node has reported its state. A peer that has just started has not, so nothing on it
+ * can be considered gone.
+ */
 export const hasTold = ({ generation }: NodeStatus): boolean => generation !== undefined;
 
-/** What is not known at the moment is as it was before. */
+/** Fills in the information that `now` is missing from the previous observation. */
 export function carriedOver(before: Seen, now: Seen): Seen {
   const states = new Map(before.replicas.map((each) => [replicaKey(each), each]));
   return {
@@ -52,37 +55,39 @@ export function carriedOver(before: Seen, now: Seen): Seen {
   };
 }
 
-/** The same volume with another master or slave is another replica. */
+/** Identifies a replica. The same volume with another master or slave is a different replica. */
 export const replicaKey = ({ app, volume, master, slave }: Replica): string =>
   [app, volume, master, slave].join(' ');
 
 export type Lost = 'consul' | 'peer';
 
 /**
- * So long, in ms, nobody reaches a peer until its node counts as lost: one that boots or is busy
- * leaves some conversations without an answer. Consul has a patience of its own.
+ * How long a peer must be unreachable from all nodes before its node is considered lost. A node
+ * that is booting or busy misses some calls. Consul has its own timeout.
  */
-const PATIENCE = 5_000;
+const LOST_AFTER_MS = 5_000;
 
 /**
- * The members that are lost, and who says so. What Consul said last is old while it does not
- * answer.
- * @param patience by default what is told; 0: also who may turn out to be lost
+ * Returns the lost members, each with the source of that verdict. Consul's member states are
+ * ignored while Consul is unreachable, because they are stale.
+ * @param timeoutMs defaults to the value for reported events. 0 includes the nodes that may turn
+ * out to be lost.
  */
-export function lostNodes(seen: Seen, patience = PATIENCE): ReadonlyMap<string, Lost> {
-  const failed = present(seen).filter(({ state }) => state === 'failed' && seen.consulAnswers);
+export function lostNodes(observation: Seen, timeoutMs = LOST_AFTER_MS): ReadonlyMap<string, Lost> {
+  const failed = present(observation).filter(({ state }) => state === 'failed' && observation.consulAnswers);
   const lost = new Map<string, Lost>(failed.map(({ name }) => [name, 'consul']));
-  // Of one that has never told anything it is not known whether it has a peer.
-  for (const { name = '', version } of seen.nodes) {
-    if (lost.has(name) || !version || name === seen.self) continue;
-    const witnesses = seen.nodes
-      .filter((other) => other.name === seen.self || (other.reachable && !lost.has(other.name ?? '')))
+  // A node that has never reported a version may have no peer at all.
+  for (const { name = '', version } of observation.nodes) {
+    if (lost.has(name) || !version || name === observation.self) continue;
+    const reports = observation.nodes
+      .filter((other) => other.name === observation.self || (other.reachable && !lost.has(other.name ?? '')))
       .flatMap(({ reach = [] }) => reach.filter(({ node }) => node === name));
-    // With whom nobody has talked yet nobody has failed to.
-    if (witnesses.length === 0) continue;
-    // By the clock of who says it; one that is ahead by more than that is wrong.
-    const hasBeen = (since: number) => Math.abs(seen.at - since) >= patience;
-    if (witnesses.every(({ reached, since = 0 }) => !reached && hasBeen(Number(since))))
+    // No node has tried to contact this one yet.
+    if (reports.length === 0) continue;
+    // `since` uses the reporting node's clock. If it is further in the future than the timeout,
+    // that clock is wrong.
+    const hasTimedOut = (since: number) => Math.abs(observation.at - since) >= timeoutMs;
+    if (reports.every(({ reached, since = 0 }) => !reached && hasTimedOut(Number(since))))
       lost.set(name, 'peer');
   }
   return lost;
@@ -91,20 +96,25 @@ export function lostNodes(seen: Seen, patience = PATIENCE): ReadonlyMap<string, 
 export const present = ({ members = [] }: Pick<Seen, 'members'>): Member[] =>
   members.filter(({ state }) => state !== 'left');
 
-/** What a node hears of first, since it is about itself. Of `node.…` the others know. */
-const OWN = ['container.', 'replication.', 'data.', 'reach.', 'consul.', 'quarantine.'];
+/**
+ * The events that the affected node observes first. The `node.…` events are observed by the other
+ * nodes.
+ */
+const SELF_REPORTED = ['container.', 'replication.', 'data.', 'reach.', 'consul.', 'quarantine.'];
 
 /**
- * Whether this node passes on to webhooks what all nodes see: the node that it is about where that
- * one tells it, else the first by name of those that are reached.
+ * Whether this node sends an event, which all nodes observe, to the webhooks. The sender is the
+ * affected node for `SELF_REPORTED` events, and otherwise the first reachable node by name.
  */
-export function isSender(seen: Seen, { kind, node }: Occurrence): boolean {
-  if (node !== undefined && OWN.some((group) => kind.startsWith(group))) return node === seen.self;
-  // One that only may be lost does not count: what it does not send nobody would.
-  const lost = lostNodes(seen, 0);
-  const [first] = present(seen)
+export function isSender(observation: Seen, { kind, node }: Occurrence): boolean {
+  if (node !== undefined && SELF_REPORTED.some((group) => kind.startsWith(group)))
+    return node === observation.self;
+  // Also skip nodes that may be lost. If such a node were the sender, the event might never be
+  // sent.
+  const lost = lostNodes(observation, 0);
+  const [first] = present(observation)
     .map(({ name }) => name)
     .filter((name) => !lost.has(name) && !(kind.startsWith('node.') && name === node))
     .toSorted();
-  return first === undefined || first === seen.self;
+  return first === undefined || first === observation.self;
 }

@@ -9,60 +9,70 @@ const on2 = (...containers: ContainerStatus[]) =>
 const kinds = (before: ContainerStatus[], after: ContainerStatus[]) =>
   diff(on2(...before), on2(...after)).map(({ kind }) => kind);
 
-describe('a container', () => {
+describe('container events', () => {
   it.each<[string, ContainerStatus[], ContainerStatus[], string[]]>([
-    ['that runs on', [container()], [container()], []],
-    ['that is new', [], [container()], ['container.started']],
-    ['that is only made', [], [container({ state: 'created' })], []],
-    ['that starts', [container({ state: 'exited' })], [container()], ['container.started']],
-    ['that ends', [container()], [container({ state: 'exited' })], ['container.died']],
-    ['that is removed', [container()], [], ['container.died']],
-    ['that is removed after it has ended', [container({ state: 'exited' })], [], []],
-    ['that Docker starts again', [container()], [container({ restarts: 1 })], ['container.restarted']],
+    ['none if a container keeps running', [container()], [container()], []],
+    ['started if a running container appears', [], [container()], ['container.started']],
+    ['none if a container is only created', [], [container({ state: 'created' })], []],
     [
-      'that waits to be started again',
+      'started if a stopped container starts',
+      [container({ state: 'exited' })],
+      [container()],
+      ['container.started'],
+    ],
+    ['died if a container exits', [container()], [container({ state: 'exited' })], ['container.died']],
+    ['died if a running container is removed', [container()], [], ['container.died']],
+    ['none if a stopped container is removed', [container({ state: 'exited' })], [], []],
+    [
+      'restarted if the restart count increases',
+      [container()],
+      [container({ restarts: 1 })],
+      ['container.restarted'],
+    ],
+    [
+      'restarted if a container waits for its restart',
       [container()],
       [container({ state: 'restarting', restarts: 1 })],
       ['container.restarted'],
     ],
     [
-      'that was started again',
+      'none if a reported restart completes',
       [container({ state: 'restarting', restarts: 1 })],
       [container({ restarts: 1 })],
       [],
     ],
     [
-      'that takes the place of one of its name',
+      'started if a new container replaces one with the same name',
       [container({ restarts: 3 })],
       [container()],
       ['container.started'],
     ],
     [
-      'that Docker gives up',
+      'died if Docker stops restarting a container',
       [container({ state: 'restarting', restarts: 5 })],
       [container({ state: 'exited', restarts: 5 })],
       ['container.died'],
     ],
     [
-      'that gets ill',
+      'unhealthy if a healthy container becomes unhealthy',
       [container({ health: 'healthy' })],
       [container({ health: 'unhealthy' })],
       ['container.unhealthy'],
     ],
     [
-      'that recovers',
+      'healthy if an unhealthy container recovers',
       [container({ health: 'unhealthy' })],
       [container({ health: 'healthy' })],
       ['container.healthy'],
     ],
     [
-      'that has come up',
+      'healthy if a starting container becomes healthy',
       [container({ health: 'starting' })],
       [container({ health: 'healthy' })],
       ['container.healthy'],
     ],
     [
-      'that is found ill while it ends',
+      'only died if a container exits and becomes unhealthy at once',
       [container({ health: 'healthy' })],
       [container({ state: 'exited', health: 'unhealthy' })],
       ['container.died'],
@@ -71,7 +81,7 @@ describe('a container', () => {
     expect(kinds(before, after)).toEqual(expected);
   });
 
-  it('is told with its names', () => {
+  it('name the app, node, container and service', () => {
     expect(diff(on2(container()), on2(container({ state: 'exited' })))).toMatchObject([
       {
         kind: 'container.died',
@@ -84,21 +94,21 @@ describe('a container', () => {
   });
 });
 
-describe('a peer that starts anew', () => {
+describe('a restarted peer', () => {
   const before = on2(container());
-  const silent = picture({
+  const unreported = picture({
     nodes: [node('node1'), node('node2', { generation: undefined, reachable: false, version: '' })],
   });
 
-  it('has told nothing yet, and then tells what was so before', () => {
-    const between = carriedOver(before, silent);
+  it('causes no events, and its first report is compared with the state before the restart', () => {
+    const between = carriedOver(before, unreported);
     expect(diff(before, between)).toEqual([]);
     expect(diff(between, before)).toEqual([]);
     expect(diff(between, on2()).map(({ kind }) => kind)).toEqual(['container.died']);
   });
 
-  it('tells nothing that happened where it was not known before', () => {
-    expect(diff(silent, before)).toEqual([]);
+  it('causes no events with its first report if its earlier state is unknown', () => {
+    expect(diff(unreported, before)).toEqual([]);
     expect(diff(picture({ nodes: [node('node1')] }), before)).toEqual([]);
   });
 });

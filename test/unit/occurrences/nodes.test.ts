@@ -4,29 +4,29 @@ import { isSender } from '../../../src/occurrences/seen.ts';
 import { happens, member, NOW, node, picture, reachOf } from './pictures.ts';
 
 const [node1, node2, node3] = [node('node1'), node('node2'), node('node3')];
-const silent = (more = {}) => node('node3', { reachable: false, error: 'no answer', ...more });
+const unreachable = (more = {}) => node('node3', { reachable: false, error: 'no answer', ...more });
 const without3 = (span = 6_000) => ({ reach: reachOf({ node3: span }) });
 
-describe('members', () => {
+describe('membership events', () => {
   const all = [member('node1'), member('node2'), member('node3')];
 
   it.each([
-    ['nothing of the same', all, all, []],
-    ['who has come', all.slice(0, 2), all, ['node.joined node3']],
+    ['nothing if the members are unchanged', all, all, []],
+    ['a node that joined', all.slice(0, 2), all, ['node.joined node3']],
     [
-      'who has come back after it left',
+      'a node that rejoined after it left',
       [...all.slice(0, 2), member('node3', 'left')],
       all,
       ['node.joined node3'],
     ],
-    ['who has left', all, [...all.slice(0, 2), member('node3', 'left')], ['node.left node3']],
-    ['who was forgotten', all, all.slice(0, 2), ['node.left node3']],
-    ['nobody where they were not known before', undefined, all, []],
-  ])('tell %s', (_, before, after, expected) => {
+    ['a node that left', all, [...all.slice(0, 2), member('node3', 'left')], ['node.left node3']],
+    ['a node that Consul no longer lists', all, all.slice(0, 2), ['node.left node3']],
+    ['nothing if the previous members are unknown', undefined, all, []],
+  ])('report %s', (_, before, after, expected) => {
     expect(happens({ members: before }, { members: after })).toEqual(expected);
   });
 
-  it('tell the address of who has come', () => {
+  it('include the address of a node that joined', () => {
     const [joined] = diff(picture({ members: all.slice(0, 2) }), picture({ members: all }));
     expect(joined).toEqual({
       kind: 'node.joined',
@@ -40,21 +40,29 @@ describe('members', () => {
 
 describe('a node', () => {
   const failed = [member('node1'), member('node2'), member('node3', 'failed')];
-  const unreached = [node('node1', without3()), node('node2', without3()), silent()];
+  const unreached = [node('node1', without3()), node('node2', without3()), unreachable()];
   const unreachedSince = (moment: number) => [
     node('node1', { reach: reachOf({ node3: NOW - moment }) }),
     node('node2', { reach: reachOf({ node3: NOW - moment }) }),
-    silent(),
+    unreachable(),
   ];
   const alone = node('node1', { reach: [] });
 
   it.each([
-    ['lost where Consul says so', { members: failed }, ['node.lost node3']],
-    ['lost where nobody reaches its peer', { nodes: unreached }, ['node.lost node3']],
-    ['lost once where both is so', { members: failed, nodes: unreached }, ['node.lost node3']],
-    ['not lost where another one reaches it', { nodes: [node('node1', without3()), node2, silent()] }, []],
+    ['lost if Consul reports it as failed', { members: failed }, ['node.lost node3']],
+    ['lost if no node reaches its peer', { nodes: unreached }, ['node.lost node3']],
     [
-      'not lost where one that is lost itself has not reached it',
+      'reported as lost once if both Consul and the peers lose it',
+      { members: failed, nodes: unreached },
+      ['node.lost node3'],
+    ],
+    [
+      'not lost if one other node reaches it',
+      { nodes: [node('node1', without3()), node2, unreachable()] },
+      [],
+    ],
+    [
+      'not lost if only an unreachable node fails to reach it',
       {
         nodes: [
           node1,
@@ -64,64 +72,68 @@ describe('a node', () => {
       },
       [],
     ],
-    ['not lost by an old word of Consul', { members: failed, consulAnswers: false }, ['consul.lost node1']],
-    ['not lost where it never told anything', { nodes: [node1, node2, silent({ version: '' })] }, []],
     [
-      'not lost where it tells its first things, and nobody has talked with it yet',
-      { nodes: [alone, silent()] },
+      'not lost if Consul reported the failure but is now unreachable',
+      { members: failed, consulAnswers: false },
+      ['consul.lost node1'],
+    ],
+    [
+      'not lost if it has never reported a version',
+      { nodes: [node1, node2, unreachable({ version: '' })] },
       [],
     ],
+    ['not lost if no node has tried to contact it yet', { nodes: [alone, unreachable()] }, []],
   ])('is %s', (_, after, expected) => {
     expect(happens({}, after)).toEqual(expected);
   });
 
   it.each([
-    ['Consul says so no more', { members: failed }],
-    ['it is reached', { nodes: unreached }],
+    ['Consul no longer reports it as failed', { members: failed }],
+    ['its peer is reachable again', { nodes: unreached }],
   ])('is back once %s', (_, before) => {
     expect(happens(before, {})).toEqual(['node.back node3']);
     expect(happens(before, before)).toEqual([]);
   });
 
-  it('is lost to its peers only after it was out of reach for 5 s, without a break for any of them', () => {
+  it('is lost only after every peer has failed to reach it for 5 s without interruption', () => {
     const since = (one: number, other: number) => ({
-      nodes: [node('node1', without3(one)), node('node2', without3(other)), silent()],
+      nodes: [node('node1', without3(one)), node('node2', without3(other)), unreachable()],
     });
     expect(happens({}, since(4_900, 4_900))).toEqual([]);
     expect(happens(since(4_900, 4_900), since(5_000, 5_000))).toEqual(['node.lost node3']);
-    // node2 has reached it in between.
+    // node2 reached it in between.
     expect(happens(since(8_000, 8_000), since(9_000, 500))).toEqual(['node.back node3']);
     expect(happens({}, since(9_000, 500))).toEqual([]);
   });
 
-  it('is lost also where the clock of one of them is far ahead', () => {
-    const nodes = [node('node1', without3()), node('node2', without3(-3_600_000)), silent()];
+  it('is lost even if the clock of one reporting node is far ahead', () => {
+    const nodes = [node('node1', without3()), node('node2', without3(-3_600_000)), unreachable()];
     expect(happens({}, { nodes })).toEqual(['node.lost node3']);
   });
 
-  it('is neither lost nor back while it boots: there for a moment, then too busy to answer', () => {
+  it('does not flap between lost and back if it responds only intermittently while booting', () => {
     const failing = (span: number) => ({ at: NOW + span, nodes: unreachedSince(NOW) });
-    const answers = { at: NOW + 4_000 };
+    const responding = { at: NOW + 4_000 };
     expect(happens({}, failing(2_000))).toEqual([]);
-    expect(happens(failing(4_000), answers)).toEqual([]);
-    expect(happens(answers, { at: NOW + 8_000, nodes: unreachedSince(NOW + 6_000) })).toEqual([]);
-    // Consul has said that it has failed, and says no more: it is back once its peer is reached.
+    expect(happens(failing(4_000), responding)).toEqual([]);
+    expect(happens(responding, { at: NOW + 8_000, nodes: unreachedSince(NOW + 6_000) })).toEqual([]);
+    // After Consul stops reporting the failure, the node is back only once its peer is reachable.
     expect(happens({ members: failed }, failing(6_000))).toEqual([]);
     expect(happens(failing(6_000), { at: NOW + 7_000 })).toEqual(['node.back node3']);
   });
 
-  it('is lost no second time when Consul notices later', () => {
+  it('is not reported as lost again when Consul detects the failure later', () => {
     expect(happens({ nodes: unreached }, { nodes: unreached, members: failed })).toEqual([]);
   });
 
-  it('says by whom it is known to be lost', () => {
+  it('is reported as lost with the cause, either Consul or the peers', () => {
     const [byConsul] = diff(picture(), picture({ members: failed }));
     const [byPeers] = diff(picture(), picture({ nodes: unreached }));
     expect([byConsul?.details, byPeers?.details]).toEqual([{ cause: 'consul' }, { cause: 'peer' }]);
     expect(byPeers?.text).toBe('node3 is lost: no node can reach its peer.');
   });
 
-  it('sees all others lost where it is cut off itself', () => {
+  it('reports all other nodes as lost if it is isolated itself', () => {
     const nodes = [
       node('node1', { reach: reachOf({ node2: 6_000, node3: 6_000 }) }),
       ...['node2', 'node3'].map((name) => node(name, { reachable: false })),
@@ -129,7 +141,7 @@ describe('a node', () => {
     expect(happens({}, { nodes })).toEqual(['node.lost node2', 'node.lost node3']);
   });
 
-  it('runs another version', () => {
+  it('is reported if its version changes, but not for its first version', () => {
     expect(happens({}, { nodes: [node1, node2, node('node3', { version: '1.1.0' })] })).toEqual([
       'node.version node3',
     ]);
@@ -137,10 +149,10 @@ describe('a node', () => {
   });
 });
 
-describe('who does not reach whom', () => {
+describe('a broken connection between two nodes', () => {
   const cut = (span: number) => ({ nodes: [node1, node('node2', without3(span)), node3] });
 
-  it('is told after a time, and once', () => {
+  it('is reported once, after 15 s', () => {
     expect(happens({}, cut(14_000))).toEqual([]);
     expect(happens(cut(14_000), cut(16_000))).toEqual(['reach.lost node2']);
     expect(happens(cut(16_000), cut(20_000))).toEqual([]);
@@ -148,26 +160,26 @@ describe('who does not reach whom', () => {
     expect(happens(cut(14_000), {})).toEqual([]);
   });
 
-  it('is not told of a node that is lost', () => {
-    const nodes = [node('node1', without3(60_000)), node('node2', without3(60_000)), silent()];
+  it('is not reported if the target node is lost', () => {
+    const nodes = [node('node1', without3(60_000)), node('node2', without3(60_000)), unreachable()];
     expect(happens({}, { nodes })).toEqual(['node.lost node3']);
     expect(happens({ nodes }, {})).toEqual(['node.back node3']);
   });
 });
 
-describe('who passes it on', () => {
+describe('the webhook sender', () => {
   const lost1 = { members: [member('node1', 'failed'), member('node2'), member('node3')] };
-  // For no longer than a moment: it may be lost, and what it would have to send with it.
-  const silent1 = {
+  // node1 has been unreachable only briefly. It may be lost, so a second node sends too.
+  const unreachable1 = {
     nodes: [
       node('node1', { reachable: false }),
       ...['node2', 'node3'].map((name) => node(name, { reach: reachOf({ node1: 100 }) })),
     ],
   };
-  const senders = (occurrence: Parameters<typeof isSender>[1], more = {}) =>
-    ['node1', 'node2', 'node3'].filter((self) => isSender(picture({ self, ...more }), occurrence));
-  const about = (kind: string, where?: string) =>
-    ({ kind, at: NOW, text: '', details: {}, ...(where && { node: where }) }) as Parameters<
+  const senders = (event: Parameters<typeof isSender>[1], more = {}) =>
+    ['node1', 'node2', 'node3'].filter((self) => isSender(picture({ self, ...more }), event));
+  const eventOf = (kind: string, nodeName?: string) =>
+    ({ kind, at: NOW, text: '', details: {}, ...(nodeName && { node: nodeName }) }) as Parameters<
       typeof isSender
     >[1];
 
@@ -184,9 +196,9 @@ describe('who passes it on', () => {
     ['quarantine.begun', undefined, {}, ['node1']],
     ['consul.lost', 'node3', {}, ['node3']],
     ['app.gone', undefined, { members: undefined }, ['node1', 'node2', 'node3']],
-    ['app.gone', undefined, silent1, ['node1', 'node2']],
-    ['node.lost', 'node3', silent1, ['node1', 'node2']],
-  ])('%s of %s', (kind, where, more, expected) => {
-    expect(senders(about(kind, where), more)).toEqual(expected);
+    ['app.gone', undefined, unreachable1, ['node1', 'node2']],
+    ['node.lost', 'node3', unreachable1, ['node1', 'node2']],
+  ])('is selected for a %s event of node %s', (kind, nodeName, more, expected) => {
+    expect(senders(eventOf(kind, nodeName), more)).toEqual(expected);
   });
 });

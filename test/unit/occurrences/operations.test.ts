@@ -33,8 +33,8 @@ const history = (...operations: PastOperation[]) => ({
   value: formatOperations(operations),
 });
 
-describe('an operation begins', () => {
-  it('with its journal, under the name that it was asked for by', () => {
+describe('operation.started', () => {
+  it('is reported for a new journal, with the name of the requested operation', () => {
     const rollback = journal({ draft: { ...draft, operation: 'rollback' } });
     expect(beginnings([], [rollback], NOW)).toEqual([
       {
@@ -49,25 +49,30 @@ describe('an operation begins', () => {
   });
 
   it.each([
-    ['as a journal of an older version has it', [], [journal({ draft: undefined })], 1],
-    ['once', [journal()], [journal({ begun: ['stop@node1'] })], 0],
-    ['after another one', [journal()], [journal({ requestId: 'r2' })], 1],
-    ['on each app', [journal()], [journal(), journal({}, 'other')], 1],
-    ['but not where its journal ends', [journal()], [], 0],
-    ['but not where its journal cannot be read', [], [{ key: `${JOURNAL_PREFIX}x`, value: '{' }], 0],
-    ['but not where a node leaves an app', [], [journal({ draft: { ...draft, operation: 'leave' } })], 0],
+    ['is reported for a journal of an older version', [], [journal({ draft: undefined })], 1],
+    ['is not reported again if the journal is updated', [journal()], [journal({ begun: ['stop@node1'] })], 0],
+    ['is reported for the next operation of the same app', [journal()], [journal({ requestId: 'r2' })], 1],
+    ['is reported for an operation of another app', [journal()], [journal(), journal({}, 'other')], 1],
+    ['is not reported if a journal is removed', [journal()], [], 0],
+    ['is not reported for an unreadable journal', [], [{ key: `${JOURNAL_PREFIX}x`, value: '{' }], 0],
+    [
+      'is not reported for a "leave" operation',
+      [],
+      [journal({ draft: { ...draft, operation: 'leave' } })],
+      0,
+    ],
   ])('%s', (_, before, after, count) => {
     expect(beginnings(before, after, NOW)).toHaveLength(count);
   });
 });
 
-describe('an operation ends', () => {
-  const told = (before: PastOperation[], after: PastOperation[]) =>
+describe('the operation history', () => {
+  const eventsOf = (before: PastOperation[], after: PastOperation[]) =>
     endings(before.length > 0 ? [history(...before)] : [], [history(...after)], NOW);
   const failed = past({ outcome: 'failed', error: { code: 'failed', message: 'no disk' } });
 
-  it('well', () => {
-    expect(told([], [past()])).toEqual([
+  it('reports a successful operation as operation.done', () => {
+    expect(eventsOf([], [past()])).toEqual([
       {
         kind: 'operation.done',
         at: NOW - 1_000,
@@ -79,8 +84,8 @@ describe('an operation ends', () => {
     ]);
   });
 
-  it('by a failure, and says which', () => {
-    expect(told([], [failed])).toMatchObject([
+  it('reports a failed operation with its error', () => {
+    expect(eventsOf([], [failed])).toMatchObject([
       {
         kind: 'operation.failed',
         text: `Operation "deploy" of ${APP} failed: no disk`,
@@ -90,31 +95,41 @@ describe('an operation ends', () => {
   });
 
   it.each([
-    ['cancelled', [], [past({ outcome: 'cancelled' })], ['operation.cancelled']],
-    ['as before', [past()], [past()], []],
-    ['after others', [past()], [past(), past({ id: 'r2' })], ['operation.done']],
-    ['asked for again by the same id', [failed], [past({ ended: NOW })], ['operation.done']],
-    ['that was not told because it is maintenance', [], [past({ operation: 'maintenance on' })], []],
+    ['reports a cancelled operation', [], [past({ outcome: 'cancelled' })], ['operation.cancelled']],
+    ['reports nothing if it is unchanged', [past()], [past()], []],
+    ['reports only the new operation', [past()], [past(), past({ id: 'r2' })], ['operation.done']],
     [
-      'of which what was left is undone',
+      'reports an operation that ran again with the same ID',
+      [failed],
+      [past({ ended: NOW })],
+      ['operation.done'],
+    ],
+    ['does not report maintenance as an operation', [], [past({ operation: 'maintenance on' })], []],
+    [
+      'reports operation.settled once an interrupted operation is undone',
       [{ ...failed, pending: true }],
       [{ ...failed, endedBy: 'node3' }],
       ['operation.settled'],
     ],
-    ['of which something is still left', [{ ...failed, pending: true }], [{ ...failed, pending: true }], []],
+    [
+      'reports nothing while an interrupted operation is still pending',
+      [{ ...failed, pending: true }],
+      [{ ...failed, pending: true }],
+      [],
+    ],
   ])('%s', (_, before, after, kinds) => {
-    expect(told(before, after).map(({ kind }) => kind)).toEqual(kinds);
+    expect(eventsOf(before, after).map(({ kind }) => kind)).toEqual(kinds);
   });
 
-  it('by another node, which is said then', () => {
-    const [settled] = told([{ ...failed, pending: true }], [{ ...failed, endedBy: 'node3' }]);
+  it('names the node that undid an interrupted operation', () => {
+    const [settled] = eventsOf([{ ...failed, pending: true }], [{ ...failed, endedBy: 'node3' }]);
     expect(settled).toMatchObject({
       node: 'node3',
       text: `The interrupted operation "deploy" of ${APP} was undone.`,
     });
   });
 
-  it('unknown to all where the history cannot be read', () => {
+  it('reports nothing if it is unreadable', () => {
     expect(endings([], [{ key: `${OPERATIONS_PREFIX}${APP}`, value: '{' }], NOW)).toEqual([]);
   });
 });

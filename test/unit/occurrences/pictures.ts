@@ -15,7 +15,7 @@ export const member = (name: string, state: Member['state'] = 'alive'): Member =
   address: `10.0.0.${name.at(-1)}`,
 });
 
-/** A node that reaches all others of the picture, with what else it tells. */
+/** Returns the status of a node that reaches all other nodes. */
 export const node = (name: string, more: NodeStatus = {}): NodeStatus => ({
   name,
   reachable: true,
@@ -27,7 +27,10 @@ export const node = (name: string, more: NodeStatus = {}): NodeStatus => ({
   ...more,
 });
 
-/** What a node says of the others: which of them it has not reached, for how long. */
+/**
+ * Returns a node's reachability reports. `unreached` has the milliseconds for which each node has
+ * been unreachable.
+ */
 export const reachOf = (unreached: Record<string, number>, all = ['node1', 'node2', 'node3']) =>
   all.map((other) => {
     const span = unreached[other];
@@ -47,7 +50,7 @@ export const container = (more: ContainerStatus = {}): ContainerStatus => ({
 export const record = (more: object = {}): string =>
   JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', deploy_id: 'd1', ...more });
 
-/** Records by name, each with its index. */
+/** Returns a view from records by app name, each with its index. */
 export const viewOf = (
   records: Record<string, [value: string, index: number]>,
   maintenance: string[] = [],
@@ -56,7 +59,7 @@ export const viewOf = (
   maintenance: new Set(maintenance),
 });
 
-/** Three nodes, as node1 sees them, of which all is well. */
+/** Returns an observation of three healthy nodes, as node1 sees them. */
 export const picture = (more: Partial<Seen> = {}): Seen => ({
   at: NOW,
   self: 'node1',
@@ -68,8 +71,8 @@ export const picture = (more: Partial<Seen> = {}): Seen => ({
   ...more,
 });
 
-/** Kind, app and node of what happens from one picture to the other. */
+/** Returns the kind, app and node of each event between two observations. */
 export const happens = (before: Partial<Seen>, after: Partial<Seen>): string[] =>
-  diff(picture(before), picture(after)).map(({ kind, app, node: where }) =>
-    [kind, app, where].filter((each) => each !== undefined).join(' '),
+  diff(picture(before), picture(after)).map(({ kind, app, node: nodeName }) =>
+    [kind, app, nodeName].filter((each) => each !== undefined).join(' '),
   );

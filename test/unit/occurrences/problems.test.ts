@@ -7,10 +7,10 @@ const late = (message: string) =>
   statusProblem('replica-late', { app: 'shop', node: 'n2', volume: 'db', message, fix: 'Check n2.' });
 
 it('sends one event when a problem starts and one when it ends, although its message changes', () => {
-  const pictures = [[], [late('Late.')], [late('Late: no space.')], []].map((problems) =>
+  const observations = [[], [late('Late.')], [late('Late: no space.')], []].map((problems) =>
     picture({ problems }),
   );
-  const events = pictures.slice(1).map((now, at) => diff(pictures[at] ?? now, now));
+  const events = observations.slice(1).map((now, at) => diff(observations[at] ?? now, now));
   const details = { kind: 'replica', reason: 'replica-late', volume: 'db', subject: '' };
   const fields = { at: expect.any(Number), app: 'shop', node: 'n2', details };
   expect(events).toEqual([

@@ -5,24 +5,44 @@ import { APP, happens, member, node, picture, record, viewOf } from './pictures.
 
 const shop = (index: number, more: object = {}) => ({ view: viewOf({ [APP]: [record(more), index] }) });
 
-describe('a record', () => {
+describe('app events', () => {
   it.each([
-    ['is new', {}, shop(5), [`app.deployed ${APP} node1`]],
-    ['is the same', shop(5), shop(5), []],
-    ['has another release', shop(5), shop(6, { deploy_id: 'd2' }), [`app.deployed ${APP} node1`]],
-    ['has another slave', shop(5), shop(6, { slave: null }), [`app.deployed ${APP} node1`]],
-    ['has another master', shop(5), shop(6, { master: 'node3' }), [`app.deployed ${APP} node3`]],
-    ['was edited', shop(5), shop(6, { urls: 'http://a' }), [`app.changed ${APP}`]],
-    ['is broken', shop(5), { view: viewOf({ [APP]: ['{', 6] }) }, [`app.changed ${APP}`]],
-    ['is mended', { view: viewOf({ [APP]: ['{', 6] }) }, shop(7), [`app.changed ${APP}`]],
-    ['is gone', shop(5), {}, [`app.gone ${APP}`]],
-    ['was not known before', { view: undefined }, shop(5), []],
-    ['is not known any more', shop(5), { view: undefined }, []],
-  ])('that %s', (_, before, after, expected) => {
+    ['app.deployed for a new record', {}, shop(5), [`app.deployed ${APP} node1`]],
+    ['nothing for an unchanged record', shop(5), shop(5), []],
+    ['app.deployed for a new release', shop(5), shop(6, { deploy_id: 'd2' }), [`app.deployed ${APP} node1`]],
+    ['app.deployed for a change of slave', shop(5), shop(6, { slave: null }), [`app.deployed ${APP} node1`]],
+    [
+      'app.deployed for a change of master',
+      shop(5),
+      shop(6, { master: 'node3' }),
+      [`app.deployed ${APP} node3`],
+    ],
+    [
+      'app.changed for a change of another field',
+      shop(5),
+      shop(6, { urls: 'http://a' }),
+      [`app.changed ${APP}`],
+    ],
+    [
+      'app.changed for a record that becomes unreadable',
+      shop(5),
+      { view: viewOf({ [APP]: ['{', 6] }) },
+      [`app.changed ${APP}`],
+    ],
+    [
+      'app.changed for a record that is repaired',
+      { view: viewOf({ [APP]: ['{', 6] }) },
+      shop(7),
+      [`app.changed ${APP}`],
+    ],
+    ['app.gone for a removed record', shop(5), {}, [`app.gone ${APP}`]],
+    ['nothing if the previous view is unknown', { view: undefined }, shop(5), []],
+    ['nothing if the current view is unknown', shop(5), { view: undefined }, []],
+  ])('report %s', (_, before, after, expected) => {
     expect(happens(before, after)).toEqual(expected);
   });
 
-  it('tells where the app was, and is', () => {
+  it('include the previous and the current nodes', () => {
     const after = shop(6, { master: 'node2', slave: 'node1', commit: 'abc', deploy_id: 'd2' });
     expect(diff(picture(shop(5)), picture(after))).toMatchObject([
       {
@@ -40,7 +60,7 @@ describe('a record', () => {
     ]);
   });
 
-  it('that another node is master of while the one before is lost is a takeover', () => {
+  it('report app.takeover if the master changes while the previous one is lost', () => {
     const members = [member('node1', 'failed'), member('node2'), member('node3')];
     const after = { members, ...shop(6, { master: 'node2', slave: null }) };
     expect(happens({ ...shop(5), members }, after)).toEqual([`app.takeover ${APP} node2`]);
@@ -51,48 +71,48 @@ describe('a record', () => {
   });
 });
 
-it('maintenance begins and ends', () => {
+it('reports when maintenance starts and ends', () => {
   const on = { view: viewOf({}, [APP]) };
   expect(happens({}, on)).toEqual([`maintenance.on ${APP}`]);
   expect(happens(on, {})).toEqual([`maintenance.off ${APP}`]);
 });
 
-it('Consul is lost and back, as the node that is asked sees it', () => {
+it('reports when Consul is lost and back, for the observing node', () => {
   expect(happens({}, { consulAnswers: false })).toEqual(['consul.lost node1']);
   expect(happens({ consulAnswers: false }, {})).toEqual(['consul.back node1']);
 });
 
-describe('what is refused', () => {
-  const refusing = (part: string, ...names: string[]) => ({
+describe('a quarantine', () => {
+  const quarantinedOn = (part: string, ...names: string[]) => ({
     nodes: ['node1', 'node2', 'node3'].map((name) =>
       node(name, { quarantines: names.includes(name) ? [{ app: APP, part, error: 'no' }] : [] }),
     ),
   });
 
-  it('is told of each node', () => {
-    expect(happens({}, refusing('caddy', 'node1', 'node2'))).toEqual([
+  it('is reported for each node', () => {
+    expect(happens({}, quarantinedOn('caddy', 'node1', 'node2'))).toEqual([
       `quarantine.begun ${APP} node1`,
       `quarantine.begun ${APP} node2`,
     ]);
-    expect(happens(refusing('caddy', 'node1', 'node2'), refusing('caddy', 'node2'))).toEqual([
+    expect(happens(quarantinedOn('caddy', 'node1', 'node2'), quarantinedOn('caddy', 'node2'))).toEqual([
       `quarantine.ended ${APP} node1`,
     ]);
   });
 
-  it.each(['record', 'swarm'])('is told once for all nodes where it is a %s that cannot be read', (part) => {
-    expect(happens({}, refusing(part, 'node1'))).toEqual([`quarantine.begun ${APP}`]);
-    expect(happens(refusing(part, 'node1'), refusing(part, 'node1', 'node2', 'node3'))).toEqual([]);
-    expect(happens(refusing(part, 'node1', 'node2'), refusing(part, 'node2'))).toEqual([]);
-    expect(happens(refusing(part, 'node2'), {})).toEqual([`quarantine.ended ${APP}`]);
+  it.each(['record', 'swarm'])('is reported once for all nodes if the unreadable part is "%s"', (part) => {
+    expect(happens({}, quarantinedOn(part, 'node1'))).toEqual([`quarantine.begun ${APP}`]);
+    expect(happens(quarantinedOn(part, 'node1'), quarantinedOn(part, 'node1', 'node2', 'node3'))).toEqual([]);
+    expect(happens(quarantinedOn(part, 'node1', 'node2'), quarantinedOn(part, 'node2'))).toEqual([]);
+    expect(happens(quarantinedOn(part, 'node2'), {})).toEqual([`quarantine.ended ${APP}`]);
   });
 
-  it('has not ended on a node that has just come to be known', () => {
+  it("is not reported for a node's first status report", () => {
     const unknown = { nodes: [node('node1'), node('node2', { generation: undefined }), node('node3')] };
-    expect(happens(unknown, refusing('caddy', 'node2'))).toEqual([]);
+    expect(happens(unknown, quarantinedOn('caddy', 'node2'))).toEqual([]);
   });
 });
 
-describe('a replica', () => {
+describe('replication events', () => {
   const replica = (state: Replica['state'], more: Partial<Replica> = {}): { replicas: Replica[] } => ({
     replicas: [{ app: APP, volume: 'v', master: 'node1', slave: 'node2', text: 'oh', state, ...more }],
   });
@@ -107,27 +127,27 @@ describe('a replica', () => {
     ['late', 'unknown', []],
     [undefined, 'well', []],
     [undefined, 'failed', ['replication.failed']],
-  ])('that was %s and is %s', (before, after, kinds) => {
+  ])('match the change from %s to %s', (before, after, kinds) => {
     const found = happens(before ? replica(before) : {}, replica(after));
     expect(found).toEqual(kinds.map((kind) => `${kind} ${APP} node1`));
   });
 
-  it('is as it was while its master does not tell', () => {
+  it('use the last reported state while the master does not report', () => {
     const late = picture(replica('late'));
     const between = carriedOver(late, picture(replica('unknown')));
     expect(diff(between, picture(replica('late')))).toEqual([]);
     expect(diff(between, picture(replica('well')))).toMatchObject([{ kind: 'replication.well' }]);
   });
 
-  it('to another slave is another one', () => {
+  it('treat a replica on another slave as a new replica', () => {
     expect(happens(replica('late'), replica('well', { slave: 'node3' }))).toEqual([]);
   });
 });
 
-it('data that has diverged is told once', () => {
-  const keeping = (...diverged: string[]) => ({
+it('reports diverged data once', () => {
+  const withDiverged = (...diverged: string[]) => ({
     nodes: [node('node1', { volumes: [{ app: APP, volume: 'v', diverged }] })],
   });
-  expect(happens(keeping(), keeping('v@1@+diverged'))).toEqual([`data.diverged ${APP} node1`]);
-  expect(happens(keeping('v@1@+diverged'), keeping('v@1@+diverged'))).toEqual([]);
+  expect(happens(withDiverged(), withDiverged('v@1@+diverged'))).toEqual([`data.diverged ${APP} node1`]);
+  expect(happens(withDiverged('v@1@+diverged'), withDiverged('v@1@+diverged'))).toEqual([]);
 });
