@@ -9,8 +9,8 @@ import { assertSnapshotName } from '../../src/volumes/snapshot-name.ts';
 import { openStore } from '../../src/volumes/store.ts';
 import { volumeGuard } from '../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../src/volumes/transfer/handoff.ts';
-import { createPace } from '../../src/volumes/transfer/pace.ts';
 import { openPins } from '../../src/volumes/transfer/pins.ts';
+import { createPace } from '../../src/volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../src/volumes/transfer/receive.ts';
 
 // The two nodes of a handoff, a process each, whose memory is measured: they import what a transfer

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Kv, KvEntry } from '../consul/kv.ts';
+import { type Time, within } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
@@ -15,7 +16,6 @@ import {
   STOP_AFTER,
 } from './bounds.ts';
 import type { StopApps } from './stopping.ts';
-import { type Time, within } from './time.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
 
 /** What a peer has to know of its lease after a restart, when it may not reach Consul. */

@@ -1,4 +1,4 @@
-import type { Time } from '../../src/lease/time.ts';
+import type { Time } from '../../src/lib/clock.ts';
 
 interface Timer {
   at: number;

@@ -1,5 +1,5 @@
 import { CLOCK_ERROR } from '../../doctor/peers.ts';
-import { sinceBoot, type Time } from '../../lease/time.ts';
+import { sinceBoot, type Time } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { ClockStanding } from '../../volumes/purge.ts';
 

@@ -10,7 +10,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { acceptStreams, imageProtocol, openStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimes } from '../../volumes/transfer/link.ts';
-import type { Pace } from '../../volumes/transfer/pace.ts';
+import type { Pace } from '../../volumes/transfer/rate-limiter.ts';
 import { addressOf, type Others } from '../address.ts';
 import { dockerDisk } from '../doctor/disk.ts';
 import { createGiver, giveAll } from '../giver.ts';

@@ -7,7 +7,7 @@ import type { Action } from '../../engine/steps.ts';
 import { RENEWAL_DEADLINE, STOP_AFTER } from '../../lease/bounds.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { StopApps } from '../../lease/stopping.ts';
-import { sinceBoot, type Time, within } from '../../lease/time.ts';
+import { sinceBoot, type Time, within } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { decide, masterOf } from './decide.ts';

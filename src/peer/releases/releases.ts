@@ -11,8 +11,8 @@ import { peerMethods } from '../../rpc/proto.ts';
 import { acceptStreams, openStream, releaseProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import { createLink } from '../../volumes/transfer/link.ts';
-import type { Pace } from '../../volumes/transfer/pace.ts';
 import { canPack } from '../../volumes/transfer/packing.ts';
+import type { Pace } from '../../volumes/transfer/rate-limiter.ts';
 import { addressOf, connectionTo, type Others } from '../address.ts';
 import { createGiver, giveAll } from '../giver.ts';
 

@@ -5,7 +5,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { createKeeper, type Keeper, openLeaseFile, type StartAgain } from '../../lease/keeper.ts';
 import { createSigns, type Signs } from '../../lease/signs.ts';
 import { stoppingBy } from '../../lease/stopping.ts';
-import { bootId, sinceBoot, type Time, whileAwake } from '../../lease/time.ts';
+import { bootId, sinceBoot, type Time, whileAwake } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 export interface NodeLease {

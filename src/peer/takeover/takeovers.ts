@@ -10,8 +10,8 @@ import { reachersOf, situationOf } from '../../handlers/status/takeover-readines
 import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../lease/bounds.ts';
 import { decide } from '../../lease/decision.ts';
 import type { Signs } from '../../lease/signs.ts';
-import { type Time, within } from '../../lease/time.ts';
 import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
+import { type Time, within } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';

@@ -3,7 +3,7 @@ import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { caddyPaths } from '../../render/caddy.ts';
 import { withBraces } from '../../render/caddyfile/braces.ts';
 import type { Exec } from '../exec.ts';
-import { createPace, type Pace } from '../pace.ts';
+import { createPace, type Pace } from '../reload-throttle.ts';
 import { together } from '../together.ts';
 import { createAdapter, type Pieces } from './adapter.ts';
 import { askCaddy, assertTaken, refusalIn, rejectedByCaddy } from './admin.ts';

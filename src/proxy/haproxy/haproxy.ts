@@ -7,7 +7,7 @@ import { readIfThere, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { keptServerState } from '../../render/haproxy/state.ts';
 import type { Exec } from '../exec.ts';
-import { createPace, type Pace } from '../pace.ts';
+import { createPace, type Pace } from '../reload-throttle.ts';
 import { createDomainMap, type Entries } from './domain-map.ts';
 import type { Command } from './runtime.ts';
 

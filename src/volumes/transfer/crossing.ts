@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import type { Pace } from './pace.ts';
 import { createJudge } from './packing.ts';
+import type { Pace } from './rate-limiter.ts';
 
 // The data of a volume goes from `btrfs send` to `btrfs receive` by a connection of its own, which
 // a program at each end (crossing.pl) reads, encrypts and writes. Here is how the peer runs it.

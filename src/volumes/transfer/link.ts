@@ -6,8 +6,8 @@ import { createWatched } from '../../lib/watched.ts';
 import { frameParser, messageFrame, pingFrame } from './frames.ts';
 import { errorMessage, type Message, readError, readMessage } from './messages.ts';
 import { sendFrames } from './outlet.ts';
-import { createPace, type Pace } from './pace.ts';
 import { unpack } from './packing.ts';
+import { createPace, type Pace } from './rate-limiter.ts';
 
 type MessageOf<K extends Message['kind']> = Extract<Message, { kind: K }>;
 

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { asCoveyError } from '../../lib/errors.ts';
 import { frameHeader, frameType } from './frames.ts';
-import type { Pace } from './pace.ts';
 import { createJudge, PIECE, pack } from './packing.ts';
+import type { Pace } from './rate-limiter.ts';
 
 export interface OutletOptions {
   signal: AbortSignal;

@@ -9,11 +9,11 @@ import { type Keys, startSending } from './crossing.ts';
 import { type Cut, cutFinder } from './cuts.ts';
 import { estimateStream, listExtents } from './estimate.ts';
 import { createLink, type Link, type LinkTimes } from './link.ts';
-import { createPace, type Pace } from './pace.ts';
 import { candidates, identityOf, untouched } from './parents.ts';
 import { clearParts, cutOf, mayGoInParts } from './parts.ts';
 import type { Pins } from './pins.ts';
 import type { Meter } from './progress.ts';
+import { createPace, type Pace } from './rate-limiter.ts';
 import { newestToSend, type StreamVersion } from './stream-version.ts';
 
 /** On whose behalf a transfer is made; the receiver checks it before anything else. */

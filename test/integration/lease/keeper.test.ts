@@ -6,8 +6,8 @@ import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { takeLease } from '../../../src/engine/operations/coordinate.ts';
 import { createKeeper, type Keeper, openLeaseFile } from '../../../src/lease/keeper.ts';
-import { bootId, sinceBoot } from '../../../src/lease/time.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';
+import { bootId, sinceBoot } from '../../../src/lib/clock.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 

@@ -7,7 +7,7 @@ import type { Sources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import type { Pace } from '../../../src/proxy/pace.ts';
+import type { Pace } from '../../../src/proxy/reload-throttle.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 import { type HaproxySettings, haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { host, onFirst } from '../../support/records.ts';

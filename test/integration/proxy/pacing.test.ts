@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { createPace } from '../../../src/proxy/pace.ts';
+import { createPace } from '../../../src/proxy/reload-throttle.ts';
 import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
 import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';

@@ -13,7 +13,7 @@ import {
 import type { Exec } from '../../../src/proxy/exec.ts';
 import { createHaproxy, type HaproxyControl } from '../../../src/proxy/haproxy/haproxy.ts';
 import { type Command, commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
-import type { Pace } from '../../../src/proxy/pace.ts';
+import type { Pace } from '../../../src/proxy/reload-throttle.ts';
 import { composeFolders, startProxyContainers } from '../../support/proxies.ts';
 import { get, openTls, type Trusted, type Visited, visitTls } from './visitors.ts';
 

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { run } from '../../../src/lib/command.ts';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { createPace } from '../../../src/volumes/transfer/pace.ts';
+import { createPace } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { digest, hand, MB, pair, proxy, times, useStores } from './transfer-nodes.ts';
 
 useStores();

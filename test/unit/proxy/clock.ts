@@ -1,4 +1,4 @@
-import type { Clock } from '../../../src/proxy/pace.ts';
+import type { Clock } from '../../../src/proxy/reload-throttle.ts';
 
 /** A clock that stands still until it is told. */
 export function fakeClock(): { clock: Clock; advance(ms: number): Promise<void> } {

@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createHaproxy } from '../../../src/proxy/haproxy/haproxy.ts';
 import { commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
-import { createPace } from '../../../src/proxy/pace.ts';
+import { createPace } from '../../../src/proxy/reload-throttle.ts';
 import { fakeClock } from './clock.ts';
 
 const forever = new AbortController().signal;

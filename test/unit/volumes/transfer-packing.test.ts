@@ -3,8 +3,8 @@ import { duplexPair, PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { createPace, type Pace } from '../../../src/volumes/transfer/pace.ts';
 import { createJudge, type Judge, PIECE, unpack } from '../../../src/volumes/transfer/packing.ts';
+import { createPace, type Pace } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const MB = 1024 * 1024;
 

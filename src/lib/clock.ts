@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { uptime } from 'node:os';
-import { sleep as sleepFor } from '../lib/sleep.ts';
+import { sleep as sleepFor } from './sleep.ts';
 
 /** A clock that only goes forward, and waiting by it. In milliseconds since whenever. */
 export interface Time {

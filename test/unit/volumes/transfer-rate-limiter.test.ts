@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createPace } from '../../../src/volumes/transfer/pace.ts';
+import { createPace } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const { signal } = new AbortController();
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createServed } from '../../../src/cluster/served.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createPace } from '../../../src/proxy/pace.ts';
+import { createPace } from '../../../src/proxy/reload-throttle.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 import { fakeClock } from './clock.ts';
 
