@@ -10,7 +10,7 @@ import { openStore } from '../../src/volumes/store.ts';
 import { volumeGuard } from '../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../src/volumes/transfer/handoff.ts';
 import { openPins } from '../../src/volumes/transfer/pins.ts';
-import { createPace } from '../../src/volumes/transfer/rate-limiter.ts';
+import { createRateLimiter } from '../../src/volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../src/volumes/transfer/receive.ts';
 
 // The two nodes of a handoff, a process each, whose memory is measured: they import what a transfer
@@ -77,7 +77,7 @@ export async function sendSide(folder: string, port: number, snapshot: string, r
     app: 'bench',
     fence: 1,
     operation: 'bench',
-    pace: createPace(rate),
+    pace: createRateLimiter(rate),
     keys: tls,
     open: (name, signal) =>
       openStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),

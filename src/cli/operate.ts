@@ -1,5 +1,4 @@
 import { createInterface } from 'node:readline/promises';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isPlainTerminal } from '../config/caller.ts';
 import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.ts';
@@ -7,6 +6,7 @@ import type { PastOperation__Output as PastOperation } from '../generated/covey/
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 import { clusterMethods, type Method } from '../rpc/proto.ts';
 import { withApp } from './ask.ts';
 import { plain, print, printJson } from './output.ts';
@@ -184,7 +184,7 @@ async function endOf(
         'covey: Interrupted. Waiting for the operation to be undone. Press Ctrl-C again to stop waiting.\n',
       );
     told = true;
-    await pause(AGAIN, undefined, { signal }).catch(() => undefined); // the loop looks at the signal
+    await sleep(AGAIN, signal);
   }
   return undefined;
 }

@@ -105,7 +105,7 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
 async function insist(destroy: () => Promise<unknown>): Promise<void> {
   const end = performance.now() + 2 * TTL_S * 1000;
   while (performance.now() < end) {
-    await sleep(RETRY_MS, never, { ref: false });
+    await sleep(RETRY_MS, undefined, { ref: false });
     const isHeard = await destroy().then(
       () => true,
       () => false, // the next try, or the TTL; who closed it was told the first error

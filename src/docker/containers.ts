@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import { graceOf, healthWithin } from './compose/own-times.ts';
 import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/sealed.ts';
@@ -245,7 +245,7 @@ export async function* watchContainers(deps: {
       events?.destroy();
     }
     // Nothing will tell us when Docker is back.
-    await pause(retry, undefined, { signal }).catch(() => undefined); // an abort ends the loop
+    await sleep(retry, signal);
     retry = Math.min(retry * 2, LAST_RETRY_MS);
   }
 }

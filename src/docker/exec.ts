@@ -1,9 +1,9 @@
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
-import { setTimeout as pause } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
+import { sleep, sleepOrThrow } from '../lib/sleep.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 import { callDocker, collected, type StreamName, takeFrames, untilBegun } from './docker-call.ts';
 
@@ -128,7 +128,7 @@ export async function openExec(
           );
         }
         // Nothing tells us when.
-        await pause(LOOK_AGAIN_MS, undefined, { signal });
+        await sleepOrThrow(LOOK_AGAIN_MS, signal);
       }
     },
     close: () => {
@@ -143,7 +143,7 @@ async function hangUp(stream: Duplex, tty: boolean): Promise<void> {
   if (tty) {
     stream.write(CTRL_C);
     // Time itself is meant: what is typed while a shell is being interrupted is dropped.
-    await pause(INTERRUPT_MS);
+    await sleep(INTERRUPT_MS);
   }
   // It may have ended by that.
   if (!stream.writable) {

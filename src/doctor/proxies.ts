@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import { type Check, checks, error, type Finding, ok, together } from './check.ts';
 
 interface Contained {
@@ -43,7 +43,7 @@ export function haproxyChecks(source: HaproxySource): Check[] {
         const finding = judgeConfiguration(source, await source.disk(), await source.live(signal));
         // The file is there a moment before the worker has it.
         if (finding.state === 'ok' || looks === LOOKS) return finding;
-        await pause(AGAIN, undefined, { signal });
+        await sleepOrThrow(AGAIN, signal);
       }
     },
   });

@@ -1,5 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../lib/errors.ts';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import type { Asker, Target } from './connections/asker.ts';
 import { keptAlive, newConnections } from './connections/http1.ts';
 import { http2Session, speaksHttp2 } from './connections/http2.ts';
@@ -31,7 +31,7 @@ export async function lanesOf(
   const askers = found.flat();
   try {
     const looks = await lookAtAll(askers, signal);
-    await pause(apart, undefined, { signal }); // time itself is meant: see APART
+    await sleepOrThrow(apart, signal); // time itself is meant: see APART
     looks.push(...(await lookAtAll(askers, signal)));
     const urls = Map.groupBy(looks, ({ asker }) => urlOf(asker.target.site));
     const expected = new Map(

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Kv, KvEntry } from '../consul/kv.ts';
-import { type Time, within } from '../lib/clock.ts';
+import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
@@ -103,7 +103,7 @@ export interface KeeperDeps {
   file: LeaseFile;
   /** Of this boot of the machine, see `bootId`. */
   boot: string;
-  time: Time;
+  time: Clock;
   logger: Pick<Logger, 'info' | 'warn' | 'error'>;
 }
 
@@ -248,7 +248,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   async function once(): Promise<boolean> {
     const isIdle = () => covered.size === 0 && (wanted() ?? []).length === 0;
     if (isIdle() && !isUnknown) return true;
-    const bounded = within(time, RENEWAL_DEADLINE, signal);
+    const bounded = startDeadline(time, RENEWAL_DEADLINE, signal);
     try {
       if (isUnknown) index = await look(bounded.signal);
       if (isIdle()) return true;
@@ -298,7 +298,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     close: async () => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       if (covered.size === 0) return;
-      const bounded = within(time, RENEWAL_DEADLINE, new AbortController().signal);
+      const bounded = startDeadline(time, RENEWAL_DEADLINE, new AbortController().signal);
       let isSaid = false;
       // A renewal that was under way may come between.
       while (!isSaid && isHeld() && !bounded.signal.aborted) {

@@ -1,33 +1,41 @@
 import { readFile } from 'node:fs/promises';
 import { uptime } from 'node:os';
-import { sleep as sleepFor } from './sleep.ts';
+import { sleep } from './sleep.ts';
 
-/** A clock that only goes forward, and waiting by it. In milliseconds since whenever. */
-export interface Time {
+/** A monotonic clock. Code takes one as a parameter if its tests need to control time. */
+export interface Clock {
+  /** Milliseconds since an arbitrary origin. */
   now(): number;
-  /** Ends early, without an error, with the signal. */
+  /** Resolves early if the signal aborts. */
   sleep(ms: number, signal: AbortSignal): Promise<void>;
 }
 
-/** It keeps no process alive: a peer that can't start ends. */
-const sleep: Time['sleep'] = (ms, signal) => sleepFor(ms, signal, { ref: false });
+/** The default clock. A pending sleep keeps the process alive. */
+export const systemClock: Clock = { now: () => performance.now(), sleep };
 
-/** Runs on while the machine sleeps: for who holds something for a time. */
-export const sinceBoot: Time = { now: () => uptime() * 1000, sleep };
+/** The lease's background loops must not keep a peer alive that has failed to start. */
+const sleepInBackground: Clock['sleep'] = (ms, signal) => sleep(ms, signal, { ref: false });
 
-/** Stands still meanwhile: for who waits for a silence, and could not hear. */
-export const whileAwake: Time = { now: () => performance.now(), sleep };
+/** Advances while the machine is suspended, so that a lease holder notices its expiry. */
+export const sinceBoot: Clock = { now: () => uptime() * 1000, sleep: sleepInBackground };
 
-/** Differs from one boot of the machine to the next: the clock begins anew then. */
+/** Stops while the machine is suspended, because an observer cannot see renewals in that time. */
+export const whileAwake: Clock = { now: systemClock.now, sleep: sleepInBackground };
+
+/** Identifies the current boot. Readings of `sinceBoot` are comparable only within one boot. */
 export const bootId = async (): Promise<string> =>
   (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
 
-/** A signal that aborts with `signal`, or after some time. `done` ends the waiting. */
-export function within(time: Time, ms: number, signal: AbortSignal): { signal: AbortSignal; done(): void } {
-  const late = new AbortController();
-  const over = new AbortController();
-  void time.sleep(ms, AbortSignal.any([signal, over.signal])).then(() => {
-    if (!over.signal.aborted) late.abort(new Error(`No response within ${ms / 1000} s.`));
+/** Returns a signal that aborts with `signal`, or after `ms` on the clock. `done` stops the timer. */
+export function startDeadline(
+  clock: Clock,
+  ms: number,
+  signal: AbortSignal,
+): { signal: AbortSignal; done(): void } {
+  const expired = new AbortController();
+  const finished = new AbortController();
+  void clock.sleep(ms, AbortSignal.any([signal, finished.signal])).then(() => {
+    if (!finished.signal.aborted) expired.abort(new Error(`No response within ${ms / 1000} s.`));
   });
-  return { signal: AbortSignal.any([signal, late.signal]), done: () => over.abort() };
+  return { signal: AbortSignal.any([signal, expired.signal]), done: () => finished.abort() };
 }

@@ -1,8 +1,8 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from './errors.ts';
 import { hasCode, readIfThere } from './files.ts';
+import { sleepOrThrow } from './sleep.ts';
 
 /**
  * Points at which a test lets something go wrong: each step of a plan on its coordinator
@@ -40,7 +40,7 @@ export function faultsIn(state: string): Faults {
       const what = (await readIfThere(reached))?.trim();
       if (what === 'kill') process.kill(process.pid, 'SIGKILL');
       if (what === 'wait') {
-        while ((await readIfThere(reached)) !== undefined) await pause(POLL, undefined, { signal });
+        while ((await readIfThere(reached)) !== undefined) await sleepOrThrow(POLL, signal);
         return;
       }
       throw new CoveyError('failed', `The fault point ${point} was reached.`);

@@ -1,11 +1,18 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 
 /**
- * Waits so many milliseconds. The signal ends it early, without an error: who waits looks at it.
- * @param ref false: it keeps no process alive
+ * Waits for `ms` milliseconds. Resolves early if the signal aborts, so the caller must check it.
+ * @param ref false lets the process exit during the wait
  */
-export async function sleep(ms: number, signal: AbortSignal, { ref = true } = {}): Promise<void> {
-  await pause(ms, undefined, { signal, ref }).catch((thrown: unknown) => {
-    if (!signal.aborted) throw thrown;
+export async function sleep(ms: number, signal?: AbortSignal, { ref = true } = {}): Promise<void> {
+  await setTimeout(ms, undefined, { signal, ref }).catch((thrown: unknown) => {
+    if (!signal?.aborted) throw thrown;
   });
 }
+
+/** Like `sleep`, but rejects with an `AbortError` if the signal aborts. */
+export const sleepOrThrow = (ms: number, signal: AbortSignal | undefined): Promise<void> =>
+  setTimeout(ms, undefined, { signal });
+
+/** Lets pending I/O callbacks run. Call it between the parts of a long computation. */
+export const yieldToEventLoop = (): Promise<void> => setImmediate();

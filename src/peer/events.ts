@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { appsOfEvent, type EventRequest, readEvent } from '../app/event.ts';
 import { type ClaimRecord, type Claims, inOrder } from '../consul/claims.ts';
 import type { ConsulEvent, Events } from '../consul/events.ts';
 import type { Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, type ErrorCode } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import type { Handlers } from '../rpc/handler.ts';
 
 export interface BridgeDeps {
@@ -136,7 +136,7 @@ async function act(
       logger.error({ event: record.id, tries }, `The ${request.name} event failed: ${message}`);
       if (!PASSING.has(code) || (hasStopped && code === 'timeout') || tries === TRIES)
         return claims.finish(record.id, 'failed', signal, { code, message });
-      await pause(retry, undefined, { signal: call.signal });
+      await sleepOrThrow(retry, call.signal);
     }
   }
 }

@@ -1,5 +1,4 @@
 import { randomUUID } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { View } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
 import type { Claims } from '../consul/claims.ts';
@@ -24,7 +23,7 @@ import { prove } from '../handlers/backups/prove.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { pollProblems } from '../handlers/status/status.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { sleep } from '../lib/sleep.ts';
+import { sleep, sleepOrThrow } from '../lib/sleep.ts';
 import type { Watched } from '../lib/watched.ts';
 import { answers } from '../rpc/answers.ts';
 import type { Handlers, Recognise } from '../rpc/handler.ts';
@@ -295,7 +294,7 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
   /** Forgets old events, now and then; that every peer does it does no harm. */
   async function prune(): Promise<void> {
     while (!signal.aborted) {
-      await pause(PRUNE_INTERVAL, undefined, { signal });
+      await sleepOrThrow(PRUNE_INTERVAL, signal);
       await claims.prune(new Date(), signal);
     }
   }

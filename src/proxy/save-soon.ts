@@ -1,5 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 
 /** A `save` that does not wait for the disk. */
 export interface Saving<T> {
@@ -30,7 +30,7 @@ export function saveSoon<T>(
 
   const write = async (): Promise<void> => {
     const { signal } = hurry;
-    await rest(times.delay, signal);
+    await sleep(times.delay, signal);
     while (next !== undefined) {
       const { value } = next;
       next = undefined;
@@ -43,7 +43,7 @@ export function saveSoon<T>(
         if (!signal.aborted) next ??= { value };
         wait = times.retry;
       }
-      await rest(wait, signal);
+      await sleep(wait, signal);
     }
     running = undefined;
   };
@@ -59,11 +59,4 @@ export function saveSoon<T>(
       hurry = new AbortController();
     },
   };
-}
-
-/** A wait that a hurry ends. */
-async function rest(ms: number, signal: AbortSignal): Promise<void> {
-  await pause(ms, undefined, { signal }).catch((thrown: unknown) => {
-    if (!signal.aborted) throw thrown;
-  });
 }

@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { startLoad } from '../drill/load.ts';
 import type { Lane } from '../drill/look.ts';
 import { newRecorder, type Sample, type Summary } from '../drill/report.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import type { Drill, Phase } from './drill-plan.ts';
 
 /** Who does a drill, and tells of it. */
@@ -44,13 +44,13 @@ export async function runDrill(
   let failure: CoveyError | undefined;
   try {
     await load.underWay(signal);
-    await pause(BEFORE, undefined, { signal }); // time itself is meant: see BEFORE
+    await sleepOrThrow(BEFORE, signal); // time itself is meant: see BEFORE
     assertCarried(recorder.summary(BEFOREHAND), rate);
     for (const phase of phases) {
       load.mark(phase.phase);
       driller.onPhase(phase);
       await runPhase(phase, app, driller);
-      await pause(AFTER, undefined, { signal }); // time itself is meant: see AFTER
+      await sleepOrThrow(AFTER, signal); // time itself is meant: see AFTER
     }
   } catch (thrown) {
     failure = asCoveyError(signal.aborted ? signal.reason : thrown);

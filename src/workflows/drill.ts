@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { lanesOf } from '../drill/look.ts';
 import type { Sample } from '../drill/report.ts';
@@ -10,6 +9,7 @@ import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/Nod
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { Calls } from './drain.ts';
 import { type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
@@ -148,7 +148,7 @@ export async function* drill(
     isOver = true;
   });
   while (!isOver) {
-    await Promise.race([running, pause(LOOK)]); // time itself is meant: see LOOK
+    await Promise.race([running, sleep(LOOK)]); // time itself is meant: see LOOK
     yield* stepsNow();
     yield said({ load });
   }

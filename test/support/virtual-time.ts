@@ -1,4 +1,4 @@
-import type { Time } from '../../src/lib/clock.ts';
+import type { Clock } from '../../src/lib/clock.ts';
 
 interface Timer {
   at: number;
@@ -6,7 +6,7 @@ interface Timer {
 }
 
 /** A clock that stands still until it is told to go on. */
-export interface VirtualTime extends Time {
+export interface VirtualTime extends Clock {
   /** Calls back at a moment, or at once for one that has passed. */
   at(moment: number, work: () => void): void;
   /** Goes on to a moment, through all that happens before. */

@@ -1,6 +1,7 @@
 import type { Finding__Output as Finding } from '../../generated/covey/v1/Finding.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { answers } from '../../rpc/answers.ts';
 import { connect } from '../../rpc/connection.ts';
 import { defaultPort, parseTarget } from '../../rpc/dial.ts';
@@ -78,7 +79,7 @@ export async function untilWell(
       if (typeof found !== 'string' && found.length === 0) return;
       if (performance.now() > end) throw notWell(node, port, found);
       // It is asked again: nothing tells when a node has all it needs.
-      await new Promise((resolve) => setTimeout(resolve, PAUSE));
+      await sleep(PAUSE);
       signal.throwIfAborted();
     }
   } finally {

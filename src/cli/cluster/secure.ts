@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { listClusters } from '../clusters.ts';
 import { authorityDir, openAuthority } from './authority.ts';
 import { CONSUL_STATES, type ConsulState, type Facts, parseFacts } from './facts.ts';
@@ -178,7 +179,7 @@ async function untilWell(
       );
     }
     // It is asked again: nothing tells when Consul is back.
-    await new Promise((resolve) => setTimeout(resolve, PAUSE));
+    await sleep(PAUSE);
     signal.throwIfAborted();
   }
 }

@@ -1,8 +1,8 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import type { BalanceState } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { untilQuiet } from './drain.ts';
 import { onNode } from './kind.ts';
@@ -41,7 +41,7 @@ export const balanceSeen = (seen: number) => {
     const { signal } = options;
     await set(deps, name, { out: 'leaving' }, signal);
     // Time itself is meant: nobody tells who has asked.
-    await pause(seen, undefined, { signal });
+    await sleepOrThrow(seen, signal);
     // Visitors' connections are told to come back by new ones, which other nodes get.
     await set(deps, name, { out: 'gone' }, signal);
     await untilQuiet(deps, { project }, options);
@@ -59,9 +59,9 @@ export const balanceSeen = (seen: number) => {
         const hint = "Check the container's logs and the port in CADDYFILE.";
         throw new CoveyError('failed', message, { hint });
       }
-      await pause(POLL, undefined, { signal });
+      await sleepOrThrow(POLL, signal);
     }
-    await pause(seen, undefined, { signal }); // as above
+    await sleepOrThrow(seen, signal); // as above
   };
 
   return onNode({

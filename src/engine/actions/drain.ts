@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { upstreamName } from '../../app/stand-ins.ts';
 import { connectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { Requests } from '../../proxy/caddy/requests.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { sites, untilUp } from './health.ts';
@@ -154,7 +154,7 @@ async function untilNone(
       if (count > 0 && count !== told) report(-1, `${count} in flight`);
       told = count;
       const left = quietSince === undefined || !isLast ? POLL : quietSince + quiet - performance.now();
-      await pause(Math.max(1, Math.min(POLL, left)), undefined, { signal: bounded });
+      await sleepOrThrow(Math.max(1, Math.min(POLL, left)), bounded);
     }
   } catch (thrown) {
     signal.throwIfAborted();

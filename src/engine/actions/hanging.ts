@@ -1,7 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Container } from '../../docker/containers.ts';
 import type { Used } from '../../docker/controls.ts';
 import type { Engine } from '../../docker/engine.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 
 /** To end the new release and have the one before answer again takes so long, in milliseconds. */
 const UNDO = 12_000;
@@ -59,7 +59,7 @@ export async function untilHanging(
       if (isIdle && about.isSilent() && now.at - begun >= about.patience) return;
       samples = samples.slice(samples.indexOf(before));
     }
-    await pause(poll, undefined, { signal });
+    await sleepOrThrow(poll, signal);
   }
 }
 

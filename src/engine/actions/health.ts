@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'node:net';
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
@@ -10,6 +9,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { ActionDeps, ActionOptions } from './action.ts';
 import { patienceOf, untilHanging } from './hanging.ts';
 import { deployment, onNode } from './kind.ts';
@@ -127,7 +127,7 @@ export async function untilUp(
       const now = `waiting for ${names}${performance.now() >= holdEnds ? OVER : ''}`;
       if (now !== told) report(-1, now);
       told = now;
-      await pause(POLL, undefined, { signal });
+      await sleepOrThrow(POLL, signal);
     }
   } finally {
     ended.abort();

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import {
   APP_PREFIX,
   CRON_PREFIX,
@@ -17,9 +16,10 @@ import { liveNames } from '../../handlers/apps/targets.ts';
 import type { Deps } from '../../handlers/deps.ts';
 import { UNGUARDED_AFTER } from '../../lease/bounds.ts';
 import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
-import { type Time, whileAwake } from '../../lib/clock.ts';
+import { type Clock, whileAwake } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { CoordinatorDeps, CoordinatorOptions, Report } from '../actions/action.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
 import { kindOf } from '../actions/table.ts';
@@ -122,7 +122,7 @@ export function coordinate(deps: Deps, context: Context) {
         return await journal.resolve();
       } catch (thrown) {
         if (lock.signal.aborted || asCoveyError(thrown).code === 'conflict') throw thrown;
-        await pause(RETRY, undefined, { signal: lock.signal });
+        await sleepOrThrow(RETRY, lock.signal);
       }
     }
   };
@@ -265,7 +265,7 @@ async function ifKnown(done: Promise<unknown>, report: Report): Promise<unknown>
  * seen alive after that, `conflict` where the app's lock is lost.
  */
 export async function takeLease(
-  deps: Pick<Deps, 'kv' | 'node'> & { memory: Pick<Deps['memory'], 'lease'>; time?: Time },
+  deps: Pick<Deps, 'kv' | 'node'> & { memory: Pick<Deps['memory'], 'lease'>; time?: Clock },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import {
   formatOperations,
   type OperationDraft,
@@ -12,6 +11,7 @@ import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { type Journal, journalOf, lost, newEntry } from '../journal.ts';
 import type { Plan } from '../steps.ts';
 import type { OperationRequest } from './request.ts';
@@ -140,7 +140,7 @@ async function rescue(
         );
         return;
       }
-      await pause(RESCUE.again, undefined, { ref: false });
+      await sleep(RESCUE.again, undefined, { ref: false });
     }
   }
 }

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { withSettled } from '../../app/history.ts';
 import { APP_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
@@ -11,6 +10,7 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import { kindOf } from '../actions/table.ts';
 import { begunOf, journalOf, readJournal, unfinished } from '../journal.ts';
 import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../runner.ts';
@@ -161,7 +161,7 @@ export async function recoverAbandoned(
   /** When this node has tried an app last, on the clock of `performance.now()`. */
   const tried = new Map<string, number>();
   while (!signal.aborted) {
-    await pause(pace.look, undefined, { signal });
+    await sleepOrThrow(pace.look, signal);
     const entries = await deps.kv.list(JOURNAL_PREFIX, { signal });
     const apps = entries.map(({ key }) => key.slice(JOURNAL_PREFIX.length));
     for (const app of tried.keys()) if (!apps.includes(app)) tried.delete(app);

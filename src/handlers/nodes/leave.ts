@@ -1,7 +1,7 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import { liveNames } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
@@ -68,7 +68,7 @@ async function untilLeft(
       logger.warn({ node }, 'The local Consul agent does not report yet that the node has left');
       return false;
     }
-    await pause(LOOK, undefined, { signal });
+    await sleepOrThrow(LOOK, signal);
   }
   return true;
 }
@@ -134,7 +134,7 @@ async function forgetEverywhere(
         // An answer that was not waited for is no reason.
         if (!limit.aborted) reason = asCoveyError(thrown).message;
       }
-      await pause(AGAIN, undefined, { signal: limit }).catch(() => undefined); // the loop ends by it
+      await sleep(AGAIN, limit);
     }
     return reason;
   }

@@ -1,6 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { diff } from '../../occurrences/diff.ts';
 import type { Occurrence } from '../../occurrences/occurrence.ts';
 import { carriedOver, hasTold, type Replica, type Seen } from '../../occurrences/seen.ts';
@@ -47,7 +47,7 @@ async function* atLeastEvery(
     let next = iterator.next();
     while (!signal.aborted) {
       const waiting = new AbortController();
-      const time = pause(milliseconds, undefined, { signal: waiting.signal }).catch(() => undefined); // a change comes first
+      const time = sleep(milliseconds, waiting.signal); // a change comes first
       const result = await Promise.race([next, time]).finally(() => waiting.abort());
       if (result?.done || signal.aborted) return;
       if (result) next = iterator.next();

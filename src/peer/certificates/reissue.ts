@@ -1,6 +1,6 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { CaddyDetour } from '../../proxy/caddy/caddy.ts';
 import { internalIn, withBoth, withInterim } from '../../proxy/certificates/interim.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
@@ -73,7 +73,7 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES 
     signal: AbortSignal,
   ): Promise<void> {
     const until = Date.now() + times.longest;
-    for (let missing = held; ; await pause(times.every, undefined, { signal })) {
+    for (let missing = held; ; await sleepOrThrow(times.every, signal)) {
       const issued = await Promise.all(missing.map((each) => isIssued(each, root)));
       missing = missing.filter((_, index) => !issued[index]);
       if (missing.length === 0) return;

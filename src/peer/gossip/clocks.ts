@@ -1,5 +1,5 @@
 import { CLOCK_ERROR } from '../../doctor/peers.ts';
-import { sinceBoot, type Time } from '../../lib/clock.ts';
+import { type Clock, sinceBoot } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { ClockStanding } from '../../volumes/purge.ts';
 
@@ -32,7 +32,7 @@ export function createClocks({
 }: {
   node: string;
   now?: () => number;
-  time?: Pick<Time, 'now'>;
+  time?: Pick<Clock, 'now'>;
 }): Clocks {
   /** What each clock said when this machine was up for 0 ms, and how wrong that may be. */
   const known = new Map<string, { atBoot: number; error: number }>();

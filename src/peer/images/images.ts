@@ -10,7 +10,7 @@ import type { Logger } from '../../lib/logger.ts';
 import { acceptStreams, imageProtocol, openStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimes } from '../../volumes/transfer/link.ts';
-import type { Pace } from '../../volumes/transfer/rate-limiter.ts';
+import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { addressOf, type Others } from '../address.ts';
 import { dockerDisk } from '../doctor/disk.ts';
 import { createGiver, giveAll } from '../giver.ts';
@@ -22,7 +22,7 @@ export function startImageTransfers(deps: {
   port: number;
   address: Others['address'];
   tls: TlsMaterial | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   logger: Logger;
 }) {
   const { engine, port, address, tls, pace, logger } = deps;
@@ -84,7 +84,7 @@ interface GiverDeps {
   engine: Pick<Engine, 'image'>;
   read(image: ImageLayers): Promise<StoredImage>;
   times?: Partial<LinkTimes> | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
 }
 
 /** Gives peers the layers that they lack of this node's images. Errors: `invalid`, `not-found`. */

@@ -1,9 +1,9 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Target } from '../../drill/connections/asker.ts';
 import { newConnections } from '../../drill/connections/http1.ts';
 import { whatCame } from '../../drill/expected.ts';
 import { run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 
 /** To the next try of what does not answer well yet, in milliseconds. */
 const AGAIN = 500;
@@ -42,7 +42,7 @@ export async function pageOf(
     // A look that was cut off says less than the one before.
     if (!late.aborted || last === undefined) last = page;
     if (late.aborted) throw silent(what, last);
-    await pause(AGAIN, undefined, { signal });
+    await sleepOrThrow(AGAIN, signal);
   }
 }
 

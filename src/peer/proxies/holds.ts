@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { formatHold, type Hold, hasEnded, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { sleep } from '../../lib/sleep.ts';
 
 export interface HoldsDeps {
   kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove'>;
@@ -72,7 +72,7 @@ export async function tendHolds(
           logger.debug(`Cannot clean up the hold ${entry.key}: ${asCoveyError(thrown).message}`);
       });
     }
-    await pause(every, undefined, { signal }).catch(() => undefined); // an abort ends the loop
+    await sleep(every, signal);
   }
 }
 

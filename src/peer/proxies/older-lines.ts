@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AppRecord } from '../../app/record.ts';
 import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { yieldToEventLoop } from '../../lib/sleep.ts';
 import { unsafeIn } from '../../render/caddyfile/problems.ts';
 import { readHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
 
@@ -21,7 +21,7 @@ export function olderLines(
     for (const { name: app, record } of recordedIn(view ?? { apps: [] })) {
       if (record.master !== node || seen.has(record)) continue;
       seen.add(record);
-      await nextTurn();
+      await yieldToEventLoop();
       if (signal.aborted) return;
       for (const fault of [...unsafeIn(record.caddyfile, nodes), ...refusedOf(record)])
         logger.warn(

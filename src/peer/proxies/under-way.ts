@@ -1,10 +1,10 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { Container } from '../../docker/engine.ts';
 import { namesOf, requestsFor } from '../../engine/actions/drain.ts';
+import { sleep } from '../../lib/sleep.ts';
 import type { CaddyRequests } from '../../proxy/caddy/caddy.ts';
-import type { Pace } from '../../proxy/cutover/asides.ts';
+import type { HeldRequestLimits } from '../../proxy/cutover/asides.ts';
 import { holdId } from '../../render/haproxy/hold.ts';
 
 /** In milliseconds: between two looks, and until it is told whatever the app does. */
@@ -22,7 +22,7 @@ export function underWayBy({
   containers: () => readonly Container[];
   requests: CaddyRequests['requests'];
   signal: AbortSignal;
-}): Pace['underWay'] {
+}): HeldRequestLimits['underWay'] {
   return async (id, limit) => {
     const project = apps()
       .filter((name) => holdId(name) === id)
@@ -33,7 +33,7 @@ export function underWayBy({
     const bounded = AbortSignal.any([signal, AbortSignal.timeout(LONGEST)]);
     let count: number | undefined;
     while (!bounded.aborted) {
-      await pause(LOOK, undefined, { signal: bounded }).catch(() => undefined); // an abort ends the loop
+      await sleep(LOOK, bounded);
       count = await requests(bounded).then(
         (all) => requestsFor(hosts, all),
         () => (bounded.aborted ? count : undefined), // a Caddy that does not tell: then time decides

@@ -7,7 +7,7 @@ import type { Action } from '../../engine/steps.ts';
 import { RENEWAL_DEADLINE, STOP_AFTER } from '../../lease/bounds.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import type { StopApps } from '../../lease/stopping.ts';
-import { sinceBoot, type Time, within } from '../../lib/clock.ts';
+import { type Clock, sinceBoot, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { decide, masterOf } from './decide.ts';
@@ -64,7 +64,7 @@ export function createUncommitted(deps: {
   view: () => View | undefined;
   reaches: (node: string) => boolean;
   stop: StopApps;
-  time?: Time;
+  time?: Clock;
   logger: Pick<Logger, 'error' | 'debug'>;
 }): Uncommitted {
   const { node, kv, view, reaches, stop, time = sinceBoot, logger } = deps;
@@ -72,7 +72,7 @@ export function createUncommitted(deps: {
   const viewed = (app: string) => appIn(view(), app);
 
   async function look(app: string, { index }: Started, signal: AbortSignal): Promise<Seen> {
-    const bounded = within(time, RENEWAL_DEADLINE, signal);
+    const bounded = startDeadline(time, RENEWAL_DEADLINE, signal);
     try {
       // Before the record: that is then as new as the commit.
       const isOver = await hasEnded(kv, app, bounded.signal);

@@ -12,7 +12,7 @@ import { acceptStreams, openStream, releaseProtocol } from '../../rpc/streams.ts
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import { createLink } from '../../volumes/transfer/link.ts';
 import { canPack } from '../../volumes/transfer/packing.ts';
-import type { Pace } from '../../volumes/transfer/rate-limiter.ts';
+import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { addressOf, connectionTo, type Others } from '../address.ts';
 import { createGiver, giveAll } from '../giver.ts';
 
@@ -20,7 +20,7 @@ import { createGiver, giveAll } from '../giver.ts';
 interface ReleaseTransfersDeps extends Others {
   kept: ReleaseDeps;
   tls: TlsMaterial | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   logger: Logger;
 }
 

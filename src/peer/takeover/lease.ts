@@ -5,14 +5,14 @@ import type { Engine } from '../../docker/engine.ts';
 import { createKeeper, type Keeper, openLeaseFile, type StartAgain } from '../../lease/keeper.ts';
 import { createSigns, type Signs } from '../../lease/signs.ts';
 import { stoppingBy } from '../../lease/stopping.ts';
-import { bootId, sinceBoot, type Time, whileAwake } from '../../lib/clock.ts';
+import { bootId, type Clock, sinceBoot, whileAwake } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 export interface NodeLease {
   keeper: Keeper;
   /** What is seen of the others' leases, by the clock beside it. */
   signs: Signs;
-  time: Time;
+  time: Clock;
   /** From now on the records are known. `start`: as at the boot. */
   follow(view: () => View | undefined, start: StartAgain): void;
   /** The peer stops. Before the connection to Consul ends. */

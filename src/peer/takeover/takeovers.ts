@@ -11,7 +11,7 @@ import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../lease/bounds.ts';
 import { decide } from '../../lease/decision.ts';
 import type { Signs } from '../../lease/signs.ts';
 import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
-import { type Time, within } from '../../lib/clock.ts';
+import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -35,7 +35,7 @@ export interface TakeoverDeps {
   memory: Memory;
   signs: Signs;
   /** That of `signs`. */
-  time: Time;
+  time: Clock;
   /** Whether the machine with that address gives any sign of life. It never fails. */
   answers(address: string): Promise<boolean>;
   takeOver(about: { app: string; requestId: string; fence: FenceAction }, signal: AbortSignal): Promise<void>;
@@ -148,7 +148,7 @@ async function isNewest(
   { incarnation, counter }: Lease,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const bounded = within(time, READ_DEADLINE, signal);
+  const bounded = startDeadline(time, READ_DEADLINE, signal);
   const found = await kv
     .get(leaseKey(master), { consistent: true, signal: bounded.signal })
     .finally(bounded.done);

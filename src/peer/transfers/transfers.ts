@@ -13,7 +13,7 @@ import { type VolumeGuard, volumeGuard } from '../../volumes/transfer/guard.ts';
 import { handOff } from '../../volumes/transfer/handoff.ts';
 import { openPins, type Pins } from '../../volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../volumes/transfer/progress.ts';
-import { createPace, type Pace } from '../../volumes/transfer/rate-limiter.ts';
+import { createRateLimiter, type RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../volumes/transfer/receive.ts';
 import { replicate } from '../../volumes/transfer/replicate.ts';
 import { addressOf } from '../address.ts';
@@ -30,7 +30,7 @@ export interface Transfers {
   pins: Pins;
   guard: VolumeGuard;
   /** How fast all that goes to other nodes may go. */
-  pace: Pace;
+  pace: RateLimiter;
   /** What the peer's port speaks besides gRPC. */
   protocols: Record<string, RawProtocol>;
   close(): Promise<void>;
@@ -49,7 +49,7 @@ export async function startTransfers(deps: {
   const { config, store, fences, kv, address, tls, logger } = deps;
   const pins = await openPins(config.state, logger);
   const guard = volumeGuard();
-  const pace = createPace(config.transfer.rate);
+  const pace = createRateLimiter(config.transfer.rate);
   const take = await openReceiver({
     store,
     pins,

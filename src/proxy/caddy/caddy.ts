@@ -3,7 +3,7 @@ import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { caddyPaths } from '../../render/caddy.ts';
 import { withBraces } from '../../render/caddyfile/braces.ts';
 import type { Exec } from '../exec.ts';
-import { createPace, type Pace } from '../reload-throttle.ts';
+import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
 import { together } from '../together.ts';
 import { createAdapter, type Pieces } from './adapter.ts';
 import { askCaddy, assertTaken, refusalIn, rejectedByCaddy } from './admin.ts';
@@ -89,7 +89,7 @@ export interface CaddyDeps {
    */
   paths: { admin: string; pages?: string } & CaddySocketPaths;
   exec: Exec;
-  pace?: Pace;
+  pace?: ReloadThrottle;
   /** Addresses and networks whose `X-Forwarded-…` hold. Default: nobody's */
   trusted?: readonly string[];
   /** Milliseconds that the servers before stay; changed by tests. */
@@ -101,7 +101,7 @@ export interface CaddyDeps {
 export function createCaddy({
   paths,
   exec,
-  pace = createPace(),
+  pace = createReloadThrottle(),
   trusted = [],
   leaving = LEAVING,
   onLost = () => undefined,

@@ -3,8 +3,8 @@ import { renameSync, rmSync, symlinkSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 
 /**
  * Each configuration listens at sockets of its own, which this number tells from all others: one
@@ -113,7 +113,7 @@ function pointTo(target: string, path: string): void {
 
 async function next(signal: AbortSignal): Promise<void> {
   try {
-    await pause(EVERY, undefined, { signal });
+    await sleepOrThrow(EVERY, signal);
   } catch (cause) {
     throw notOpen(cause);
   }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep } from '../../lib/sleep.ts';
 import { createFolders } from './folders.ts';
 import { folderOf, isFolderName, KINDS, LONGEST, nameOf, type SiteCertificate } from './names.ts';
 import { endsIn, type KeyPair, leafOf, type Root, rootOf } from './x509.ts';
@@ -77,7 +77,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
       const found = await read(issuer, host);
       if (found === undefined || leafOf(found) !== undefined) return found;
       if (look === SETTLING.looks) return undefined;
-      await pause(SETTLING.every);
+      await sleep(SETTLING.every);
     }
   }
 

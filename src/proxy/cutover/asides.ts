@@ -69,8 +69,8 @@ const TOGETHER = 32;
 /** In milliseconds: who would have to wait no longer than this goes on at once. */
 const LEFT = 3_000;
 
-/** How those that have waited go on. */
-export interface Pace {
+/** Limits how long requests are held, and how many of them are released at once. */
+export interface HeldRequestLimits {
   /**
    * How many requests an app has under way, once these are no more than `limit`, or after a while;
    * undefined: nobody tells.
@@ -82,7 +82,7 @@ export interface Pace {
 }
 
 /** @param run the folder of the sockets, as the peer sees it */
-export function asidesIn(run: string, { underWay, hold }: Pace): Asides & Questions {
+export function asidesIn(run: string, { underWay, hold }: HeldRequestLimits): Asides & Questions {
   /**
    * By their ids, for whom requests wait. Undefined: this peer has just started, and does not know.
    */

@@ -1,13 +1,13 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readIfThere, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { keptServerState } from '../../render/haproxy/state.ts';
 import type { Exec } from '../exec.ts';
-import { createPace, type Pace } from '../reload-throttle.ts';
+import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
 import { createDomainMap, type Entries } from './domain-map.ts';
 import type { Command } from './runtime.ts';
 
@@ -55,9 +55,9 @@ export function createHaproxy(options: {
   runtime: Command;
   master: Command;
   /** Of the reloads. */
-  pace?: Pace;
+  pace?: ReloadThrottle;
 }): HaproxyControl {
-  const { paths, exec, runtime, master, pace = createPace() } = options;
+  const { paths, exec, runtime, master, pace = createReloadThrottle() } = options;
   const domains = createDomainMap(paths.map, runtime);
 
   let accepted: readonly string[] = [];
@@ -90,7 +90,7 @@ export function createHaproxy(options: {
           hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
         });
       }
-      await pause(20);
+      await sleep(20);
     }
   };
 

@@ -9,7 +9,7 @@ import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createJudge } from './packing.ts';
-import type { Pace } from './rate-limiter.ts';
+import type { RateLimiter } from './rate-limiter.ts';
 
 // The data of a volume goes from `btrfs send` to `btrfs receive` by a connection of its own, which
 // a program at each end (crossing.pl) reads, encrypts and writes. Here is how the peer runs it.
@@ -58,7 +58,7 @@ export function startSending({
   host: string;
   port: number;
   ticket: string;
-  pace: Pace;
+  pace: RateLimiter;
   packs: boolean;
   onBytes: (bytes: number) => void;
 }): { input: Writable; done: Promise<number> } {

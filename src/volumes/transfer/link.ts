@@ -1,13 +1,13 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { frameParser, messageFrame, pingFrame } from './frames.ts';
 import { errorMessage, type Message, readError, readMessage } from './messages.ts';
 import { sendFrames } from './outlet.ts';
 import { unpack } from './packing.ts';
-import { createPace, type Pace } from './rate-limiter.ts';
+import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
 
 type MessageOf<K extends Message['kind']> = Extract<Message, { kind: K }>;
 
@@ -75,10 +75,10 @@ export function createLink(
     signal?: AbortSignal | undefined;
     times?: Partial<LinkTimes> | undefined;
     /** Default: as fast as can be. */
-    pace?: Pace | undefined;
+    pace?: RateLimiter | undefined;
   },
 ): Link {
-  const { other, pace = createPace(0) } = options;
+  const { other, pace = createRateLimiter(0) } = options;
   const times = { ...defaultTimes, ...options.times };
   const breaking = new AbortController();
   const { signal } = breaking;
@@ -166,10 +166,8 @@ export function createLink(
       socket.resume();
       if (lastWords) socket.end(lastWords);
       else socket.end();
-      const limit = pause(times.linger, undefined, { signal: patience.signal });
-      await Promise.race([gone, limit]);
+      await Promise.race([gone, sleep(times.linger, patience.signal)]);
       patience.abort();
-      await limit.catch(() => undefined); // the abort is ours
     }
     socket.destroy();
   }
@@ -178,7 +176,7 @@ export function createLink(
 
   async function explain(error: unknown, patience: number, ...others: Promise<unknown>[]): Promise<never> {
     if (asCoveyError(error).code === 'unavailable') {
-      const silence = pause(patience, undefined, { signal }).catch(() => undefined); // thrown below
+      const silence = sleep(patience, signal); // thrown below
       await Promise.race([silence, ...others]);
     }
     throw signal.aborted ? asCoveyError(signal.reason) : error;

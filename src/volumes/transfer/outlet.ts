@@ -3,11 +3,11 @@ import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { asCoveyError } from '../../lib/errors.ts';
 import { frameHeader, frameType } from './frames.ts';
 import { createJudge, PIECE, pack } from './packing.ts';
-import type { Pace } from './rate-limiter.ts';
+import type { RateLimiter } from './rate-limiter.ts';
 
 export interface OutletOptions {
   signal: AbortSignal;
-  pace: Pace;
+  pace: RateLimiter;
   /** Whether the other side unpacks. */
   packs: boolean;
   /** Hears how many bytes of the source went. */

@@ -1,44 +1,32 @@
-import { setTimeout } from 'node:timers/promises';
+import { type Clock, systemClock } from '../../lib/clock.ts';
 
 /**
- * Waits until so many bytes may go. Rejects when `signal` aborts.
- * @param lasted milliseconds, for bytes that have gone already: how long they took
+ * Waits until `bytes` may be sent. Rejects with an `AbortError` if the signal aborts the wait.
+ * @param elapsedMs for bytes that were already sent, how long that took
  */
-export type Pace = (bytes: number, signal: AbortSignal, lasted?: number) => Promise<void>;
+export type RateLimiter = (bytes: number, signal: AbortSignal, elapsedMs?: number) => Promise<void>;
 
-/**
- * Shorter than this a timer is not exact, in milliseconds; what is owed then is waited for with the
- * next bytes.
- */
-const LEAST = 5;
+/** Shorter timers are inaccurate, so a shorter wait is carried over to the next call. */
+const MIN_WAIT_MS = 5;
 
-/** So far a late timer, or a source that paused, is made up for, in milliseconds. */
-const MADE_UP = 50;
+/** How much time lost to a late timer or an idle source may be made up by sending faster. */
+const MAX_CATCH_UP_MS = 50;
 
-/** In milliseconds. */
-interface Clock {
-  now(): number;
-  pause(time: number, signal: AbortSignal): Promise<void>;
-}
-
-const clock: Clock = {
-  now: () => performance.now(),
-  pause: (time, signal) => setTimeout(time, undefined, { signal }),
-};
-
-/**
- * Lets all that ask it have so many bytes a second together; 0: as many as they like.
- * @param time changed by tests
- */
-export function createPace(bytesPerSecond: number, time: Clock = clock): Pace {
-  /** When all that went is paid for. */
-  let paid: number | undefined;
-  return async (bytes, signal, lasted = 0) => {
+/** Limits all callers together to `bytesPerSecond`. A rate of 0 means no limit. */
+export function createRateLimiter(bytesPerSecond: number, clock: Clock = systemClock): RateLimiter {
+  /** The time at which the bytes sent so far are within the rate. */
+  let nextSendAt: number | undefined;
+  return async (bytes, signal, elapsedMs = 0) => {
     if (bytesPerSecond === 0) return;
-    const now = time.now();
-    paid ??= now - lasted;
-    const wait = paid - now;
-    paid = Math.max(paid, now - Math.max(lasted, MADE_UP)) + (bytes * 1000) / bytesPerSecond;
-    if (wait > LEAST) await time.pause(wait, signal);
+    const now = clock.now();
+    nextSendAt ??= now - elapsedMs;
+    const waitMs = nextSendAt - now;
+    nextSendAt =
+      Math.max(nextSendAt, now - Math.max(elapsedMs, MAX_CATCH_UP_MS)) + (bytes * 1000) / bytesPerSecond;
+    if (waitMs <= MIN_WAIT_MS) return;
+    await clock.sleep(waitMs, signal);
+    // The reason alone would change the error code, which is `cancelled` for any reason.
+    if (signal.aborted)
+      throw new DOMException('The operation was aborted', { name: 'AbortError', cause: signal.reason });
   };
 }

@@ -13,7 +13,7 @@ import { candidates, identityOf, untouched } from './parents.ts';
 import { clearParts, cutOf, mayGoInParts } from './parts.ts';
 import type { Pins } from './pins.ts';
 import type { Meter } from './progress.ts';
-import { createPace, type Pace } from './rate-limiter.ts';
+import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
 import { newestToSend, type StreamVersion } from './stream-version.ts';
 
 /** On whose behalf a transfer is made; the receiver checks it before anything else. */
@@ -43,7 +43,7 @@ export interface SendOptions extends Mandate {
   open: (to: string, signal: AbortSignal | undefined) => Promise<Duplex>;
   signal?: AbortSignal | undefined;
   times?: Partial<LinkTimes> | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   /** Of this node. Without them, the data goes by the stream that `open` gives. */
   keys?: Keys | undefined;
   /** Counts what goes; of a copy in parts one counts all of them. */
@@ -164,7 +164,7 @@ async function converse(
         void estimateStream(from, since?.subvolume ?? null, ending).then(meter.expect, () => undefined);
       }
       try {
-        const { keys, pace = createPace(0) } = options;
+        const { keys, pace = createRateLimiter(0) } = options;
         const bytes =
           ticket && keys && socket instanceof Socket
             ? await cross(link, source, { to, socket, ticket, keys, pace, packs: unpacks }, meter)
@@ -239,7 +239,7 @@ async function cross(
     to,
     socket,
     ...route
-  }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: Pace; packs: boolean },
+  }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: RateLimiter; packs: boolean },
   meter: Pick<Meter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();

@@ -7,7 +7,7 @@ import type { Sources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import type { Pace } from '../../../src/proxy/reload-throttle.ts';
+import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 import { type HaproxySettings, haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { host, onFirst } from '../../support/records.ts';
@@ -25,7 +25,7 @@ export async function setUp({
   pace,
   linger = haproxyDefaults.linger,
 }: {
-  pace: { haproxy: Pace; caddy: Pace };
+  pace: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   linger?: HaproxySettings['linger'];
 }) {
   const node = await startNode({ publish: [PORT], pace });
@@ -100,4 +100,4 @@ export async function setUp({
 }
 
 /** For tests in which nothing has to wait for its turn. */
-export const none = (): Pace => ({ turn: async () => undefined, rest: () => undefined });
+export const none = (): ReloadThrottle => ({ turn: async () => undefined, rest: () => undefined });

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { createPace } from '../../../src/proxy/reload-throttle.ts';
+import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
 import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';
@@ -40,7 +40,7 @@ describe('a structural change', () => {
 
 it('a burst of structural changes costs one reload at once and then one a second', async () => {
   const { node, put, port, routes, sources, records, served } = await setUp({
-    pace: { haproxy: createPace(), caddy: createPace() },
+    pace: { haproxy: createReloadThrottle(), caddy: createReloadThrottle() },
   });
   const before = await processes(node);
   const begun = performance.now();

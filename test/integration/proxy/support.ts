@@ -13,7 +13,7 @@ import {
 import type { Exec } from '../../../src/proxy/exec.ts';
 import { createHaproxy, type HaproxyControl } from '../../../src/proxy/haproxy/haproxy.ts';
 import { type Command, commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
-import type { Pace } from '../../../src/proxy/reload-throttle.ts';
+import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { composeFolders, startProxyContainers } from '../../support/proxies.ts';
 import { get, openTls, type Trusted, type Visited, visitTls } from './visitors.ts';
 
@@ -69,7 +69,7 @@ export interface Node {
 }
 
 /** For tests of something else, which change one thing after the other. */
-const noPace: Pace = { turn: async () => undefined, rest: () => undefined };
+const noPace: ReloadThrottle = { turn: async () => undefined, rest: () => undefined };
 
 /** How long Caddy's old servers stay there, in milliseconds: each test makes many changes. */
 const SOON = 30;
@@ -94,7 +94,7 @@ export async function startNode({
   hosts?: Readonly<Record<string, string>>;
   trusted?: readonly string[];
   haproxyRun?: readonly string[];
-  pace?: { haproxy: Pace; caddy: Pace };
+  pace?: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   leaving?: number;
 } = {}): Promise<Node> {
   const folder = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));

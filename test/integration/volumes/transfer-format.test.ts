@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { run } from '../../../src/lib/command.ts';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { createPace } from '../../../src/volumes/transfer/rate-limiter.ts';
+import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { digest, hand, MB, pair, proxy, times, useStores } from './transfer-nodes.ts';
 
 useStores();
@@ -28,7 +28,7 @@ it('a volume that may only go slowly takes less than its size', async () => {
   const port = await proxy(two.port, (total) => {
     crossed = total;
   });
-  const { snapshot, bytes } = await hand(one, two, { port, pace: createPace(8 * MB) });
+  const { snapshot, bytes } = await hand(one, two, { port, pace: createRateLimiter(8 * MB) });
   expect(bytes).toBeGreaterThan(16 * MB);
   expect(crossed).toBeLessThan(8 * MB);
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));

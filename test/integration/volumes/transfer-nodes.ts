@@ -14,7 +14,7 @@ import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../../src/volumes/transfer/handoff.ts';
 import { openPins, type Pins } from '../../../src/volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
-import type { Pace } from '../../../src/volumes/transfer/rate-limiter.ts';
+import type { RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../../src/volumes/transfer/receive.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../peer/support.ts';
@@ -90,7 +90,7 @@ interface More {
   snapshot?: string;
   passing?: boolean;
   fence?: number;
-  pace?: Pace;
+  pace?: RateLimiter;
   times?: typeof times;
   /** So small that a few MB are a big first copy. */
   leastPart?: number;

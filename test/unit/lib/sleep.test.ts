@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../src/lib/sleep.ts';
+import { sleep, sleepOrThrow } from '../../../src/lib/sleep.ts';
 
-it('a sleep ends with its time or its signal, without an error', async () => {
+it('sleep resolves after the delay, or as soon as the signal aborts', async () => {
   const { signal } = new AbortController();
   const begun = performance.now();
   await sleep(30, signal);
@@ -11,4 +11,12 @@ it('a sleep ends with its time or its signal, without an error', async () => {
   over.abort();
   await sleeping;
   await sleep(60_000, over.signal);
+});
+
+it('sleepOrThrow resolves after the delay, and rejects with an AbortError on abort', async () => {
+  const controller = new AbortController();
+  await sleepOrThrow(1, controller.signal);
+  const sleeping = sleepOrThrow(60_000, controller.signal);
+  controller.abort('stop');
+  await expect(sleeping).rejects.toMatchObject({ name: 'AbortError', cause: 'stop' });
 });

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../src/proxy/reload-throttle.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
 
 /** A clock that stands still until it is told. */
 export function fakeClock(): { clock: Clock; advance(ms: number): Promise<void> } {
@@ -8,14 +8,14 @@ export function fakeClock(): { clock: Clock; advance(ms: number): Promise<void> 
   return {
     clock: {
       now: () => time,
-      pause: (ms, signal) =>
-        new Promise((resolve, reject) => {
-          if (signal.aborted) return reject(signal.reason);
+      sleep: (ms, signal) =>
+        new Promise((resolve) => {
+          if (signal.aborted) return resolve();
           const sleeper = { until: time + ms, wake: resolve };
           sleepers.add(sleeper);
           const stop = () => {
             sleepers.delete(sleeper);
-            reject(signal.reason);
+            resolve();
           };
           signal.addEventListener('abort', stop, { once: true });
         }),

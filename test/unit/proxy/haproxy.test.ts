@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createHaproxy } from '../../../src/proxy/haproxy/haproxy.ts';
 import { commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
-import { createPace } from '../../../src/proxy/reload-throttle.ts';
+import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { fakeClock } from './clock.ts';
 
 const forever = new AbortController().signal;
@@ -72,7 +72,7 @@ async function setUp() {
       if (!live.asleep) await start();
       return 'Success=1';
     },
-    pace: createPace(clock),
+    pace: createReloadThrottle(clock),
   });
   return { haproxy, live, files, advance, start };
 }

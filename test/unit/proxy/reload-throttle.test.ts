@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createServed } from '../../../src/cluster/served.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createPace } from '../../../src/proxy/reload-throttle.ts';
+import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 import { fakeClock } from './clock.ts';
 
@@ -10,7 +10,7 @@ const forever = new AbortController().signal;
 
 function setUp() {
   const { clock, advance } = fakeClock();
-  const pace = createPace(clock);
+  const pace = createReloadThrottle(clock);
   const turns: number[] = [];
   const take = async (signal = forever) => {
     await pace.turn(signal);
@@ -43,9 +43,9 @@ describe('a pace', () => {
   it('waits on where a timer fires a moment early', async () => {
     let time = 0;
     const pauses: number[] = [];
-    const pace = createPace({
+    const pace = createReloadThrottle({
       now: () => time,
-      pause: async (ms) => {
+      sleep: async (ms) => {
         pauses.push(ms);
         time += ms - 0.5;
       },

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
 import { createJudge, type Judge, PIECE, unpack } from '../../../src/volumes/transfer/packing.ts';
-import { createPace, type Pace } from '../../../src/volumes/transfer/rate-limiter.ts';
+import { createRateLimiter, type RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const MB = 1024 * 1024;
 
@@ -68,7 +68,7 @@ describe('what goes is packed', () => {
 /** Sends content to a link that unpacks, or does not; how much crossed, and how long it took. */
 async function crossed(
   content: Buffer,
-  pace: Pace,
+  pace: RateLimiter,
   unpacks: boolean,
 ): Promise<{ bytes: number; ms: number }> {
   const [left, right] = duplexPair();
@@ -101,18 +101,18 @@ describe('a stream on a slow line', () => {
 
   it('is packed where the other side unpacks', async () => {
     const long = Buffer.concat(Array(4).fill(text));
-    const { bytes } = await crossed(long, createPace(8 * MB), true);
+    const { bytes } = await crossed(long, createRateLimiter(8 * MB), true);
     expect(bytes).toBeLessThan(long.length / 2);
   });
 
   it('goes as it is where the other side does not, and where it does not shrink', async () => {
-    expect((await crossed(text, createPace(64 * MB), false)).bytes).toBeGreaterThan(text.length);
+    expect((await crossed(text, createRateLimiter(64 * MB), false)).bytes).toBeGreaterThan(text.length);
     const noise = randomBytes(4 * MB);
-    expect((await crossed(noise, createPace(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
+    expect((await crossed(noise, createRateLimiter(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
   });
 
   it('is no faster than all together may be', async () => {
-    const pace = createPace(16 * MB);
+    const pace = createRateLimiter(16 * MB);
     const both = await Promise.all([1, 2].map(() => crossed(text.subarray(0, 2 * MB), pace, false)));
     // 4 MiB at 16 a second, but for the last bytes, after which nobody waits.
     expect(Math.max(...both.map(({ ms }) => ms))).toBeGreaterThan(200);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createPace } from '../../../src/volumes/transfer/rate-limiter.ts';
+import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const { signal } = new AbortController();
 
@@ -9,10 +9,10 @@ const { signal } = new AbortController();
  */
 async function taken(late: number, interrupt: (piece: number) => number = () => 0): Promise<number> {
   let now = 1_000;
-  const pause = async (time: number) => {
+  const sleep = async (time: number) => {
     now += time + late;
   };
-  const pace = createPace(1e6, { now: () => now, pause });
+  const pace = createRateLimiter(1e6, { now: () => now, sleep });
   for (let piece = 0; piece < 1_000; piece++) {
     now += interrupt(piece);
     await pace(1_000, signal);
@@ -32,14 +32,23 @@ test('a source that was silent does not get all of that time back at once', asyn
 
 test('bytes that took a while to go are paid for by that time', async () => {
   let now = 1_000;
-  const pause = async (time: number) => {
+  const sleep = async (time: number) => {
     now += time;
   };
-  const pace = createPace(1e6, { now: () => now, pause });
+  const pace = createRateLimiter(1e6, { now: () => now, sleep });
   for (let part = 0; part < 10; part++) {
     now += 300;
     await pace(400_000, signal, 300);
     await pace(0, signal);
   }
   expect(now - 1_000).toBe(4_000);
+});
+
+test('rejects with an AbortError if the signal aborts a wait', async () => {
+  const limit = createRateLimiter(1);
+  const controller = new AbortController();
+  await limit(60, controller.signal);
+  const waiting = limit(1, controller.signal);
+  controller.abort('stop');
+  await expect(waiting).rejects.toMatchObject({ name: 'AbortError', cause: 'stop' });
 });
