@@ -4,6 +4,7 @@ import type { Kv } from '../consul/kv.ts';
 import type { AcquireLock } from '../consul/lock.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
+import { backoffDelay } from '../lib/retry.ts';
 import { BACKUPS, type KnownBackups, knownBackups } from './last.ts';
 import type { Restic } from './restic.ts';
 import type { Retention } from './retention.ts';
@@ -30,7 +31,7 @@ export const isRetentionPending = ({ keepChanged, upkeep }: KnownBackups): boole
 /** After one hour at first and one day at most, or at once after a change of the settings. */
 function retryAt({ tries, at }: NonNullable<UpkeepTaskState['failed']>, changed: number, now: number) {
   if (plausible(changed, now) > at) return 0;
-  return plausible(at, now) + Math.min(DAY_MS, HOUR_MS * 2 ** (tries - 1));
+  return plausible(at, now) + backoffDelay(tries, { first: HOUR_MS, longest: DAY_MS });
 }
 
 /** The apps that were backed up since the last prune, looking back a week at most. */

@@ -1,4 +1,5 @@
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { CallOptions, ConsulClient } from './client.ts';
 
@@ -23,8 +24,7 @@ export interface BlockingOptions extends CallOptions {
 const WAIT_S = 30;
 // Consul adds up to wait/16 of its own, and holds a request for 7 s while it has no leader.
 const DEADLINE_MS = (WAIT_S + WAIT_S / 16 + 10) * 1000;
-const BACKOFF_FIRST_MS = 50;
-const BACKOFF_MAX_MS = 1000;
+const RETRY_BACKOFF = { first: 50, longest: 1000 };
 // Blocking queries may return at once, without a change: never ask in a hot loop.
 const BURST = 50;
 const REFILL_PER_S = 50;
@@ -78,11 +78,7 @@ export async function* blockingQuery<T>(
       if (signal.aborted) return;
       onError?.(asCoveyError(error));
       index = undefined;
-      await sleep(
-        Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** failures) * (0.75 + Math.random() / 2),
-        signal,
-      );
-      failures += 1;
+      await sleep(backoffDelay(++failures, RETRY_BACKOFF) * (0.75 + Math.random() / 2), signal);
     }
   }
 }

@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import { graceOf, healthWithin } from './compose/own-times.ts';
@@ -208,8 +209,7 @@ const EVENTS: Record<string, string[]> = {
   ],
 };
 
-const FIRST_RETRY_MS = 100;
-const LAST_RETRY_MS = 5_000;
+const RETRY_BACKOFF = { first: 100, longest: 5_000 };
 
 export async function* watchContainers(deps: {
   docker: Docker;
@@ -220,7 +220,7 @@ export async function* watchContainers(deps: {
 }): AsyncGenerator<Container[]> {
   const { docker, socket, list, signal, onError } = deps;
   const subscribe = (begun: AbortSignal) => docker.getEvents({ filters: EVENTS, abortSignal: begun });
-  let retry = FIRST_RETRY_MS;
+  let failures = 0;
   while (!signal.aborted) {
     const changed = createWatched(undefined);
     const ended = new AbortController();
@@ -235,7 +235,7 @@ export async function* watchContainers(deps: {
       events.on('error', (error) => ended.abort(error)).on('close', () => ended.abort(silence));
       for await (const _ of changed.changes(AbortSignal.any([signal, ended.signal]))) {
         yield await list({ signal });
-        retry = FIRST_RETRY_MS;
+        failures = 0;
       }
       ended.signal.throwIfAborted();
     } catch (error) {
@@ -245,7 +245,6 @@ export async function* watchContainers(deps: {
       events?.destroy();
     }
     // Nothing will tell us when Docker is back.
-    await sleep(retry, signal);
-    retry = Math.min(retry * 2, LAST_RETRY_MS);
+    await sleep(backoffDelay(++failures, RETRY_BACKOFF), signal);
   }
 }

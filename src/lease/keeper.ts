@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
 import {
@@ -262,17 +263,16 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   }
 
   async function keep(): Promise<void> {
-    let told = '';
+    const errors = createLogFilter();
     while (!signal.aborted) {
       let done = false;
       try {
         done = await once();
-        if (told !== '') logger.info('Renewal of the failover lease works again');
-        told = '';
+        if (errors.clear()) logger.info('Renewal of the failover lease works again');
       } catch (thrown) {
         const { message } = asCoveyError(thrown);
-        if (!signal.aborted && message !== told) logger.warn(`Cannot renew the failover lease: ${message}`);
-        told = message;
+        if (!signal.aborted && errors.isNew(message))
+          logger.warn(`Cannot renew the failover lease: ${message}`);
         // The lease in Consul may name them, and may be old.
         if (isUnknown) covered = new Set([...covered, ...(wanted() ?? [])]);
       }

@@ -1,10 +1,6 @@
-/** How long what has failed is let be, in milliseconds: at first, and at most. */
-export interface Bounds {
-  first: number;
-  longest: number;
-}
+import { type BackoffRange, backoffDelay } from '../lib/retry.ts';
 
-const BOUNDS: Bounds = { first: 5_000, longest: 10 * 60_000 };
+const BOUNDS: BackoffRange = { first: 5_000, longest: 10 * 60_000 };
 
 /**
  * When what has failed is tried again: after twice as long each time, since most of what is in the
@@ -15,7 +11,7 @@ export interface BackOff {
   isDue(key: string, version: number): boolean;
   wait(key: string, version: number): number;
   /** Gives how long it is let be, in milliseconds. */
-  failed(key: string, version: number, bounds?: Partial<Bounds>): number;
+  failed(key: string, version: number, bounds?: Partial<BackoffRange>): number;
   /** @param rest in milliseconds: where it is needed again before, it does not help */
   succeeded(key: string, version: number, rest?: number): void;
 }
@@ -33,7 +29,9 @@ export function createBackOff(now: () => number = () => performance.now()): Back
     wait,
     isDue: (key, version) => wait(key, version) === 0,
     failed: (key, version, { first = BOUNDS.first, longest = BOUNDS.longest } = {}) => {
-      const next = Math.min(longest, 2 * (of(key, version)?.last ?? 0) || first);
+      // The range may differ between calls, so the backoff continues from the previous delay.
+      const last = of(key, version)?.last;
+      const next = backoffDelay(last ? 2 : 1, { first: last || first, longest });
       tries.set(key, { version, last: next, until: now() + next });
       return next;
     },

@@ -4,10 +4,9 @@ import { z } from 'zod';
 import type { Config } from '../config/schema.ts';
 import type { ConsulClient } from '../consul/client.ts';
 import { createMembers, leaderOf } from '../consul/members.ts';
-import { asCoveyError } from '../lib/errors.ts';
 import { ifThere, writeIfChanged } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { poll } from '../lib/retry.ts';
 
 const POLL_INTERVAL_MS = 5_000;
 
@@ -45,17 +44,11 @@ export async function maintainJoinConfig(
   const directory = join(dirname(deps.config.consul.tokenFile), 'cluster');
   // docker-compose.yml mounts it. Without it, this peer uses a Consul that covey does not run.
   if ((await ifThere(stat(directory))) === undefined) return;
-  let lastError = '';
-  while (!signal.aborted) {
-    try {
-      await updateJoinConfig(deps.consul, directory, signal);
-      lastError = '';
-    } catch (thrown) {
-      const { message } = asCoveyError(thrown);
-      if (!signal.aborted && message !== lastError)
-        deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`);
-      lastError = message;
-    }
-    await sleep(POLL_INTERVAL_MS, signal);
-  }
+  const onError = ({ message }: Error) =>
+    deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`);
+  await poll(
+    () => updateJoinConfig(deps.consul, directory, signal),
+    { intervalMs: POLL_INTERVAL_MS, onError },
+    signal,
+  );
 }

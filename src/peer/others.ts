@@ -1,7 +1,6 @@
 import type { Member } from '../consul/members.ts';
-import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { asCoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
-import { sleep } from '../lib/sleep.ts';
 
 /** What only peers have, a key say, is asked of the others. */
 export interface Asking {
@@ -34,33 +33,5 @@ export async function askOthers<T>(
   return { why: problems.length === 0 ? 'No other node is alive.' : joinSentences(problems) };
 }
 
-/** Until the next look, in milliseconds; `first`, and twice as long each time, where it failed. */
+/** The `poll` interval for data from other nodes, and the first retry delay, in milliseconds. */
 export const LOOKS = { again: 60_000, first: 1_000 };
-
-/**
- * Looks again and again whether this node has what it should, until the signal. An error is told
- * once. @param look whether all is as it should be
- */
-export async function keepLooking(
-  look: () => Promise<boolean>,
-  { tell, times = LOOKS }: { tell: (error: CoveyError) => void; times?: typeof LOOKS | undefined },
-  signal: AbortSignal,
-): Promise<void> {
-  let told = '';
-  let retry = times.first;
-  while (!signal.aborted) {
-    let wait = times.first;
-    try {
-      if (await look()) wait = times.again;
-      retry = times.first;
-      told = '';
-    } catch (thrown) {
-      const error = asCoveyError(thrown);
-      if (!signal.aborted && error.message !== told) tell(error);
-      told = error.message;
-      wait = retry;
-      retry = Math.min(retry * 2, times.again);
-    }
-    await sleep(wait, signal);
-  }
-}

@@ -3,7 +3,9 @@ import type { LastKnown } from '../cluster/follow.ts';
 import { createRevisions, type Served } from '../cluster/served.ts';
 import { type BalanceState, createViewer, type Sources, type View } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
+import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
+import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
@@ -74,7 +76,7 @@ export function createRoutes(deps: {
     view: undefined,
     outdated: new AbortController(),
   });
-  let reported = '';
+  const logFilter = createLogFilter();
   let progress: Progress = { hasApplied: false, behindSince: undefined };
 
   const attempt = async (view: View, ended: AbortSignal): Promise<boolean> => {
@@ -84,11 +86,9 @@ export function createRoutes(deps: {
       revisions.applied(view);
       progress = { hasApplied: true, behindSince: view === newest.get().view ? undefined : Date.now() };
       onChange?.();
-      const told = JSON.stringify(quarantines);
-      if (told !== reported)
+      if (logFilter.isNew(JSON.stringify(quarantines)))
         for (const { app, part, error } of quarantines)
           logger.error({ app, part }, `The configuration of ${app} is in quarantine: ${error}`);
-      reported = told;
       return true;
     } catch (thrown) {
       if (!ended.aborted) logger.warn(`Cannot apply the routes, will retry: ${asCoveyError(thrown).message}`);
@@ -97,9 +97,9 @@ export function createRoutes(deps: {
   };
 
   async function apply(view: View, ended: AbortSignal): Promise<void> {
-    for (let wait = RETRY.first; !ended.aborted; wait = Math.min(wait * 2, RETRY.longest)) {
+    for (let failures = 1; !ended.aborted; failures++) {
       if (await attempt(view, ended)) return;
-      await sleep(wait, ended);
+      await sleep(backoffDelay(failures, RETRY), ended);
     }
   }
 

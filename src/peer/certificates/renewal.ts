@@ -4,10 +4,9 @@ import { CERTIFICATE_PREFIX } from '../../app/keys.ts';
 import { type Config, renewedIn } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import { readIfThere, writeIfChanged } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import type { Renewer } from '../../rpc/ca.ts';
 import { type LiveTls, renewalOf, type TlsPaths } from '../../rpc/tls.ts';
 
@@ -34,18 +33,8 @@ export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): Renew
  * any more. Ends by the signal.
  */
 export async function followCertificate(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
-  let told = '';
-  while (!signal.aborted) {
-    try {
-      await lookAtCertificates(deps, signal);
-      told = '';
-    } catch (thrown) {
-      const { message } = asCoveyError(thrown);
-      if (!signal.aborted && message !== told) deps.logger.warn(`Cannot renew node certificates: ${message}`);
-      told = message;
-    }
-    await sleep(AGAIN, signal);
-  }
+  const onError = ({ message }: Error) => deps.logger.warn(`Cannot renew node certificates: ${message}`);
+  await poll(() => lookAtCertificates(deps, signal), { intervalMs: AGAIN, onError }, signal);
 }
 
 /** Looks at the files and Consul's for this node, and with the authority's key at those of all. */

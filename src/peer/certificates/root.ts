@@ -6,9 +6,10 @@ import type { Roots } from '../../doctor/certificates.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { poll } from '../../lib/retry.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { Root } from '../../proxy/certificates/x509.ts';
-import { askOthers, keepLooking, type LOOKS } from '../others.ts';
+import { askOthers, LOOKS } from '../others.ts';
 import { assertSeen, type Givers } from './givers.ts';
 
 export interface RootDeps {
@@ -32,12 +33,16 @@ export interface RootDeps {
  * goes on with what it has. Ends by the signal.
  */
 export async function followRoot(deps: RootDeps, signal: AbortSignal): Promise<void> {
-  const { logger, times } = deps;
+  const { logger, times = LOOKS } = deps;
   const tell = ({ message, hint = '' }: CoveyError) =>
     logger.warn(
       `Internal certificates may not chain to the cluster's root CA: ${joinSentences([message, hint])}`,
     );
-  await keepLooking(() => look(deps, signal), { tell, times }, signal);
+  await poll(
+    () => look(deps, signal),
+    { intervalMs: times.again, retryMs: times.first, onError: tell },
+    signal,
+  );
 }
 
 /** Whether this node has the cluster's root, and its sites show nothing else. */

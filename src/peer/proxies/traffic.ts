@@ -3,8 +3,8 @@ import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 
 /** In milliseconds: what one number is of, and between two looks. */
@@ -156,19 +156,9 @@ export function createTraffic(
       };
     },
     run: async (signal) => {
-      let told = '';
-      while (!signal.aborted) {
-        await sleep(PAUSE, signal);
-        try {
-          await look(signal);
-          told = '';
-        } catch (thrown) {
-          const { message } = asCoveyError(thrown);
-          if (!signal.aborted && message !== told)
-            logger.warn(`Cannot count the requests to sites: ${message}`);
-          told = message;
-        }
-      }
+      const onError = ({ message }: Error) => logger.warn(`Cannot count the requests to sites: ${message}`);
+      await sleep(PAUSE, signal);
+      await poll(() => look(signal), { intervalMs: PAUSE, onError }, signal);
     },
   };
 }

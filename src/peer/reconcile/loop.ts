@@ -5,6 +5,7 @@ import type { Container, Engine } from '../../docker/engine.ts';
 import { bringUp } from '../../engine/actions/containers.ts';
 import type { StartAgain } from '../../lease/keeper.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -82,8 +83,7 @@ export function createLoop(deps: LoopDeps): Loop {
   const doing = new Map<string, Promise<boolean>>();
   /** The last of each kind: one comes after the other, and no kind waits for another. */
   const last = new Map<Work, Promise<unknown>>();
-  /** App -> what was said of it last: to say it again is no news. */
-  const said = new Map<string, string>();
+  const logFilter = createLogFilter();
   /** Apps of other masters of which Consul has another record. */
   let disputed: readonly string[] = [];
 
@@ -99,8 +99,7 @@ export function createLoop(deps: LoopDeps): Loop {
   }
 
   function say(app: string, text: string, level: 'warn' | 'error' = 'warn'): void {
-    if (said.get(app) !== text) logger[level]({ app }, text);
-    said.set(app, text);
+    if (logFilter.isNew(text, app)) logger[level]({ app }, text);
   }
 
   const versionOf = (view: View, name: string) => appIn(view, name)?.index ?? 0;
@@ -171,7 +170,7 @@ export function createLoop(deps: LoopDeps): Loop {
       await act(view, name, decision, signal);
       if (work === 'start' || work === 'follow') due.delete(name);
       backOff.succeeded(key, version, rest);
-      said.delete(name);
+      logFilter.clear(name);
       wake();
       return true;
     } catch (thrown) {

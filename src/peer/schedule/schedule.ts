@@ -2,9 +2,11 @@ import { lockKey } from '../../app/keys.ts';
 import type { View } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
+import type { BackoffRange } from '../../lib/retry.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { type Bounds, createBackOff } from '../back-off.ts';
+import { createBackOff } from '../back-off.ts';
 
 export interface Job {
   /** What must not be done twice at a time; of one kind no two jobs have the same. */
@@ -25,7 +27,7 @@ export interface Job {
    * that.
    */
   run(signal: AbortSignal): Promise<'done' | 'soon' | 'later'>;
-  retry: Bounds;
+  retry: BackoffRange;
 }
 
 export interface Kind {
@@ -63,7 +65,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
   const running = new Map<string, { kind: Kind; job: Job; stop: AbortController; done: Promise<void> }>();
   const last = new Map<Kind, readonly Job[]>();
   const backOff = createBackOff();
-  const told = new Map<string, string>();
+  const logFilter = createLogFilter();
   /** Grows when a volume comes or goes. */
   let revision = 0;
   /** Keys of the locks that are held; undefined while Consul does not answer. */
@@ -77,8 +79,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
     app === undefined || !givesWay || locks?.has(lockKey(app)) === false;
 
   function tell(key: string, about: Job['about'], text: string): void {
-    if (told.get(key) !== text) logger.warn(about, text);
-    told.set(key, text);
+    if (logFilter.isNew(text, key)) logger.warn(about, text);
   }
 
   function begin(kind: Kind, job: Job): void {
@@ -91,7 +92,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
         const { first } = job.retry;
         if (outcome === 'done') backOff.succeeded(key, version);
         else backOff.failed(key, version, outcome === 'soon' ? { first, longest: first } : job.retry);
-        told.delete(key);
+        logFilter.clear(key);
       } catch (thrown) {
         if (signal.aborted || stop.signal.aborted) return;
         backOff.failed(key, version, job.retry);
@@ -129,7 +130,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
     for (const kind of kinds) {
       try {
         last.set(kind, await kind.jobs(now));
-        told.delete(kind.failure);
+        logFilter.clear(kind.failure);
       } catch (thrown) {
         tell(kind.failure, {}, `${kind.failure}: ${asCoveyError(thrown).message}`);
         next = Math.min(next, ASK_AGAIN);

@@ -3,13 +3,14 @@ import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { poll } from '../../lib/retry.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 import { keyOf, newKey, type SecretKey } from '../../secrets/cipher.ts';
 import { parseAgreed } from '../../secrets/kept.ts';
 import type { Keyring } from '../../secrets/keyring.ts';
 import type { Keys } from '../../secrets/vault.ts';
 import { connectionTo, type Others } from '../address.ts';
-import { type Asking, askOthers, keepLooking, type LOOKS, liveOthers } from '../others.ts';
+import { type Asking, askOthers, LOOKS, liveOthers } from '../others.ts';
 
 /** For a small file of another node, and for one that takes it from here first; milliseconds. */
 const DEADLINE = { give: 5_000, take: 10_000 };
@@ -58,7 +59,7 @@ export interface NodeKeys extends Keys {
 }
 
 export function createNodeKeys(deps: KeysDeps): NodeKeys {
-  const { node, ring, givers, kv, logger, times } = deps;
+  const { node, ring, givers, kv, logger, times = LOOKS } = deps;
 
   async function keep(key: SecretKey): Promise<SecretKey> {
     await ring.add(key);
@@ -115,7 +116,11 @@ export function createNodeKeys(deps: KeysDeps): NodeKeys {
     follow: (signal) => {
       const tell = ({ message, hint = '' }: CoveyError) =>
         logger.warn(`Apps with secrets cannot start on this node: ${joinSentences([message, hint])}`);
-      return keepLooking(() => look(signal), { tell, times }, signal);
+      return poll(
+        () => look(signal),
+        { intervalMs: times.again, retryMs: times.first, onError: tell },
+        signal,
+      );
     },
   };
 }

@@ -13,6 +13,7 @@ import type { Signs } from '../../lease/signs.ts';
 import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
 import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
@@ -54,7 +55,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   const { memory, node, logger } = deps;
   const running = new Map<string, Promise<void>>();
   /** App -> what was logged of it last. */
-  const told = new Map<string, string>();
+  const logFilter = createLogFilter();
   const asked = new Set<string>();
 
   function look(): void {
@@ -91,8 +92,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   function tell(app: string, why: string): void {
     // How long it lasts is no news.
     const gist = why.replaceAll(/\d+ \w+/g, '');
-    if (gist !== '' && told.get(app) !== gist) logger.warn({ app }, `Cannot fail over the app: ${why}`);
-    told.set(app, gist);
+    if (logFilter.isNew(gist, app) && gist !== '') logger.warn({ app }, `Cannot fail over the app: ${why}`);
   }
 
   /** Never fails. The next look comes after it. */

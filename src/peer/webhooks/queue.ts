@@ -4,6 +4,7 @@ import * as https from 'node:https';
 import type { WebhookFormat } from '../../config/kinds.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
+import { backoffDelay } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched } from '../../lib/watched.ts';
@@ -63,7 +64,7 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
       } catch (thrown) {
         if (signal.aborted) return;
         failed(thrown);
-        const wait = patience.pause * 2 ** (tried - 1);
+        const wait = backoffDelay(tried, { first: patience.pause, longest: Number.POSITIVE_INFINITY });
         const isOver = tried >= patience.tries || Date.now() + wait > until;
         if (isOver || asCoveyError(thrown).code === 'refused') {
           lost += 1;

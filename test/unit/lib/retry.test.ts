@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { backoffDelay, poll } from '../../../src/lib/retry.ts';
+
+it('the backoff starts at the first delay and doubles up to the longest', () => {
+  const delays = [1, 2, 3, 4, 5_000].map((failures) => backoffDelay(failures, { first: 100, longest: 500 }));
+  expect(delays).toEqual([100, 200, 400, 500, 500]);
+});
+
+/** Polls a task that has these outcomes in turn. The signal aborts during the last one. */
+async function reportedErrors(outcomes: (Error | boolean)[], intervalMs: number): Promise<string[]> {
+  const controller = new AbortController();
+  const reported: string[] = [];
+  const task = async () => {
+    const outcome = outcomes.shift();
+    if (outcomes.length === 0) controller.abort();
+    if (outcome instanceof Error) throw outcome;
+    return outcome;
+  };
+  await poll(
+    task,
+    { intervalMs, retryMs: 1, onError: ({ message }) => reported.push(message) },
+    controller.signal,
+  );
+  return reported;
+}
+
+it('poll reports a repeated error once, and again after a success', async () => {
+  const [a, b] = [new Error('a'), new Error('b')];
+  expect(await reportedErrors([a, a, b, true, b, true], 1)).toEqual(['a', 'b', 'b']);
+});
+
+it('poll does not wait for the interval after a failure or an unfinished run', async () => {
+  expect(await reportedErrors([false, new Error('a'), true], 3_600_000)).toEqual(['a']);
+});
+
+it('poll does not report an error after the signal has aborted', async () => {
+  expect(await reportedErrors([new Error('cancelled')], 1)).toEqual([]);
+});
+
+it('poll waits for the interval after a success', async () => {
+  let runs = 0;
+  const options = { intervalMs: 3_600_000, retryMs: 1, onError: () => undefined };
+  await poll(async () => ++runs, options, AbortSignal.timeout(30));
+  expect(runs).toBe(1);
+});
