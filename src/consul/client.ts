@@ -1,10 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { readFileSync } from 'node:fs';
-import type { IncomingHttpHeaders } from 'node:http';
+import { Agent, type IncomingHttpHeaders } from 'node:http';
 import Consul from 'consul';
 import { CoveyError } from '../lib/errors.ts';
 import { hasCode } from '../lib/files.ts';
 import { joinSentences } from '../lib/output-block.ts';
+import { requestConsul } from './http.ts';
 
 /** The local agent's HTTP API. */
 export interface ConsulOptions {
@@ -46,13 +47,13 @@ export interface ConsulClient {
     run: (options: CallOptions) => Promise<unknown>,
     options?: { signal?: AbortSignal | undefined; timeoutMs?: number; waits?: boolean; urgent?: boolean },
   ): Promise<Answer>;
-  /** A PUT with a body that the library would trim to the fields that it knows. */
+  /** A PUT whose path, query or body fields the library does not support. */
   putJson(
     path: string,
     body: unknown,
     options?: { query?: Record<string, string>; signal?: AbortSignal | undefined; timeoutMs?: number },
   ): Promise<Answer>;
-  /** What is at a path that the library does not know. */
+  /** A GET of a path that the library does not support. */
   getJson(
     path: string,
     options?: { query?: Record<string, string>; signal?: AbortSignal | undefined },
@@ -67,21 +68,10 @@ const DEADLINE_MS = 10_000;
 /** Consul resets connections beyond 200 of one address, which all programs of this node are. */
 const AT_ONCE = 128;
 
-/** What the library calls its own requests by. */
-type Papi = Record<
-  '_get' | '_put' | '_delete',
-  (
-    request: Record<string, unknown>,
-    done: (
-      request: { err?: unknown; res?: { body?: unknown } },
-      next: (error: unknown, value?: unknown, fallback?: unknown) => void,
-    ) => void,
-  ) => Promise<unknown>
->;
-
 export function createConsulClient(options: ConsulOptions): ConsulClient {
   const { host, port } = options;
-  const raw = new Consul({ host, port });
+  const agent = new Agent({ keepAlive: true });
+  const raw = new Consul({ host, port, agent });
   const address = `${host}:${port}`;
   const slots = createSlots(AT_ONCE);
 
@@ -124,33 +114,35 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
     }
   }
 
-  const ask = (
-    verb: keyof Papi,
-    about: { path: string; body?: unknown },
-    { query = {}, ...limits }: Parameters<typeof putJson>[2] = {},
+  const send = (
+    method: 'GET' | 'PUT' | 'DELETE',
+    path: string,
+    body: unknown,
+    { query, ...limits }: Parameters<ConsulClient['putJson']>[2] = {},
   ) =>
     call(
-      ({ token: own, ...callOptions }) =>
-        (raw as unknown as Papi)[verb](
-          {
-            ...about,
-            type: 'json',
-            query,
-            ...callOptions,
-            headers: own ? { 'x-consul-token': own } : {},
-          },
-          ({ err, res }, next) => (err ? next(err) : next(false, undefined, [res, res?.body])),
-        ),
+      (given) =>
+        requestConsul(`http://${address}/v1${path}?${new URLSearchParams(query)}`, {
+          method,
+          body,
+          agent,
+          token: given.token,
+          timeoutMs: given.timeout,
+          signal: limits.signal,
+        }),
       limits,
     );
 
-  const putJson: ConsulClient['putJson'] = (path, body, options) => ask('_put', { path, body }, options);
-  const getJson: ConsulClient['getJson'] = async (path, options) =>
-    (await ask('_get', { path }, options)).body;
-
-  const deletePath: ConsulClient['deletePath'] = (path, options) => ask('_delete', { path }, options);
-
-  return { raw, address, token, call, putJson, getJson, deletePath, close: () => raw.destroy() };
+  return {
+    raw,
+    address,
+    token,
+    call,
+    putJson: (path, body, options) => send('PUT', path, body, options),
+    getJson: async (path, options) => (await send('GET', path, undefined, options)).body,
+    deletePath: (path, options) => send('DELETE', path, undefined, options),
+    close: () => agent.destroy(),
+  };
 }
 
 /** Undefined: Consul asks for none. */

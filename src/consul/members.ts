@@ -159,6 +159,7 @@ export function createMembers(consul: ConsulClient): Members {
       await consul.deletePath('/operator/raft/peer', { query: { address }, signal });
       return;
     }
+    // The library's `forceLeave` cannot send `prune`.
     const path = `/agent/force-leave/${encodeURIComponent(node)}`;
     await consul.putJson(path, undefined, { query: forget ? { prune: 'true' } : {}, signal });
   };

@@ -19,7 +19,7 @@ export const hostOfRaftAddress = (address: string): string => address.replace(/^
  */
 export function raftPeers(consul: ConsulClient, signal: AbortSignal | undefined): Promise<string[]> {
   return unlessUnavailable([], signal, async (limit) => {
-    const peers = await consul.getJson('/status/peers', { signal: limit });
+    const { body: peers } = await consul.call((o) => consul.raw.status.peers(o), { signal: limit });
     return z.array(z.string()).nullish().parse(peers) ?? [];
   });
 }
@@ -30,7 +30,7 @@ export function hasLeader(
   signal: AbortSignal | undefined,
 ): Promise<boolean | undefined> {
   return unlessUnavailable(undefined, signal, async (limit) =>
-    Boolean(await consul.getJson('/status/leader', { signal: limit })),
+    Boolean((await consul.call((o) => consul.raw.status.leader(o), { signal: limit })).body),
   );
 }
 
@@ -41,8 +41,12 @@ export async function serverNames(
 ): Promise<[address: string, name: string][]> {
   if (!(await hasLeader(consul, signal))) return [];
   return unlessUnavailable([], signal, async (limit) => {
-    const servers = catalogSchema.parse(await consul.getJson('/catalog/service/consul', { signal: limit }));
-    return servers.map(({ Node, Address, ServicePort }) => [raftAddress(Address, ServicePort), Node]);
+    const { body } = await consul.call((o) => consul.raw.catalog.service.nodes({ ...o, service: 'consul' }), {
+      signal: limit,
+    });
+    return catalogSchema
+      .parse(body)
+      .map(({ Node, Address, ServicePort }) => [raftAddress(Address, ServicePort), Node]);
   });
 }
 

@@ -22,7 +22,8 @@ export async function updateJoinConfig(
   signal: AbortSignal,
 ): Promise<void> {
   const leader = await leaderOf(consul, signal);
-  const servers = z.array(z.string()).parse(await consul.getJson('/status/peers', { signal }));
+  const { body } = await consul.call((o) => consul.raw.status.peers(o), { signal });
+  const servers = z.array(z.string()).parse(body);
   // Before the first election, and while a server replays the Raft log, the list is not current.
   if (leader === undefined || !servers.includes(leader)) return;
   const self = await createMembers(consul).self(signal);
