@@ -2,7 +2,8 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Connection } from '../rpc/connection.ts';
 import { clusterMethods, type Method } from '../rpc/proto.ts';
-import { type Calls, drain, drainSteps } from '../workflows/drain.ts';
+import type { ClusterCalls } from '../workflows/calls.ts';
+import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
 import { drill, drillSteps } from '../workflows/drill.ts';
 import { createOperations, type Operations } from './operations.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
@@ -28,7 +29,7 @@ export interface Peers {
 export function createDesk(peers: Peers, assertOpen: () => void = () => undefined): Desk {
   const stream = (method: string, request: object, signal: AbortSignal) =>
     streamOf<Progress>(peers, operationBy(method), request, signal);
-  const calls: Calls = {
+  const calls: ClusterCalls = {
     ask: async <Reply>(method: string, request: object, signal: AbortSignal) => {
       const [reply] = await Array.fromAsync(asked(peers, method, request, signal));
       return reply as Reply;
@@ -54,14 +55,14 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
     ask: async function* (method, request, signal) {
       // These are made of other operations: no peer plans them.
       if (method === 'Plan' && 'drain' in request)
-        yield { plan: (await drainSteps(calls, Object(request.drain), signal)).plan, warnings: [] };
+        yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
         yield { plan: (await drillSteps(calls, Object(request.drill), signal)).plan, warnings: [] };
       else yield* asked(peers, method, request, signal);
     },
     operations: createOperations((method, request, signal) => {
       assertOpen();
-      if (method === 'Drain') return drain(calls, request, signal);
+      if (method === 'Drain') return runDrainOperation(calls, request, signal);
       if (method === 'Drill') return drillAlone(request, signal);
       return stream(method, request, signal);
     }),

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsReply.ts';
+import type { DeployRequest } from '../generated/covey/v1/DeployRequest.ts';
 import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/NodesReply.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
@@ -8,51 +9,85 @@ import type { StepProgress__Output as StepProgress } from '../generated/covey/v1
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { createWarning, readProgressWarning } from '../lib/warnings.ts';
+import type { ClusterCalls } from './calls.ts';
 import { type Move, planDrain } from './drain-plan.ts';
 import { planWarnings, warned } from './warnings.ts';
 
-/** What the pages ask for; as options of `covey drain`. */
-const wanted = z.object({
+interface DrainOptions {
+  node: string;
+  /** Added to each Deploy request. */
+  deployOptions: { sameCommit: boolean; wait?: boolean };
+  listApps(): Promise<AppsReply>;
+  /** Runs a Deploy. A caller that displays the progress itself resolves to an empty list. */
+  deploy(request: DeployRequest): AsyncIterable<Progress> | Promise<Progress[]>;
+  signal: AbortSignal;
+}
+
+/** Each move yields `started`, any number of `progress` events, and then `moved` or `failed`. */
+export type DrainEvent = { move: Move } & (
+  | { kind: 'started' | 'moved' }
+  | { kind: 'progress'; progress: Progress }
+  | { kind: 'failed'; error: CoveyError }
+);
+
+/** Moves the apps one at a time. Continues after a failed move, and throws only after an abort. */
+export async function* runDrain(
+  moves: readonly Move[],
+  { node, deployOptions, listApps, deploy, signal }: DrainOptions,
+): AsyncGenerator<DrainEvent> {
+  for (const move of moves) {
+    const { app, repo, branch, from, to } = move;
+    yield { move, kind: 'started' };
+    try {
+      // The earlier moves may have taken hours, and another user may have moved this app since.
+      const role = from.master === node ? 'master' : 'slave';
+      if ((await listApps()).apps.some((each) => each.name === app && each[role] === node)) {
+        const request = { repo, branch, ...to, ...deployOptions, requestId: randomUUID() };
+        for await (const progress of await deploy(request)) yield { move, kind: 'progress', progress };
+      }
+      yield { move, kind: 'moved' };
+    } catch (thrown) {
+      if (signal.aborted) throw thrown;
+      yield { move, kind: 'failed', error: asCoveyError(thrown) };
+    }
+  }
+}
+
+/** The request of the web UI. The fields correspond to the options of `covey drain`. */
+const drainRequestSchema = z.object({
   node: z.string().min(1),
   to: z.string().default(''),
   replicas: z.boolean().default(false),
 });
 
-/** The cluster, as what is made of several operations works with it. */
-export interface Calls {
-  /** The one answer of a call. */
-  ask<Reply>(method: string, request: object, signal: AbortSignal): Promise<Reply>;
-  deploy(request: object, signal: AbortSignal): AsyncIterable<Progress>;
-}
-
 /**
- * What `covey drain` does, as an operation whose steps are the apps.
+ * Plans a drain in the form of an operation, with one step per app.
  * @throws CoveyError as `planDrain`
  */
-export async function drainSteps(
-  { ask }: Pick<Calls, 'ask'>,
+export async function planDrainOperation(
+  { ask }: Pick<ClusterCalls, 'ask'>,
   request: object,
   signal: AbortSignal,
 ): Promise<{ plan: Plan; moves: readonly Move[] }> {
-  const { node, ...options } = wanted.parse(request);
+  const { node, ...options } = drainRequestSchema.parse(request);
   const [{ apps }, { nodes }] = await Promise.all([
     ask<AppsReply>('Apps', {}, signal),
     ask<NodesReply>('Nodes', {}, signal),
   ]);
   const { moves, replicas, services, unreadable } = planDrain({ node, ...options }, { apps, nodes });
-  const stays = (subject: string, apps: readonly string[], what: string) =>
+  const notDrained = (subject: string, apps: readonly string[], reason: string) =>
     apps.length === 0
       ? []
       : [
           createWarning('node-not-drained', {
             node,
             subject,
-            message: `${node} ${what}: ${apps.join(', ')}.`,
+            message: `${node} ${reason}: ${apps.join(', ')}.`,
           }),
         ];
   const warnings = [
-    ...stays('replicas', replicas, 'keeps the replicas of these apps'),
-    ...stays('services', services, 'keeps running services of these apps, because of `covey.nodes`'),
+    ...notDrained('replicas', replicas, 'keeps the replicas of these apps'),
+    ...notDrained('services', services, 'keeps running services of these apps, because of `covey.nodes`'),
     ...unreadable.map(({ app, error }) =>
       createWarning('app-not-moved', {
         app,
@@ -64,14 +99,25 @@ export async function drainSteps(
   const steps = moves.map((move) => ({
     id: move.app,
     node: move.to.master,
-    title: titleOf(move),
+    title: stepTitle(move),
     afterCommit: false,
   }));
-  const about = { app: node, operation: 'drain', snapshots: [], target: '', from: '', expected: null };
-  return { plan: { ...about, steps, ...planWarnings(warnings) }, moves };
+  return {
+    plan: {
+      app: node,
+      operation: 'drain',
+      snapshots: [],
+      target: '',
+      from: '',
+      expected: null,
+      steps,
+      ...planWarnings(warnings),
+    },
+    moves,
+  };
 }
 
-const titleOf = ({ app, from, to }: Move): string =>
+const stepTitle = ({ app, from, to }: Move): string =>
   from.master === to.master
     ? to.slave
       ? `move the replica of ${app} to ${to.slave}`
@@ -79,57 +125,54 @@ const titleOf = ({ app, from, to }: Move): string =>
     : `move ${app} from ${from.master}${to.slave ? `, replica on ${to.slave}` : ''}`;
 
 /**
- * Moves one app after the other. Where one fails the others are moved all the same, and the end
- * says so.
+ * Plans and runs a drain, and reports it as the progress of one operation. The apps keep their
+ * running commits.
+ * @throws CoveyError `failed` after the last move if any move failed
  */
-export async function* drain(calls: Calls, request: object, signal: AbortSignal): AsyncGenerator<Progress> {
-  const { plan, moves } = await drainSteps(calls, request, signal);
-  const said = (progress: Partial<Progress>) => progress as Progress;
-  yield said({ plan });
+export async function* runDrainOperation(
+  calls: ClusterCalls,
+  request: object,
+  signal: AbortSignal,
+): AsyncGenerator<Progress> {
+  const { plan, moves } = await planDrainOperation(calls, request, signal);
+  const node = plan.app;
+  yield { plan } as Progress;
   const failed: string[] = [];
-  for (const move of moves) {
-    const about = { id: move.app, node: move.to.master, title: titleOf(move) };
-    const step = (state: 'RUNNING' | 'DONE' | 'FAILED', detail = '') =>
-      said({ step: { ...about, state, detail } as StepProgress });
-    yield step('RUNNING');
-    try {
-      if (await isThere(calls, move, plan.app, signal)) {
-        const { repo, branch, to } = move;
-        const deploy = { repo, branch, ...to, sameCommit: true, requestId: randomUUID() };
-        for await (const progress of calls.deploy(deploy, signal)) {
-          const { step: its } = progress;
-          const warning = readProgressWarning(progress);
-          if (its) yield step('RUNNING', `${its.title} on ${its.node}`);
-          if (warning) yield warned(move.app, { ...warning, message: `${move.app}: ${warning.message}` });
-        }
-      }
-      yield step('DONE');
-    } catch (thrown) {
-      if (signal.aborted) throw thrown;
-      failed.push(move.app);
-      const { message, hint } = asCoveyError(thrown);
-      yield step('FAILED', message);
-      const text = {
-        message: joinSentences([`${move.app} is not moved: ${message}`]),
-        ...(hint && { fix: hint }),
-      };
-      yield warned(move.app, createWarning('app-not-moved', { node: plan.app, ...text }));
-    }
+  for await (const event of runDrain(moves, {
+    node,
+    deployOptions: { sameCommit: true },
+    listApps: () => calls.ask('Apps', {}, signal),
+    deploy: (deploy) => calls.deploy(deploy, signal),
+    signal,
+  })) {
+    if (event.kind === 'failed') failed.push(event.move.app);
+    yield* toProgress(event, node);
   }
   if (failed.length === 0) return;
-  throw new CoveyError('failed', `${failed.length} of ${moves.length} apps are still on ${plan.app}.`, {
-    hint: `Fix the errors of ${failed.join(', ')}, then drain ${plan.app} again to move the remaining apps.`,
+  throw new CoveyError('failed', `${failed.length} of ${moves.length} apps are still on ${node}.`, {
+    hint: `Fix the errors of ${failed.join(', ')}, then drain ${node} again to move the remaining apps.`,
   });
 }
 
-/** The moves before may have taken hours, and somebody else may have moved the app. */
-async function isThere(
-  { ask }: Calls,
-  { app, from }: Move,
-  node: string,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const { apps } = await ask<AppsReply>('Apps', {}, signal);
-  const role = from.master === node ? 'master' : 'slave';
-  return apps.some((each) => each.name === app && each[role] === node);
+function* toProgress(event: DrainEvent, node: string): Generator<Progress> {
+  const { app, to } = event.move;
+  const update = (state: StepProgress['state'], detail = '') =>
+    ({ step: { id: app, node: to.master, title: stepTitle(event.move), state, detail } }) as Progress;
+  if (event.kind === 'progress') {
+    const { step } = event.progress;
+    const warning = readProgressWarning(event.progress);
+    if (step) yield update('RUNNING', `${step.title} on ${step.node}`);
+    if (warning) yield warned(app, { ...warning, message: `${app}: ${warning.message}` });
+  } else if (event.kind === 'failed') {
+    const { message, hint } = event.error;
+    yield update('FAILED', message);
+    yield warned(
+      app,
+      createWarning('app-not-moved', {
+        node,
+        message: joinSentences([`${app} is not moved: ${message}`]),
+        ...(hint && { fix: hint }),
+      }),
+    );
+  } else yield update(event.kind === 'started' ? 'RUNNING' : 'DONE');
 }

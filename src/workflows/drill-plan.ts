@@ -5,6 +5,9 @@ import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
 
+/** Requests per second. */
+export const DEFAULT_DRILL_RATE = 50;
+
 /** One thing that is done to the app, and what became of the requests that began meanwhile. */
 export interface Phase extends Summary {
   phase: 'redeploy' | 'there' | 'back';

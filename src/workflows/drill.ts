@@ -11,13 +11,10 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
-import type { Calls } from './drain.ts';
-import { type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
+import type { ClusterCalls } from './calls.ts';
+import { DEFAULT_DRILL_RATE, type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
 import { bringHome, type Driller, runDrill } from './drill-run.ts';
 import { planWarnings, warned } from './warnings.ts';
-
-/** Requests a second, as `covey drill` sends them unless it is told otherwise. */
-const RATE = 50;
 
 /** Between two looks at how it goes, in milliseconds. */
 const LOOK = 1_000;
@@ -63,7 +60,7 @@ function halved({ span, requests, failed, longest }: Load): Load {
 }
 
 /** What it would do, and whether its user may: that is asked before any request is sent. */
-export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, signal: AbortSignal) {
+export async function drillSteps({ ask }: Pick<ClusterCalls, 'ask'>, request: object, signal: AbortSignal) {
   const { app: name } = wanted.parse(request);
   const [{ app }, { nodes }] = await Promise.all([
     ask<AppReply & { app: App }>('App', { app: name }, signal),
@@ -75,7 +72,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
   const drill: Drill = {
     app: name,
     sites: sites.map(urlOf),
-    rate: RATE,
+    rate: DEFAULT_DRILL_RATE,
     failures: [],
     ...planDrill(app, { to: '', redeployOnly: false }, nodes),
   };
@@ -86,7 +83,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
     title: titles[phase],
     afterCommit: false,
   }));
-  const message = `The drill sends ${RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
+  const message = `The drill sends ${DEFAULT_DRILL_RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
   const plan: Plan = {
     app: name,
     operation: 'drill',
@@ -102,7 +99,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
 
 /** What `covey drill` does, and each second how the requests fare. */
 export async function* drill(
-  calls: Calls,
+  calls: ClusterCalls,
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Progress & { load?: Load }> {

@@ -3,7 +3,7 @@ import { CoveyError } from '../../src/lib/errors.ts';
 import type { Desk } from '../../src/ui/desk.ts';
 import { createOperations } from '../../src/ui/operations.ts';
 import { createTerminals } from '../../src/ui/terminals.ts';
-import { drainSteps } from '../../src/workflows/drain.ts';
+import { planDrainOperation } from '../../src/workflows/drain.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -260,7 +260,7 @@ export function deskOf(
       }
       if (method === 'Plan' && 'drain' in request) {
         const ask = async <Reply>(asked: string) => told[asked]?.({}) as Reply;
-        const { plan } = await drainSteps({ ask }, Object(request.drain), signal);
+        const { plan } = await planDrainOperation({ ask }, Object(request.drain), signal);
         return yield { plan, warnings: [] };
       }
       const answer = told[method];

@@ -5,7 +5,13 @@ import { urlOf } from '../../drill/sites.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { type Drill, drillable, planDrill, targetsOf } from '../../workflows/drill-plan.ts';
+import {
+  DEFAULT_DRILL_RATE,
+  type Drill,
+  drillable,
+  planDrill,
+  targetsOf,
+} from '../../workflows/drill-plan.ts';
 import { bringHome, type Driller, runDrill } from '../../workflows/drill-run.ts';
 import { problems } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
@@ -59,7 +65,7 @@ export function drill(): Command {
     .option('--redeploy-only', 'redeploy the app without moving it')
     .option(
       '--rate <n>',
-      `send this many requests per second, at most ${MOST_PER_SECOND} (default: 50)`,
+      `send this many requests per second, at most ${MOST_PER_SECOND} (default: ${DEFAULT_DRILL_RATE})`,
       rate,
     )
     .option('--path <path>', "request this path (default: the path in the site's address)", path)
@@ -81,7 +87,7 @@ export function drill(): Command {
         const planned: Drill = {
           app: app.name,
           sites: sites.map(urlOf),
-          rate: options.rate ?? 50,
+          rate: options.rate ?? DEFAULT_DRILL_RATE,
           ...planDrill(app, { to, redeployOnly }, nodes),
           failures: [],
         };

@@ -1,7 +1,6 @@
-import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
-import { asCoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
+import { type DrainEvent, runDrain } from '../../workflows/drain.ts';
 import {
   assertSpared,
   type DrainPlan,
@@ -25,13 +24,13 @@ interface Options {
   yes?: boolean;
 }
 
-/** What became of it; with `--json` as it is. */
-interface Drained {
+/** The plan and the result of a drain. `--json` prints this object. */
+interface DrainReport {
   node: string;
   moves: Omit<Move, 'repo' | 'branch'>[];
   /** Apps that keep their replica on the node. */
   replicas: string[];
-  /** Apps that have services there as on other nodes, by the label covey.nodes. */
+  /** Apps with services that stay on the node because of the `covey.nodes` label. */
   services: string[];
   moved: string[];
   failed: { app: string; code: string; message: string }[];
@@ -74,8 +73,9 @@ export function drain(): Command {
       assertAnswerable({ plan: planOnly || check, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
+        const listApps = () => connection.call(clusterMethods.Apps, {}, { signal });
         const [{ apps }, { nodes }] = await Promise.all([
-          connection.call(clusterMethods.Apps, {}, { signal }),
+          listApps(),
           connection.call(clusterMethods.Nodes, {}, { signal }),
         ]);
         if (check) {
@@ -85,29 +85,33 @@ export function drain(): Command {
           return;
         }
         const plan = planDrain({ node, to, replicas }, { apps, nodes });
-        const drained = begun(node, plan);
-        const ends = planOnly || plan.moves.length === 0;
-        if (!json) print(planText(drained));
-        else if (ends || !yes) printJson(drained);
-        if (drained.failed.length > 0) process.exitCode = problems;
-        if (ends || (!yes && !(await confirmed('Move these apps?', session)))) return;
+        const report = createReport(node, plan);
+        const isFinished = planOnly || plan.moves.length === 0;
+        if (!json) print(planText(report));
+        else if (isFinished || !yes) printJson(report);
+        if (report.failed.length > 0) process.exitCode = problems;
+        if (isFinished || (!yes && !(await confirmed('Move these apps?', session)))) return;
         try {
-          for (const move of plan.moves) await moveOne(move, drained, options, session);
-          // The old master of an app that runs on several nodes may be one of them from now on.
-          drained.services = servicesOn(
+          for await (const event of runDrain(plan.moves, {
             node,
-            (await connection.call(clusterMethods.Apps, {}, { signal })).apps,
-          );
+            deployOptions: { wait: options.wait ?? false, sameCommit: options.sameCommit ?? false },
+            listApps,
+            deploy: (request) => operate(session, clusterMethods.Deploy, request).then(() => []),
+            signal,
+          }))
+            await reportEvent(event, report, session);
+          // If an app runs on several nodes, its previous master may now run one of its services.
+          report.services = servicesOn(node, (await listApps()).apps);
         } finally {
-          if (drained.failed.length > 0) process.exitCode = problems;
-          if (json) printJson(drained);
-          else print(await session.shorten(resultText(drained)));
+          if (report.failed.length > 0) process.exitCode = problems;
+          if (json) printJson(report);
+          else print(await session.shorten(resultText(report)));
         }
       });
     });
 }
 
-function begun(node: string, { moves, replicas, services, unreadable }: DrainPlan): Drained {
+function createReport(node: string, { moves, replicas, services, unreadable }: DrainPlan): DrainReport {
   return {
     node,
     moves: moves.map(({ app, from, to }) => ({ app, from, to })),
@@ -118,45 +122,23 @@ function begun(node: string, { moves, replicas, services, unreadable }: DrainPla
   };
 }
 
-/** A failure is put down, and the next one's turn comes; only an interrupt ends it all. */
-async function moveOne(move: Move, drained: Drained, options: Options, session: Session): Promise<void> {
-  const { app, repo, branch, to } = move;
-  const { signal, json, shorten } = session;
-  const { wait = false, sameCommit = false } = options;
-  if (!json) print(await shorten(`\n${app}: ${changeOf(move)}`));
-  try {
-    if (await isThere(move, drained.node, session)) {
-      const request = {
-        repo,
-        branch,
-        master: to.master,
-        slave: to.slave,
-        wait,
-        sameCommit,
-        requestId: randomUUID(),
-      };
-      await operate(session, clusterMethods.Deploy, request);
-    }
-    drained.moved.push(app);
-  } catch (thrown) {
-    // It says what became of the move that ran.
-    if (signal.aborted) throw thrown;
-    const { code, message, hint } = asCoveyError(thrown);
-    drained.failed.push({ app, code, message });
-    if (!json) print(harmless(await shorten(`${app}: ${message}`)));
-    if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(plain(line));
-  }
+/** Records an event in the report, and prints it unless the output is JSON. */
+async function reportEvent(
+  event: DrainEvent,
+  report: DrainReport,
+  { json, shorten }: Session,
+): Promise<void> {
+  const { app } = event.move;
+  if (event.kind === 'started' && !json) print(await shorten(`\n${app}: ${moveText(event.move)}`));
+  if (event.kind === 'moved') report.moved.push(app);
+  if (event.kind !== 'failed') return;
+  const { code, message, hint } = event.error;
+  report.failed.push({ app, code, message });
+  if (!json) print(harmless(await shorten(`${app}: ${message}`)));
+  if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(plain(line));
 }
 
-/** The moves before may have taken hours, and somebody else may have moved the app. */
-async function isThere({ app, from }: Move, node: string, { connection, signal }: Session): Promise<boolean> {
-  const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
-  const role = from.master === node ? 'master' : 'slave';
-  return apps.some((each) => each.name === app && each[role] === node);
-}
-
-/** What goes where, then what stays, and what is not known. */
-function planText({ node, moves, replicas, services, failed }: Drained): string {
+function planText({ node, moves, replicas, services, failed }: DrainReport): string {
   const rows = moves.map(({ app, from, to }) => [
     app,
     arrow(from.master, to.master),
@@ -175,7 +157,7 @@ function planText({ node, moves, replicas, services, failed }: Drained): string 
   ].join('\n');
 }
 
-function resultText({ node, moves, services, moved, failed }: Drained): string {
+function resultText({ node, moves, services, moved, failed }: DrainReport): string {
   const counted = `\nMoved ${moved.length} of ${moves.length} apps off ${node}.`;
   const stay = [
     `${node} is not empty. It runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
@@ -188,7 +170,7 @@ function resultText({ node, moves, services, moved, failed }: Drained): string {
   ].join('\n');
 }
 
-const changeOf = ({ from, to }: Move): string =>
+const moveText = ({ from, to }: Move): string =>
   from.master === to.master ? `replica ${arrow(from.slave, to.slave)}` : arrow(from.master, to.master);
 
 const arrow = (from: string, to: string): string =>

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Calls } from '../../../src/workflows/drain.ts';
+import type { ClusterCalls } from '../../../src/workflows/calls.ts';
 import { drill, type Load } from '../../../src/workflows/drill.ts';
 import { madeUpOperation } from '../../support/made-up-desk.ts';
 import { shop, startCluster } from '../cli/drill-nodes.ts';
@@ -22,7 +22,7 @@ async function drilled(during: (nodes: Awaited<ReturnType<typeof startCluster>>[
   const { nodes } = cluster;
   const app = { ...shop(), maintenance: false };
   const asked: string[] = [];
-  const calls: Calls = {
+  const calls: ClusterCalls = {
     ask: async <Reply>(method: string) => {
       asked.push(method);
       const members = nodes.map(({ name, address }) => ({ name, address, state: 'alive', version: '1' }));

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { type Calls, drain, drainSteps } from '../../../src/workflows/drain.ts';
+import type { ClusterCalls } from '../../../src/workflows/calls.ts';
+import { planDrainOperation, runDrainOperation } from '../../../src/workflows/drain.ts';
 
 const { signal } = new AbortController();
 
@@ -29,7 +30,7 @@ function cluster(fails: readonly string[] = [], hint = '') {
     slaves: 0,
   }));
   const requests: Record<string, unknown>[] = [];
-  const calls: Calls = {
+  const calls: ClusterCalls = {
     ask: async <Reply>(method: string) => (method === 'Apps' ? { apps } : { nodes }) as Reply,
     deploy: async function* (request) {
       const { repo } = request as { repo: string };
@@ -45,7 +46,7 @@ function cluster(fails: readonly string[] = [], hint = '') {
 
 test('a drain shows first what goes where, and what stays', async () => {
   const { calls, requests } = cluster();
-  const { plan } = await drainSteps(calls, { node: 'n1' }, signal);
+  const { plan } = await planDrainOperation(calls, { node: 'n1' }, signal);
   expect(plan.steps.map(({ title, node }) => `${title} -> ${node}`)).toEqual([
     'move blog from n1, replica on n1 -> n2',
     'move shop from n1 -> n3',
@@ -55,9 +56,11 @@ test('a drain shows first what goes where, and what stays', async () => {
     'n1 keeps the replicas of these apps: mail.',
     'odd is not moved: it cannot be read.',
   ]);
-  const all = await drainSteps(calls, { node: 'n1', replicas: true }, signal);
+  const all = await planDrainOperation(calls, { node: 'n1', replicas: true }, signal);
   expect(all.plan.steps.map(({ title }) => title)).toContain('move the replica of mail to n3');
-  await expect(drainSteps(calls, { node: 'n9' }, signal)).rejects.toMatchObject({ code: 'not-found' });
+  await expect(planDrainOperation(calls, { node: 'n9' }, signal)).rejects.toMatchObject({
+    code: 'not-found',
+  });
   expect(requests).toEqual([]);
 });
 
@@ -65,7 +68,7 @@ test('apps move one after the other, but what somebody else has moved; a failure
   const { calls, requests } = cluster(['shop']);
   const told: Progress[] = [];
   const draining = (async () => {
-    for await (const progress of drain(calls, { node: 'n1' }, signal)) told.push(progress);
+    for await (const progress of runDrainOperation(calls, { node: 'n1' }, signal)) told.push(progress);
   })();
   await expect(draining).rejects.toMatchObject({
     message: '1 of 3 apps are still on n1.',
@@ -88,7 +91,8 @@ test('the warning about a failed move includes its hint', async () => {
   const { calls } = cluster(['shop'], 'Move them together.');
   const warnings: string[] = [];
   const draining = (async () => {
-    for await (const { warning } of drain(calls, { node: 'n1' }, signal)) if (warning) warnings.push(warning);
+    for await (const { warning } of runDrainOperation(calls, { node: 'n1' }, signal))
+      if (warning) warnings.push(warning);
   })();
   await expect(draining).rejects.toMatchObject({ code: 'failed' });
   expect(warnings).toEqual(['shop is not moved: no way to git. Move them together.']);
