@@ -1,10 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import type { Dirent } from 'node:fs';
-import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { hasCode, mountPoints, syncFolder } from '../lib/files.ts';
+import { exists, hasCode, mountPoints, syncFolder } from '../lib/files.ts';
+
+export { exists };
 
 /** Other programs' files on the same disk are written too, in milliseconds. */
 const SYNC_TIMEOUT = 10 * 60_000;
@@ -108,14 +110,4 @@ async function entriesOf(root: string): Promise<Dirent[]> {
     if (hasCode(thrown, 'ENOENT')) return [];
     throw thrown;
   });
-}
-
-export async function exists(target: string): Promise<boolean> {
-  try {
-    await access(target);
-    return true;
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENOTDIR')) return false;
-    throw thrown;
-  }
 }

@@ -1,7 +1,8 @@
 import path from 'node:path';
-import { exists } from '../docker/folder.ts';
 import { type RunOptions, type RunOutcome, run, withUsualModes } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { exists } from '../lib/files.ts';
+import { gitConfigEnv } from '../lib/git-config.ts';
 import { redactUrl } from './names.ts';
 
 export interface GitSettings {
@@ -26,8 +27,8 @@ interface GitCallOptions extends Pick<RunOptions, 'accept' | 'cwd' | 'env' | 'in
 }
 
 /**
- * Runs git. On an abort simple-git ends git alone, and its children (git-remote-https, ssh,
- * git-lfs) hang on; this ends the whole process group.
+ * Runs git in a process group. An abort also terminates its children (git-remote-https, ssh,
+ * git-lfs), which simple-git would leave running.
  */
 export type CallGit = (args: readonly string[], options: GitCallOptions) => Promise<RunOutcome>;
 
@@ -54,26 +55,12 @@ export function makeCallGit(settings: GitSettings & { protocols?: readonly strin
       GIT_HTTP_LOW_SPEED_LIMIT: '1',
       GIT_HTTP_LOW_SPEED_TIME: String(silenceSeconds),
       GIT_ALLOW_PROTOCOL: protocols.join(':'),
-      ...gitConfig(config),
+      ...gitConfigEnv(config),
       ...env,
     };
     const more = { env: environment, redact: redactUrl, label: `git ${args[0]}` };
     return withUsualModes(() => run('git', args, { ...options, ...more }));
   };
-}
-
-/** A container may have made a release's folder its own, and git refuses other people's. */
-export const ANY_OWNER = { 'safe.directory': '*' };
-
-export function gitConfig(config: Readonly<Record<string, string>>): Record<string, string> {
-  const entries = Object.entries(config);
-  return Object.fromEntries([
-    ['GIT_CONFIG_COUNT', String(entries.length)],
-    ...entries.flatMap(([key, value], index) => [
-      [`GIT_CONFIG_KEY_${index}`, key],
-      [`GIT_CONFIG_VALUE_${index}`, value],
-    ]),
-  ]);
 }
 
 /** Ssh with this node's key, as one text. The folder's name is checked, so a shell may read it. */

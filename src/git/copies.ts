@@ -1,11 +1,13 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { discard, exists } from '../docker/folder.ts';
+import type { SimpleGit } from 'simple-git';
+import { discard } from '../docker/folder.ts';
 import { feed, outputOf, type RunOutcome, run } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { syncFolder } from '../lib/files.ts';
+import { exists, syncFolder } from '../lib/files.ts';
+import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
-import { gitConfig } from './call.ts';
+import { runLocalGit } from './local.ts';
 import { assertCommit } from './names.ts';
 
 /** Folder below all releases, with a bare repository for each app that was pushed here. */
@@ -51,7 +53,7 @@ const ALONE = {
   GIT_CONFIG_GLOBAL: '/dev/null',
   GIT_CONFIG_NOSYSTEM: '1',
   GIT_ALLOW_PROTOCOL: 'none',
-  ...gitConfig({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
+  ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
 };
 
 export function createCopies(root: string, { most = MOST } = {}): Copies {
@@ -76,14 +78,33 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
     });
   };
 
-  /** False too where one of them is not there. */
+  const localGit = (
+    app: string,
+    label: string,
+    command: (git: SimpleGit) => Promise<string>,
+    { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
+  ) =>
+    runLocalGit(label, command, {
+      cwd: of(app),
+      env: { ...ALONE, ...env },
+      signal,
+      accept,
+      timeoutMs: TIMEOUT,
+    });
+
+  /** Also returns false if either commit is missing. */
   async function isBefore(
     app: string,
     [earlier, later]: readonly [string, string],
     options: { signal: AbortSignal; env?: Environment },
   ): Promise<boolean> {
-    const args = ['merge-base', '--is-ancestor', earlier, later];
-    return (await git(app, args, { ...options, accept: [0, 1, 128] })).exitCode === 0;
+    const { exitCode } = await localGit(
+      app,
+      'git merge-base',
+      (git) => git.raw(['merge-base', '--is-ancestor', earlier, later]),
+      { ...options, accept: [0, 1, 128] },
+    );
+    return exitCode === 0;
   }
 
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
@@ -93,8 +114,13 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
 
   async function newest(app: string, signal: AbortSignal): Promise<string | undefined> {
     if (!(await exists(of(app)))) return undefined;
-    const args = ['rev-parse', '--quiet', '--verify', 'HEAD'];
-    return (await git(app, args, { signal, accept: [0, 1, 128] })).stdout.trim() || undefined;
+    const { stdout } = await localGit(
+      app,
+      'git rev-parse',
+      (git) => git.revparse(['--quiet', '--verify', 'HEAD']),
+      { signal, accept: [0, 1, 128] },
+    );
+    return stdout || undefined;
   }
 
   async function* bounded(app: string, pack: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -157,7 +183,7 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
       } finally {
         await rm(incoming, { recursive: true, force: true });
       }
-      await git(app, ['update-ref', 'HEAD', commit], { signal });
+      await localGit(app, 'git update-ref', (git) => git.raw(['update-ref', 'HEAD', commit]), { signal });
       const isReplaced = last !== undefined && !(await isBefore(app, [last, commit], { signal }));
       // What no commit needs any more would count as part of it for ever.
       await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });

@@ -2,13 +2,14 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { simpleGit } from 'simple-git';
-import { exists, placeDeployment } from '../docker/folder.ts';
+import { placeDeployment } from '../docker/folder.ts';
 import { baseEnvironment } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { readIfThere } from '../lib/files.ts';
+import { exists, readIfThere } from '../lib/files.ts';
+import { TRUST_ANY_OWNER } from '../lib/git-config.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { notAllowed } from './allowed.ts';
-import { ANY_OWNER, type GitSettings, makeCallGit, unreadable } from './call.ts';
+import { type GitSettings, makeCallGit, unreadable } from './call.ts';
 import { assertBranch, assertCommit, assertRepo, redactUrl } from './names.ts';
 import { fetchTree } from './tree.ts';
 
@@ -116,7 +117,7 @@ async function commitOf(dir: string): Promise<string> {
   if (!(await exists(path.join(dir, '.git'))))
     throw new CoveyError('not-found', `${dir} is not a git checkout.`);
   try {
-    const config = Object.entries(ANY_OWNER).map((setting) => setting.join('='));
+    const config = Object.entries(TRUST_ANY_OWNER).map((setting) => setting.join('='));
     return await simpleGit({ baseDir: dir, config }).env(baseEnvironment).revparse(['HEAD']);
   } catch (error) {
     throw new CoveyError(

@@ -3,9 +3,9 @@ import { createReadStream } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { exists } from '../docker/folder.ts';
 import type { RunOutcome } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { exists } from '../lib/files.ts';
 
 /** Settings that make git leave pointers where Git LFS has the files. */
 export const withoutLfs = {

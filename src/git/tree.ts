@@ -1,9 +1,9 @@
 import { chmod, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { exists } from '../docker/folder.ts';
 import type { RunOptions } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { exists } from '../lib/files.ts';
 import { assertAllowed, assertLfsAllowed } from './allowed.ts';
 import { type CallGit, type CallOptions, type Fetched, unreadable } from './call.ts';
 import { fetchLfs, keepLfs, withoutLfs } from './lfs.ts';

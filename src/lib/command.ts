@@ -103,19 +103,13 @@ export async function run(
   return outcome(result, tail.join('\n'));
 
   function outcome(result: Ended, said: string): RunOutcome {
-    if (result.timedOut) throw new CoveyError('timeout', `${label} timed out after ${timeoutMs / 1000} s.`);
+    if (result.timedOut) throw commandTimeout(label, timeoutMs);
     if (result.isCanceled && signal) throw abortError(signal, label);
-    if (result.code === 'ENOENT') {
-      throw cwd === undefined
-        ? notInstalled(file)
-        : new CoveyError(
-            'unavailable',
-            `Cannot run ${label}: either ${file} is not installed or the directory ${cwd} does not exist.`,
-          );
-    }
+    if (result.code === 'ENOENT')
+      throw cwd === undefined ? notInstalled(file) : commandNotStarted(file, label, cwd);
     const { exitCode } = result;
     if (exitCode === undefined || !accept.includes(exitCode)) {
-      throw failure(result, label, said);
+      throw commandFailure(result, label, said);
     }
     return { exitCode, stdout: text(result.stdout), stderr: text(result.stderr) };
   }
@@ -167,7 +161,7 @@ export function assertEndedWell(
   if (result.exitCode === 0) return;
   if (result.isCanceled) throw abortError(signal, label);
   if (result.code === 'ENOENT') throw notInstalled(file);
-  throw failure(result, label, text(result.stderr));
+  throw commandFailure(result, label, text(result.stderr));
 }
 
 /** A command of which one side is a stream. */
@@ -256,7 +250,7 @@ export async function feed(
   }
 }
 
-function failure(
+export function commandFailure(
   { exitCode, signal, code }: Pick<Ended, 'exitCode' | 'signal' | 'code'>,
   label: string,
   said: string,
@@ -283,6 +277,15 @@ export function withUsualModes<T>(start: () => T): T {
 function notInstalled(file: string): CoveyError {
   return new CoveyError('unavailable', `${file} is not installed on this node.`);
 }
+
+export const commandNotStarted = (file: string, label: string, cwd: string): CoveyError =>
+  new CoveyError(
+    'unavailable',
+    `Cannot run ${label}: either ${file} is not installed or the directory ${cwd} does not exist.`,
+  );
+
+export const commandTimeout = (label: string, timeoutMs: number): CoveyError =>
+  new CoveyError('timeout', `${label} timed out after ${timeoutMs / 1000} s.`);
 
 /** The error of a call that its caller gave up: the caller's own reason if it is one of ours. */
 export function abortError(signal: AbortSignal, what: string): CoveyError {

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { link, mkdir, open, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises';
+import { access, link, mkdir, open, readFile, realpath, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { CoveyError } from './errors.ts';
 
@@ -9,6 +9,16 @@ export async function ifThere<T>(asked: Promise<T>): Promise<T | undefined> {
     return await asked;
   } catch (thrown) {
     if (hasCode(thrown, 'ENOENT')) return undefined;
+    throw thrown;
+  }
+}
+
+export async function exists(target: string): Promise<boolean> {
+  try {
+    await access(target);
+    return true;
+  } catch (thrown) {
+    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENOTDIR')) return false;
     throw thrown;
   }
 }

@@ -2,8 +2,7 @@ import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode, readIfThere, writeIfChanged } from '../../lib/files.ts';
-import { exists } from '../folder.ts';
+import { exists, hasCode, readIfThere, writeIfChanged } from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
 import { SEALED_FILE } from './sealed.ts';
 

@@ -1,7 +1,7 @@
 import path from 'node:path';
-import { ANY_OWNER, gitConfig } from '../../git/call.ts';
 import { run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { gitConfigEnv, TRUST_ANY_OWNER } from '../../lib/git-config.ts';
 import { dockerEnvironment } from './compose.ts';
 
 const MINUTE = 60_000;
@@ -48,7 +48,7 @@ export async function runScript({
     env: {
       ...dockerEnvironment(dockerConfig === undefined ? {} : { dockerConfig }),
       COMPOSE_PROJECT_NAME: project,
-      ...gitConfig(ANY_OWNER),
+      ...gitConfigEnv(TRUST_ANY_OWNER),
     },
     label: script,
   });

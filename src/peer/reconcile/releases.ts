@@ -5,11 +5,11 @@ import type { RecordedApp, View } from '../../cluster/view.ts';
 import { readSealed } from '../../docker/compose/release-files.ts';
 import { imagesIn, imagesOfAll } from '../../docker/compose/sealed.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { exists } from '../../docker/folder.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
 import { keptRepository } from '../../docker/images/image-name.ts';
 import { isOtherArchitecture } from '../../lib/architecture.ts';
 import { CoveyError } from '../../lib/errors.ts';
+import { exists } from '../../lib/files.ts';
 
 export interface ReleasesDeps {
   node: string;

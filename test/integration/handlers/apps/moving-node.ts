@@ -3,7 +3,6 @@ import path from 'node:path';
 import type { Release } from '../../../../src/app/release.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
-import { exists } from '../../../../src/docker/folder.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { createActions, type NodeActions } from '../../../../src/engine/actions/table.ts';
 import { openFences } from '../../../../src/engine/fences.ts';
@@ -13,6 +12,7 @@ import { createTurns } from '../../../../src/engine/turns.ts';
 import type { StepEvent } from '../../../../src/generated/covey/v1/StepEvent.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { exists } from '../../../../src/lib/files.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openStore, type Store } from '../../../../src/volumes/store.ts';
 

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
-import { exists } from '../../../../src/docker/folder.ts';
 import type { ActionDeps } from '../../../../src/engine/actions/action.ts';
 import { createActions } from '../../../../src/engine/actions/table.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { exists } from '../../../../src/lib/files.ts';
 
 let root: string;
 beforeEach(async () => {

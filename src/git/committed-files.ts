@@ -1,0 +1,213 @@
+import { lstat, mkdir, mkdtemp, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { type RunOptions, type RunOutcome, run } from '../lib/command.ts';
+import { asCoveyError } from '../lib/errors.ts';
+import { hasCode, readIfThere } from '../lib/files.ts';
+import { gitConfigEnv } from '../lib/git-config.ts';
+import { isPointedTo } from './lfs.ts';
+import { runLocalGit } from './local.ts';
+
+/** Compares raw bytes: a commit may contain files that its own attributes would convert. */
+const RAW_ATTRIBUTES = '* -text -ident -filter -working-tree-encoding\n';
+
+/** Removing files one at a time takes several times as long. */
+const REMOVE_BATCH_SIZE = 500;
+
+/** The comparison reads all files, which may be many gigabytes. */
+const COMPARE_TIMEOUT_MS = 30 * 60_000;
+
+type CallGit = (args: readonly string[], options?: Pick<RunOptions, 'input'>) => Promise<RunOutcome>;
+
+interface Checkout {
+  files: string;
+  /** The `.git` directory. For a submodule, it is inside the parent's. */
+  gitDir: string;
+}
+
+/** Describes the writers of a checkout other than git. */
+interface Writers {
+  /** Full paths that containers could write to. Undefined if they could write anywhere. */
+  writable: readonly string[] | undefined;
+  /** A file that covey rewrites. Its trailing whitespace is ignored in the comparison. */
+  rewritten?: string;
+}
+
+/**
+ * Removes the files of a checkout and its submodules that can be recreated: unmodified files, and
+ * ignored files that no container could write. Keeps `.git`. Returns false and removes nothing if
+ * the repository has local commits or is unreadable.
+ */
+export async function removeCommittedFiles(
+  dir: string,
+  { signal, ...writers }: Writers & { signal: AbortSignal },
+): Promise<boolean> {
+  const found = await findRecreatable({ files: dir, gitDir: path.join(dir, '.git') }, writers, signal).catch(
+    (thrown) => {
+      if (asCoveyError(thrown).code !== 'failed') throw thrown;
+      return undefined; // The repository is damaged, so all files are kept.
+    },
+  );
+  if (found === undefined) return false;
+  for (let from = 0; from < found.length; from += REMOVE_BATCH_SIZE)
+    await Promise.all(found.slice(from, from + REMOVE_BATCH_SIZE).map(remove));
+  const folders = new Set<string>();
+  for (const file of found) {
+    for (let at = path.dirname(file); at !== dir; at = path.dirname(at)) folders.add(at);
+  }
+  for (const each of [...folders].sort().reverse()) await removeIfEmpty(each);
+  return true;
+}
+
+/** A trailing slash marks a directory that is removed with its contents. */
+const remove = (file: string) => (file.endsWith('/') ? rm(file, { recursive: true }) : unlink(file));
+
+/** Returns the full paths that can be recreated, or undefined if there are local commits. */
+async function findRecreatable(
+  checkout: Checkout,
+  { writable, rewritten }: Writers,
+  signal: AbortSignal,
+): Promise<string[] | undefined> {
+  const { files, gitDir } = checkout;
+  if (!(await isDirectory(gitDir)) || (await hasLocalCommits(checkout, signal))) return undefined;
+  const { same, ignored, submodules } = await withCommit(checkout, signal, async (git, commit) => {
+    const listed = async (...args: string[]) =>
+      (await git(args)).stdout.split('\0').filter((each) => each !== '');
+    const entries = (await listed('ls-files', '--stage', '-z')).flatMap((entry) => {
+      const [, mode, name] = /^(\d+) \S+ \d\t(.+)$/s.exec(entry) ?? [];
+      return name === undefined ? [] : [{ name, isModule: mode === '160000' }];
+    });
+    const changed = new Set(await listed('diff-files', '--name-only', '--ignore-submodules', '-z'));
+    const modified = await listed(
+      'diff-files',
+      '--name-only',
+      '--ignore-submodules',
+      '--diff-filter=d',
+      '-z',
+    );
+    const inLfs = new Set(await listed('ls-files', '-z', '--', ':(attr:filter=lfs)'));
+    for (const name of modified) {
+      const file = path.join(files, name);
+      const committed = async () => {
+        const args = ['cat-file', '--batch', '--follow-symlinks'];
+        const { stdout } = await git(args, { input: `${commit}:${name}\n` });
+        return stdout.slice(stdout.indexOf('\n') + 1);
+      };
+      if (inLfs.has(name) && (await isPointedTo(file, await committed()))) changed.delete(name);
+      if (name === rewritten && (await readIfThere(file))?.trimEnd() === (await committed()).trimEnd())
+        changed.delete(name);
+    }
+    const ignoredFlags = ['--others', '--ignored', '--exclude-standard', '--directory'];
+    return {
+      ignored: writable === undefined ? [] : await listed('ls-files', '-z', ...ignoredFlags),
+      same: entries.filter(({ name, isModule }) => !isModule && !changed.has(name)),
+      submodules: entries.filter(({ isModule }) => isModule),
+    };
+  });
+  const overlapsWritable = (file: string) =>
+    writable?.some((each) => `${each}/`.startsWith(file) || file.startsWith(`${each}/`) || file === each);
+  const found = [
+    ...same.map(({ name }) => path.join(files, name)),
+    ...ignored.map((name) => path.join(files, name)).filter((file) => !overlapsWritable(file)),
+  ];
+  for (const { name } of submodules) {
+    const submodule = await findSubmodule(checkout, name);
+    if (submodule === undefined) continue; // Its files are kept.
+    const below = await findRecreatable(submodule, { writable }, signal);
+    if (below === undefined) return undefined;
+    found.push(...below, path.join(submodule.files, '.git'));
+  }
+  return found;
+}
+
+/** Returns the submodule, or undefined if its repository is not in the parent's `.git/modules`. */
+async function findSubmodule(
+  { files: above, gitDir }: Checkout,
+  name: string,
+): Promise<Checkout | undefined> {
+  const files = path.join(above, name);
+  const file = path.join(files, '.git');
+  if (!(await lstat(file).catch(ignoreMissing))?.isFile()) return undefined;
+  if ((await realpath(files)) !== path.join(await realpath(above), name)) return undefined;
+  const [, named = ''] = /^gitdir: (.+)\n?$/.exec((await readIfThere(file)) ?? '') ?? [];
+  const submoduleGitDir = path.resolve(files, named);
+  return submoduleGitDir.startsWith(path.join(gitDir, 'modules', '/'))
+    ? { files, gitDir: submoduleGitDir }
+    : undefined;
+}
+
+/** Whether there are local commits. `shallow`, or else remotes and tags, mark the fetched ones. */
+async function hasLocalCommits({ files, gitDir }: Checkout, signal: AbortSignal): Promise<boolean> {
+  const shallow = (await readIfThere(path.join(gitDir, 'shallow'))) ?? '';
+  const fetched = shallow.split('\n').filter((line) => /^[0-9a-f]{40,64}$/.test(line));
+  const known = fetched.length > 0 ? fetched : ['--remotes', '--tags'];
+  const args = ['rev-list', '--max-count=1', '--all', 'HEAD', '--not', ...known];
+  return (await run('git', args, { cwd: files, signal, env: checkoutEnv({ files, gitDir }) })).stdout !== '';
+}
+
+/** Disables all transports, because containers may have added remotes to the configuration. */
+const checkoutEnv = ({ files, gitDir }: Checkout) => ({
+  GIT_DIR: gitDir,
+  GIT_WORK_TREE: files,
+  GIT_ALLOW_PROTOCOL: '',
+});
+
+/**
+ * Calls `use` with a git that compares the files with their commit. Containers may have changed the
+ * configuration and the index in `.git`, so it uses temporary ones and reads only the objects.
+ */
+async function withCommit<T>(
+  checkout: Checkout,
+  signal: AbortSignal,
+  use: (git: CallGit, commit: string) => Promise<T>,
+): Promise<T> {
+  const { files, gitDir } = checkout;
+  const runOptions = { cwd: files, signal, timeoutMs: COMPARE_TIMEOUT_MS };
+  const { stdout: commit } = await runLocalGit('git rev-parse', (git) => git.revparse(['HEAD']), {
+    ...runOptions,
+    env: checkoutEnv(checkout),
+  });
+  const scratch = await mkdtemp(path.join(tmpdir(), 'covey-git-'));
+  const env = {
+    GIT_DIR: scratch,
+    GIT_WORK_TREE: files,
+    GIT_OBJECT_DIRECTORY: path.join(gitDir, 'objects'),
+    // A changed file mode does not make a file worth keeping.
+    ...gitConfigEnv({ 'core.fileMode': 'false' }),
+  };
+  const git: CallGit = (args, options) =>
+    run('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
+  const compare = () => git(['update-index', '-q', '--refresh', '--ignore-submodules']);
+  try {
+    await git([
+      'init',
+      '--quiet',
+      '--template=',
+      `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`,
+    ]);
+    await git(['read-tree', commit]);
+    const attributes = path.join(scratch, 'info', 'attributes');
+    await mkdir(path.dirname(attributes), { recursive: true });
+    await writeFile(attributes, RAW_ATTRIBUTES);
+    await compare();
+    await rm(attributes);
+    await compare();
+    return await use(git, commit);
+  } finally {
+    await rm(scratch, { recursive: true });
+  }
+}
+
+async function isDirectory(target: string): Promise<boolean> {
+  return (await lstat(target).catch(ignoreMissing))?.isDirectory() ?? false;
+}
+
+function ignoreMissing(thrown: unknown): undefined {
+  if (!hasCode(thrown, 'ENOENT') && !hasCode(thrown, 'ENOTDIR')) throw thrown;
+}
+
+async function removeIfEmpty(dir: string): Promise<void> {
+  await rmdir(dir).catch((thrown) => {
+    if (!hasCode(thrown, 'ENOTEMPTY') && !hasCode(thrown, 'ENOENT')) throw thrown;
+  });
+}
