@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import { madeUpOperation } from '../../support/made-up-desk.ts';
+import { barriers, opened, useBrowser } from './browser.ts';
+
+useBrowser();
+
+test('drains a node from its column only after showing the plan', async () => {
+  const calls: object[] = [];
+  const { page, byRole, waitForText, errors } = await opened({
+    run: (method, request) => {
+      calls.push({ method, request });
+      return madeUpOperation(method, request, async () => undefined);
+    },
+  });
+  await byRole('button', 'Drain node2').click();
+  await waitForText('move wiki_main.41111 from node2, replica on node2');
+  expect(await barriers(page)).toEqual([]);
+  await waitForText('covey drain node2 --same-commit');
+  expect(calls).toEqual([]);
+  await page.locator('dialog .choice input').click();
+  await waitForText('covey drain node2 --same-commit --replicas');
+  await page.locator('dialog button[type=submit]').click();
+  await page.locator('dialog .steps li').wait();
+  await page.locator('dialog button[type=submit]').click();
+  await waitForText('done in');
+  expect(calls).toMatchObject([{ method: 'Drain', request: { node: 'node2', replicas: true } }]);
+  expect(errors).toEqual([]);
+});
