@@ -9,8 +9,8 @@ import { assertSnapshotName } from '../../src/volumes/snapshot-name.ts';
 import { openStore } from '../../src/volumes/store.ts';
 import { volumeGuard } from '../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../src/volumes/transfer/handoff.ts';
-import { createPace } from '../../src/volumes/transfer/pace.ts';
 import { openPins } from '../../src/volumes/transfer/pins.ts';
+import { createRateLimiter } from '../../src/volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../src/volumes/transfer/receive.ts';
 
 // The two nodes of a volume transfer. Each runs in its own process, whose memory is measured, so
@@ -82,7 +82,7 @@ export async function sendSide(
     app: 'bench',
     fence: 1,
     operation: 'bench',
-    pace: createPace(rate),
+    pace: createRateLimiter(rate),
     keys: tls,
     open: (name, signal) =>
       openStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),

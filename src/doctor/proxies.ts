@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import { type Check, checks, error, type Finding, ok, together } from './check.ts';
 
 interface ContainerSource {
@@ -49,7 +49,7 @@ export function haproxyChecks(source: HaproxySource): Check[] {
         const finding = judgeConfiguration(source, await source.disk(), await source.live(signal));
         // The file is written shortly before the worker loads it.
         if (finding.state === 'ok' || attempt === MAX_ATTEMPTS) return finding;
-        await pause(RETRY_DELAY_MS, undefined, { signal });
+        await sleepOrThrow(RETRY_DELAY_MS, signal);
       }
     },
   });

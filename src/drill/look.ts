@@ -1,5 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../lib/errors.ts';
+import { sleepOrThrow } from '../lib/sleep.ts';
 import type { Asker, Target } from './connections/asker.ts';
 import { keptAlive, newConnections } from './connections/http1.ts';
 import { http2Session, speaksHttp2 } from './connections/http2.ts';
@@ -36,7 +36,7 @@ export async function lanesOf(
   const clients = clientsPerTarget.flat();
   try {
     const probes = await probeAll(clients, signal);
-    await pause(probeIntervalMs, undefined, { signal }); // The delay is intended: see PROBE_INTERVAL_MS.
+    await sleepOrThrow(probeIntervalMs, signal); // The delay is intended: see PROBE_INTERVAL_MS.
     probes.push(...(await probeAll(clients, signal)));
     const urls = Map.groupBy(probes, ({ client }) => urlOf(client.target.site));
     const expected = new Map(

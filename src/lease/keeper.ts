@@ -2,7 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Kv, KvEntry } from '../consul/kv.ts';
+import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
+import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
 import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
 import {
@@ -15,7 +17,6 @@ import {
   STOP_AFTER,
 } from './bounds.ts';
 import type { StopApps } from './stopping.ts';
-import { type Time, within } from './time.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
 
 /** What a peer has to know of its lease after a restart, when it may not reach Consul. */
@@ -103,7 +104,7 @@ export interface KeeperDeps {
   file: LeaseFile;
   /** Of this boot of the machine, see `bootId`. */
   boot: string;
-  time: Time;
+  time: Clock;
   logger: Pick<Logger, 'info' | 'warn' | 'error'>;
 }
 
@@ -248,7 +249,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   async function once(): Promise<boolean> {
     const isIdle = () => covered.size === 0 && (wanted() ?? []).length === 0;
     if (isIdle() && !isUnknown) return true;
-    const bounded = within(time, RENEWAL_DEADLINE, signal);
+    const bounded = startDeadline(time, RENEWAL_DEADLINE, signal);
     try {
       if (isUnknown) index = await look(bounded.signal);
       if (isIdle()) return true;
@@ -262,17 +263,16 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   }
 
   async function keep(): Promise<void> {
-    let told = '';
+    const errors = createLogFilter();
     while (!signal.aborted) {
       let done = false;
       try {
         done = await once();
-        if (told !== '') logger.info('Renewal of the failover lease works again');
-        told = '';
+        if (errors.clear()) logger.info('Renewal of the failover lease works again');
       } catch (thrown) {
         const { message } = asCoveyError(thrown);
-        if (!signal.aborted && message !== told) logger.warn(`Cannot renew the failover lease: ${message}`);
-        told = message;
+        if (!signal.aborted && errors.isNew(message))
+          logger.warn(`Cannot renew the failover lease: ${message}`);
         // The lease in Consul may name them, and may be old.
         if (isUnknown) covered = new Set([...covered, ...(wanted() ?? [])]);
       }
@@ -298,7 +298,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     close: async () => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       if (covered.size === 0) return;
-      const bounded = within(time, RENEWAL_DEADLINE, new AbortController().signal);
+      const bounded = startDeadline(time, RENEWAL_DEADLINE, new AbortController().signal);
       let isSaid = false;
       // A renewal that was under way may come between.
       while (!isSaid && isHeld() && !bounded.signal.aborted) {

@@ -1,5 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
+import { sleep } from '../lib/sleep.ts';
 
 /** Saves values in the background. */
 export interface Saving<T> {
@@ -27,7 +27,7 @@ export function saveSoon<T>(
 
   const write = async (): Promise<void> => {
     const { signal } = flushing;
-    await waitUnlessFlushed(times.delay, signal);
+    await sleep(times.delay, signal);
     while (next !== undefined) {
       const { value } = next;
       next = undefined;
@@ -40,7 +40,7 @@ export function saveSoon<T>(
         if (!signal.aborted) next ??= { value };
         wait = times.retry;
       }
-      await waitUnlessFlushed(wait, signal);
+      await sleep(wait, signal);
     }
     running = undefined;
   };
@@ -56,11 +56,4 @@ export function saveSoon<T>(
       flushing = new AbortController();
     },
   };
-}
-
-/** Waits for `ms`, or until a flush aborts the signal. */
-async function waitUnlessFlushed(ms: number, signal: AbortSignal): Promise<void> {
-  await pause(ms, undefined, { signal }).catch((thrown: unknown) => {
-    if (!signal.aborted) throw thrown;
-  });
 }

@@ -1,6 +1,7 @@
 import type { Finding__Output as Finding } from '../../generated/covey/v1/Finding.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { answers } from '../../rpc/answers.ts';
 import { connect } from '../../rpc/connection.ts';
 import { defaultPort, parseTarget } from '../../rpc/dial.ts';
@@ -80,7 +81,7 @@ export async function untilWell(
       if (typeof result !== 'string' && result.length === 0) return;
       if (performance.now() > deadline) throw unhealthyError(node, port, result);
       // Poll, because no event signals that a node is ready.
-      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+      await sleep(POLL_INTERVAL_MS);
       signal.throwIfAborted();
     }
   } finally {

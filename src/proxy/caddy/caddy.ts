@@ -3,7 +3,7 @@ import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { caddyPaths } from '../../render/caddy.ts';
 import { withBraces } from '../../render/caddyfile/braces.ts';
 import type { Exec } from '../exec.ts';
-import { createPace, type Pace } from '../pace.ts';
+import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
 import { together } from '../together.ts';
 import { createAdapter, type Pieces } from './adapter.ts';
 import { askCaddy, assertTaken, refusalIn, rejectedByCaddy } from './admin.ts';
@@ -87,7 +87,7 @@ export interface CaddyDeps {
    */
   paths: { admin: string; pages?: string } & CaddySocketPaths;
   exec: Exec;
-  pace?: Pace;
+  pace?: ReloadThrottle;
   /** The addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: readonly string[];
   /** Overrides `SHUTDOWN_DELAY_MS` in tests. */
@@ -102,7 +102,7 @@ export interface CaddyDeps {
 export function createCaddy({
   paths,
   exec,
-  pace = createPace(),
+  pace = createReloadThrottle(),
   trusted = [],
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,

@@ -3,8 +3,8 @@ import { renameSync, rmSync, symlinkSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { basename, dirname, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 
 /**
  * The number that identifies the sockets of one configuration. Each configuration gets new sockets,
@@ -120,7 +120,7 @@ function replaceSymlink(target: string, path: string): void {
 
 async function waitForNextPoll(signal: AbortSignal): Promise<void> {
   try {
-    await pause(POLL_INTERVAL_MS, undefined, { signal });
+    await sleepOrThrow(POLL_INTERVAL_MS, signal);
   } catch (cause) {
     throw notOpen(cause);
   }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { sleep } from '../../lib/sleep.ts';
 import { createFolders } from './folders.ts';
 import { folderOf, isFolderName, KINDS, LONGEST, nameOf, type SiteCertificate } from './names.ts';
 import { endsIn, type KeyPair, leafOf, type Root, rootOf } from './x509.ts';
@@ -81,7 +81,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
       const found = await read(issuer, host);
       if (found === undefined || leafOf(found) !== undefined) return found;
       if (attempt === READ_RETRY.attempts) return undefined;
-      await pause(READ_RETRY.intervalMs);
+      await sleep(READ_RETRY.intervalMs);
     }
   }
 

@@ -79,8 +79,8 @@ const INITIAL_BATCH_SIZE = 32;
 /** A request that is this close to its hold timeout is released regardless of the batch size. */
 const TIMEOUT_MARGIN_MS = 3_000;
 
-/** The inputs that control how fast held requests are released. */
-export interface Pace {
+/** Limits how long requests are held, and how many of them are released at once. */
+export interface HeldRequestLimits {
   /**
    * Returns an app's number of in-flight requests once it is at most `limit`, or after a timeout.
    * Returns undefined if the number is unknown.
@@ -92,7 +92,7 @@ export interface Pace {
 }
 
 /** @param run the socket directory, as the peer sees it */
-export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: Pace): Asides & Questions {
+export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: HeldRequestLimits): Asides & Questions {
   /**
    * The IDs of the apps whose requests are held. Undefined until the first `set` after the peer has
    * started.

@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import type { Pace } from './pace.ts';
 import { createJudge } from './packing.ts';
+import type { RateLimiter } from './rate-limiter.ts';
 
 // The data channel is a separate connection that carries a volume's data from `btrfs send` to
 // `btrfs receive`. The program crossing.pl reads, encrypts and writes the data at each end. This
@@ -65,7 +65,7 @@ export function startSending({
   host: string;
   port: number;
   ticket: string;
-  pace: Pace;
+  pace: RateLimiter;
   packs: boolean;
   onBytes: (bytes: number) => void;
 }): { input: Writable; done: Promise<number> } {

@@ -1,13 +1,13 @@
 import type { Duplex, Readable, Writable } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
 import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { frameParser, messageFrame, pingFrame } from './frames.ts';
 import { errorMessage, type Message, readError, readMessage } from './messages.ts';
 import { sendFrames } from './outlet.ts';
-import { createPace, type Pace } from './pace.ts';
 import { unpack } from './packing.ts';
+import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
 
 type MessageOf<K extends Message['kind']> = Extract<Message, { kind: K }>;
 
@@ -76,10 +76,10 @@ export function createLink(
     signal?: AbortSignal | undefined;
     times?: Partial<LinkTimes> | undefined;
     /** Limits the send rate. By default, there is no limit. */
-    pace?: Pace | undefined;
+    pace?: RateLimiter | undefined;
   },
 ): Link {
-  const { other, pace = createPace(0) } = options;
+  const { other, pace = createRateLimiter(0) } = options;
   const times = { ...defaultTimes, ...options.times };
   const controller = new AbortController();
   const { signal } = controller;
@@ -167,10 +167,8 @@ export function createLink(
       socket.resume();
       if (lastFrame) socket.end(lastFrame);
       else socket.end();
-      const limit = pause(times.linger, undefined, { signal: timer.signal });
-      await Promise.race([closed, limit]);
+      await Promise.race([closed, sleep(times.linger, timer.signal)]);
       timer.abort();
-      await limit.catch(() => undefined); // it rejects because of the abort above
     }
     socket.destroy();
   }
@@ -180,7 +178,7 @@ export function createLink(
   async function explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never> {
     if (asCoveyError(error).code === 'unavailable') {
       // the abort's reason is thrown below
-      const delay = pause(timeoutMs, undefined, { signal }).catch(() => undefined);
+      const delay = sleep(timeoutMs, signal);
       await Promise.race([delay, ...others]);
     }
     throw signal.aborted ? asCoveyError(signal.reason) : error;

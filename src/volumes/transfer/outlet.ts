@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { asCoveyError } from '../../lib/errors.ts';
 import { frameHeader, frameType } from './frames.ts';
-import type { Pace } from './pace.ts';
 import { createJudge, PIECE, pack } from './packing.ts';
+import type { RateLimiter } from './rate-limiter.ts';
 
 export interface OutletOptions {
   signal: AbortSignal;
-  pace: Pace;
+  pace: RateLimiter;
   /** Whether the other side accepts compressed data. */
   packs: boolean;
   /** Called with the number of source bytes in each frame that is sent. */

@@ -9,11 +9,11 @@ import { type Keys, startSending } from './crossing.ts';
 import { type Cut, cutFinder } from './cuts.ts';
 import { estimateStream, listExtents } from './estimate.ts';
 import { createLink, type Link, type LinkTimes } from './link.ts';
-import { createPace, type Pace } from './pace.ts';
 import { candidates, identityOf, untouched } from './parents.ts';
 import { clearParts, cutOf, mayGoInParts } from './parts.ts';
 import type { Pins } from './pins.ts';
 import type { Meter } from './progress.ts';
+import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
 import { newestToSend, type StreamVersion } from './stream-version.ts';
 
 /** The authorization for a transfer. The receiver checks it before anything else. */
@@ -43,7 +43,7 @@ export interface SendOptions extends Mandate {
   open: (to: string, signal: AbortSignal | undefined) => Promise<Duplex>;
   signal?: AbortSignal | undefined;
   times?: Partial<LinkTimes> | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   /**
    * This node's certificates. Without them, the data is sent over the stream that `open` returns.
    */
@@ -177,7 +177,7 @@ async function runSession(
         );
       }
       try {
-        const { keys, pace = createPace(0) } = options;
+        const { keys, pace = createRateLimiter(0) } = options;
         const bytes =
           ticket && keys && socket instanceof Socket
             ? await sendOverDataChannel(
@@ -260,7 +260,7 @@ async function sendOverDataChannel(
     to,
     socket,
     ...channelOptions
-  }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: Pace; packs: boolean },
+  }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: RateLimiter; packs: boolean },
   meter: Pick<Meter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();

@@ -13,7 +13,7 @@ import {
 import type { Exec } from '../../../src/proxy/exec.ts';
 import { createHaproxy, type HaproxyControl } from '../../../src/proxy/haproxy/haproxy.ts';
 import { type Command, commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
-import type { Pace } from '../../../src/proxy/pace.ts';
+import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { composeFolders, startProxyContainers } from '../../support/proxies.ts';
 import { get, openTls, type Trusted, type Visited, visitTls } from './visitors.ts';
 
@@ -68,7 +68,7 @@ export interface Node {
 }
 
 /** Disables pacing, for tests that make many changes in a row and do not test pacing. */
-const noPace: Pace = { turn: async () => undefined, rest: () => undefined };
+const noPace: ReloadThrottle = { turn: async () => undefined, rest: () => undefined };
 
 /**
  * How long Caddy's old servers stay up by default. It is short because each test reloads many
@@ -100,7 +100,7 @@ export async function startNode({
   hosts?: Readonly<Record<string, string>>;
   trusted?: readonly string[];
   haproxyRun?: readonly string[];
-  pace?: { haproxy: Pace; caddy: Pace };
+  pace?: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   leaving?: number;
 } = {}): Promise<Node> {
   const dir = await mkdtemp(path.join(tmpdir(), 'covey-proxy-'));

@@ -12,9 +12,9 @@ import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { openStore, type Store } from '../../../src/volumes/store.ts';
 import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../../src/volumes/transfer/handoff.ts';
-import type { Pace } from '../../../src/volumes/transfer/pace.ts';
 import { openPins, type Pins } from '../../../src/volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
+import type { RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 import { openReceiver } from '../../../src/volumes/transfer/receive.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../peer/support.ts';
@@ -90,7 +90,7 @@ interface HandOverOptions {
   snapshot?: string;
   passing?: boolean;
   fence?: number;
-  pace?: Pace;
+  pace?: RateLimiter;
   times?: typeof times;
   /** Set this low, so that a few MB are split into parts like a large initial copy. */
   leastPart?: number;

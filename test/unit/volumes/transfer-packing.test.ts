@@ -3,8 +3,8 @@ import { duplexPair, PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { createPace, type Pace } from '../../../src/volumes/transfer/pace.ts';
 import { createJudge, type Judge, PIECE, unpack } from '../../../src/volumes/transfer/packing.ts';
+import { createRateLimiter, type RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const MB = 1024 * 1024;
 
@@ -68,7 +68,7 @@ describe('compression tuner', () => {
 /** Sends `content` over a link. Returns the number of bytes on the wire and the duration. */
 async function measureTransfer(
   content: Buffer,
-  pace: Pace,
+  pace: RateLimiter,
   canCompress: boolean,
 ): Promise<{ bytes: number; ms: number }> {
   const [left, right] = duplexPair();
@@ -101,18 +101,18 @@ describe('a rate-limited stream', () => {
 
   it('is compressed if the other side supports it', async () => {
     const long = Buffer.concat(Array(4).fill(text));
-    const { bytes } = await measureTransfer(long, createPace(8 * MB), true);
+    const { bytes } = await measureTransfer(long, createRateLimiter(8 * MB), true);
     expect(bytes).toBeLessThan(long.length / 2);
   });
 
   it('is not compressed if the other side does not support it, or if it does not shrink', async () => {
-    expect((await measureTransfer(text, createPace(64 * MB), false)).bytes).toBeGreaterThan(text.length);
+    expect((await measureTransfer(text, createRateLimiter(64 * MB), false)).bytes).toBeGreaterThan(text.length);
     const noise = randomBytes(4 * MB);
-    expect((await measureTransfer(noise, createPace(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
+    expect((await measureTransfer(noise, createRateLimiter(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
   });
 
   it('shares the rate limit with other streams', async () => {
-    const pace = createPace(16 * MB);
+    const pace = createRateLimiter(16 * MB);
     const both = await Promise.all([1, 2].map(() => measureTransfer(text.subarray(0, 2 * MB), pace, false)));
     // 4 MiB at 16 MiB/s take 250 ms, minus the last chunk, after which there is no wait.
     expect(Math.max(...both.map(({ ms }) => ms))).toBeGreaterThan(200);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createPace } from '../../../src/volumes/transfer/pace.ts';
+import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const { signal } = new AbortController();
 
@@ -8,10 +8,10 @@ const { signal } = new AbortController();
  */
 async function measure(lateMs: number, interrupt: (chunk: number) => number = () => 0): Promise<number> {
   let now = 1_000;
-  const pause = async (time: number) => {
+  const sleep = async (time: number) => {
     now += time + lateMs;
   };
-  const pace = createPace(1e6, { now: () => now, pause });
+  const pace = createRateLimiter(1e6, { now: () => now, sleep });
   for (let chunk = 0; chunk < 1_000; chunk++) {
     now += interrupt(chunk);
     await pace(1_000, signal);
@@ -31,14 +31,23 @@ test('does not let a source that paused catch up on all of the lost time', async
 
 test('credits the time that bytes have already taken to send', async () => {
   let now = 1_000;
-  const pause = async (time: number) => {
+  const sleep = async (time: number) => {
     now += time;
   };
-  const pace = createPace(1e6, { now: () => now, pause });
+  const pace = createRateLimiter(1e6, { now: () => now, sleep });
   for (let part = 0; part < 10; part++) {
     now += 300;
     await pace(400_000, signal, 300);
     await pace(0, signal);
   }
   expect(now - 1_000).toBe(4_000);
+});
+
+test('rejects with an AbortError if the signal aborts a wait', async () => {
+  const limit = createRateLimiter(1);
+  const controller = new AbortController();
+  await limit(60, controller.signal);
+  const waiting = limit(1, controller.signal);
+  controller.abort('stop');
+  await expect(waiting).rejects.toMatchObject({ name: 'AbortError', cause: 'stop' });
 });
