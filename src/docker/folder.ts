@@ -4,7 +4,7 @@ import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { exists, hasCode, mountPoints, syncFolder } from '../lib/files.ts';
+import { exists, hasCode, ifThere, mountPoints, syncFolder } from '../lib/files.ts';
 
 export { exists };
 
@@ -106,8 +106,5 @@ export async function sweepDeployments(root: string): Promise<string[]> {
 }
 
 async function entriesOf(root: string): Promise<Dirent[]> {
-  return readdir(root, { withFileTypes: true }).catch((thrown) => {
-    if (hasCode(thrown, 'ENOENT')) return [];
-    throw thrown;
-  });
+  return (await ifThere(readdir(root, { withFileTypes: true }))) ?? [];
 }

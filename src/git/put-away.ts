@@ -3,7 +3,7 @@ import path from 'node:path';
 import { ENV_FILE, readSealed, removeOwnFiles } from '../docker/compose/release-files.ts';
 import { writableMounts } from '../docker/compose/sealed.ts';
 import { assertDeployment, deploymentsOf, discard, removeDeployment } from '../docker/folder.ts';
-import { exists, hasCode, mountPoints } from '../lib/files.ts';
+import { exists, hasCode, ifThere, mountPoints } from '../lib/files.ts';
 import { removeCommittedFiles } from './committed-files.ts';
 
 /** The directory below the releases root that stores the `.git` of earlier releases. */
@@ -87,10 +87,7 @@ async function writableIn(folder: string): Promise<string[] | undefined> {
   const real = await realpath(folder);
   const found: string[] = [];
   for (const mount of mounts) {
-    const target = await realpath(mount).catch((thrown) => {
-      if (!hasCode(thrown, 'ENOENT')) throw thrown;
-      return mount; // gone by now
-    });
+    const target = (await ifThere(realpath(mount))) ?? mount;
     if (`${real}/`.startsWith(target === '/' ? '/' : `${target}/`)) return undefined;
     found.push(target);
   }

@@ -99,9 +99,7 @@ export async function syncFolder(path: string): Promise<void> {
 
 /** Full paths of what is mounted at a path or below it, as this process sees it. */
 export async function mountPoints(target: string): Promise<string[]> {
-  const real = await realpath(target).catch((thrown) => {
-    if (!hasCode(thrown, 'ENOENT')) throw thrown;
-  });
+  const real = await ifThere(realpath(target));
   if (real === undefined) return [];
   const mounts = await readMounts();
   return mounts.map(({ point }) => point).filter((point) => point === real || point.startsWith(`${real}/`));

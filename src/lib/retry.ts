@@ -16,7 +16,9 @@ interface PollOptions {
   intervalMs: number;
   /** The delay after the first failure. It doubles up to `intervalMs`, which is the default. */
   retryMs?: number;
-  /** Is not called for an error that repeats the previous one, or after the signal has aborted. */
+  /** Whether `onError` also gets an error that repeats the previous one. Default: false. */
+  reportRepeats?: boolean;
+  /** Is not called after the signal has aborted. */
   onError(error: CoveyError): void;
 }
 
@@ -26,7 +28,7 @@ interface PollOptions {
  */
 export async function poll(
   task: () => Promise<unknown>,
-  { intervalMs, retryMs = intervalMs, onError }: PollOptions,
+  { intervalMs, retryMs = intervalMs, reportRepeats = false, onError }: PollOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const errors = createLogFilter();
@@ -39,7 +41,7 @@ export async function poll(
       errors.clear();
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      if (!signal.aborted && errors.isNew(error.message)) onError(error);
+      if (!signal.aborted && (reportRepeats || errors.isNew(error.message))) onError(error);
       delayMs = backoffDelay(++failures, { first: retryMs, longest: intervalMs });
     }
     await sleep(delayMs, signal);

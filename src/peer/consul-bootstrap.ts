@@ -45,11 +45,13 @@ export async function maintainJoinConfig(
   const directory = join(dirname(deps.config.consul.tokenFile), 'cluster');
   // docker-compose.yml mounts it. Without it, this peer uses a Consul that covey does not run.
   if ((await ifThere(stat(directory))) === undefined) return;
-  const onError = ({ message }: Error) =>
-    deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`);
   await poll(
     () => updateJoinConfig(deps.consul, directory, signal),
-    { intervalMs: POLL_INTERVAL_MS, onError },
+    {
+      intervalMs: POLL_INTERVAL_MS,
+      onError: ({ message }) =>
+        deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`),
+    },
     signal,
   );
 }

@@ -1,9 +1,8 @@
 import type { Member, Members } from '../consul/members.ts';
 import type { Engine } from '../docker/engine.ts';
 import type { Membership } from '../handlers/nodes/membership.ts';
-import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { poll } from '../lib/retry.ts';
 import { written } from '../lib/state-file.ts';
 import type { Replicas } from '../volumes/replicas.ts';
 import type { Pins } from '../volumes/transfer/pins.ts';
@@ -82,11 +81,13 @@ export async function forgetLeft(
     }
   }
 
-  while (!signal.aborted) {
-    // Without Consul nobody knows who has left.
-    await look().catch((thrown) =>
-      logger.debug(`Cannot check which nodes have left: ${asCoveyError(thrown).message}`),
-    );
-    await sleep(every, signal);
-  }
+  await poll(
+    look,
+    {
+      intervalMs: every,
+      reportRepeats: true,
+      onError: ({ message }) => logger.debug(`Cannot check which nodes have left: ${message}`),
+    },
+    signal,
+  );
 }

@@ -9,9 +9,8 @@ import type { Memory } from '../handlers/status/memory.ts';
 import { hasLostSlave } from '../handlers/status/outages.ts';
 import { backupHealth, memberHealth } from '../handlers/status/protection.ts';
 import { servicesHere } from '../handlers/status/services.ts';
-import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { poll } from '../lib/retry.ts';
 import { createMetrics, type Metrics } from '../monitoring/metrics.ts';
 import type { Picture } from '../monitoring/node.ts';
 import { checksOf, type MonitoringServer, serveMonitoring } from '../monitoring/server.ts';
@@ -81,12 +80,15 @@ export function createMonitoring(deps: {
   }
 
   async function keepScanning(given: Parts, signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      await scan(given, signal).catch((thrown: unknown) => {
-        if (!signal.aborted) logger.warn(`Some metrics are stale: ${asCoveyError(thrown).message}`);
-      });
-      await sleep(SCAN_INTERVAL_MS, signal);
-    }
+    await poll(
+      () => scan(given, signal),
+      {
+        intervalMs: SCAN_INTERVAL_MS,
+        reportRepeats: true,
+        onError: ({ message }) => logger.warn(`Some metrics are stale: ${message}`),
+      },
+      signal,
+    );
   }
 
   function look(): Picture {

@@ -33,8 +33,14 @@ export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): Renew
  * any more. Ends by the signal.
  */
 export async function followCertificate(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
-  const onError = ({ message }: Error) => deps.logger.warn(`Cannot renew node certificates: ${message}`);
-  await poll(() => lookAtCertificates(deps, signal), { intervalMs: AGAIN, onError }, signal);
+  await poll(
+    () => lookAtCertificates(deps, signal),
+    {
+      intervalMs: AGAIN,
+      onError: ({ message }) => deps.logger.warn(`Cannot renew node certificates: ${message}`),
+    },
+    signal,
+  );
 }
 
 /** Looks at the files and Consul's for this node, and with the authority's key at those of all. */

@@ -10,6 +10,7 @@ import { inventory } from '../../handlers/status/inventory.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
+import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
@@ -179,13 +180,15 @@ export function createObserving(deps: ObservingDeps): Observing {
   }
 
   async function again(every: number, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      await work().catch((thrown) => {
-        if (!signal.aborted)
-          logger.warn(`Cannot collect the status of this node: ${asCoveyError(thrown).message}`);
-      });
-      await sleep(every, signal);
-    }
+    await poll(
+      work,
+      {
+        intervalMs: every,
+        reportRepeats: true,
+        onError: ({ message }) => logger.warn(`Cannot collect the status of this node: ${message}`),
+      },
+      signal,
+    );
   }
 
   const loadNow = createLoadMeter(store.root);

@@ -3,9 +3,8 @@ import { recordedIn, type View } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
-import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { sleep } from '../../lib/sleep.ts';
+import { poll } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { createHeights } from './heights.ts';
 
@@ -71,13 +70,15 @@ export function createAppsPast(
     look,
     of: (app) => (heights.names().includes(app) ? [{ node, ...heights.lines(app) }] : []),
     run: async (signal) => {
-      while (!signal.aborted) {
-        await look(signal).catch((thrown) => {
-          if (!signal.aborted)
-            logger.warn(`Cannot measure the resource usage of apps: ${asCoveyError(thrown).message}`);
-        });
-        await sleep(PAUSE, signal);
-      }
+      await poll(
+        () => look(signal),
+        {
+          intervalMs: PAUSE,
+          reportRepeats: true,
+          onError: ({ message }) => logger.warn(`Cannot measure the resource usage of apps: ${message}`),
+        },
+        signal,
+      );
     },
   };
 }

@@ -156,9 +156,15 @@ export function createTraffic(
       };
     },
     run: async (signal) => {
-      const onError = ({ message }: Error) => logger.warn(`Cannot count the requests to sites: ${message}`);
       await sleep(PAUSE, signal);
-      await poll(() => look(signal), { intervalMs: PAUSE, onError }, signal);
+      await poll(
+        () => look(signal),
+        {
+          intervalMs: PAUSE,
+          onError: ({ message }) => logger.warn(`Cannot count the requests to sites: ${message}`),
+        },
+        signal,
+      );
     },
   };
 }

@@ -1,7 +1,7 @@
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode } from '../../lib/files.ts';
+import { hasCode, ifThere } from '../../lib/files.ts';
 
 /** Folders are being made here, on the same disk, where Caddy does not look. */
 const STAGING = '.covey';
@@ -167,12 +167,4 @@ export function createFolders(root: string, move = rename): Folders {
   };
 }
 
-async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT')) return false;
-    throw thrown;
-  }
-}
+const exists = async (path: string): Promise<boolean> => (await ifThere(stat(path))) !== undefined;

@@ -7,7 +7,11 @@ it('the backoff starts at the first delay and doubles up to the longest', () => 
 });
 
 /** Polls a task that has these outcomes in turn. The signal aborts during the last one. */
-async function reportedErrors(outcomes: (Error | boolean)[], intervalMs: number): Promise<string[]> {
+async function reportedErrors(
+  outcomes: (Error | boolean)[],
+  intervalMs: number,
+  reportRepeats = false,
+): Promise<string[]> {
   const controller = new AbortController();
   const reported: string[] = [];
   const task = async () => {
@@ -18,7 +22,7 @@ async function reportedErrors(outcomes: (Error | boolean)[], intervalMs: number)
   };
   await poll(
     task,
-    { intervalMs, retryMs: 1, onError: ({ message }) => reported.push(message) },
+    { intervalMs, retryMs: 1, reportRepeats, onError: ({ message }) => reported.push(message) },
     controller.signal,
   );
   return reported;
@@ -27,6 +31,10 @@ async function reportedErrors(outcomes: (Error | boolean)[], intervalMs: number)
 it('poll reports a repeated error once, and again after a success', async () => {
   const [a, b] = [new Error('a'), new Error('b')];
   expect(await reportedErrors([a, a, b, true, b, true], 1)).toEqual(['a', 'b', 'b']);
+});
+
+it('poll reports every error if reportRepeats is set', async () => {
+  expect(await reportedErrors([new Error('a'), new Error('a'), true], 1, true)).toEqual(['a', 'a']);
 });
 
 it('poll does not wait for the interval after a failure or an unfinished run', async () => {
