@@ -8,7 +8,6 @@ import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsR
 import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/NodesReply.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
-import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { ClusterCalls } from './calls.ts';
@@ -103,9 +102,8 @@ export async function* drill(
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Progress & { load?: Load }> {
-  const said = (progress: Partial<Progress> & { load?: Load }) => progress as Progress;
   const { plan, drill, app, targets } = await drillSteps(calls, request, signal);
-  yield said({ plan });
+  yield { plan } as Progress;
   const lanes = await lanesOf(targets, { signal });
   let load: Load = { span: LOOK, requests: [], failed: [], longest: [] };
   let detail = '';
@@ -138,7 +136,7 @@ export async function* drill(
       const now = isRunning ? 'RUNNING' : state === 'done' ? 'DONE' : 'FAILED';
       const { title = '' } = plan.steps.find(({ id }) => id === phase) ?? {};
       const step = { id: phase, node: master, title, state: now, detail: isRunning ? detail : '' };
-      return [said({ step: step as StepProgress })];
+      return [{ step } as Progress];
     });
   let isOver = false;
   const running = runDrill(drill, { app, lanes, driller }).finally(() => {
@@ -147,7 +145,7 @@ export async function* drill(
   while (!isOver) {
     await Promise.race([running, sleep(LOOK)]); // time itself is meant: see LOOK
     yield* stepsNow();
-    yield said({ load });
+    yield { load } as Progress & { load: Load };
   }
   const failure = await running;
   for (const { atMs, node, way, problem } of drill.failures) {

@@ -176,8 +176,7 @@ export function createLink(
 
   async function explain(error: unknown, patience: number, ...others: Promise<unknown>[]): Promise<never> {
     if (asCoveyError(error).code === 'unavailable') {
-      const silence = sleep(patience, signal); // thrown below
-      await Promise.race([silence, ...others]);
+      await Promise.race([sleep(patience, signal), ...others]);
     }
     throw signal.aborted ? asCoveyError(signal.reason) : error;
   }
