@@ -1,7 +1,7 @@
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode } from '../../lib/files.ts';
+import { hasCode, ifThere } from '../../lib/files.ts';
 
 /** New directories are prepared here, on the same file system but where Caddy does not read. */
 const STAGING = '.covey';
@@ -176,12 +176,4 @@ export function createFolders(root: string, move = rename): Folders {
   };
 }
 
-async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT')) return false;
-    throw thrown;
-  }
-}
+const exists = async (path: string): Promise<boolean> => (await ifThere(stat(path))) !== undefined;

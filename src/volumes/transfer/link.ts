@@ -177,9 +177,7 @@ export function createLink(
 
   async function explain(error: unknown, timeoutMs: number, ...others: Promise<unknown>[]): Promise<never> {
     if (asCoveyError(error).code === 'unavailable') {
-      // the abort's reason is thrown below
-      const delay = sleep(timeoutMs, signal);
-      await Promise.race([delay, ...others]);
+      await Promise.race([sleep(timeoutMs, signal), ...others]);
     }
     throw signal.aborted ? asCoveyError(signal.reason) : error;
   }
