@@ -1,10 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import type { Dirent } from 'node:fs';
-import { access, mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { run } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { hasCode, mountPoints, syncFolder } from '../lib/files.ts';
+import { exists, hasCode, ifThere, mountPoints, syncFolder } from '../lib/files.ts';
+
+export { exists };
 
 /** Other programs' files on the same disk are written too, in milliseconds. */
 const SYNC_TIMEOUT = 10 * 60_000;
@@ -104,18 +106,5 @@ export async function sweepDeployments(root: string): Promise<string[]> {
 }
 
 async function entriesOf(root: string): Promise<Dirent[]> {
-  return readdir(root, { withFileTypes: true }).catch((thrown) => {
-    if (hasCode(thrown, 'ENOENT')) return [];
-    throw thrown;
-  });
-}
-
-export async function exists(target: string): Promise<boolean> {
-  try {
-    await access(target);
-    return true;
-  } catch (thrown) {
-    if (hasCode(thrown, 'ENOENT') || hasCode(thrown, 'ENOTDIR')) return false;
-    throw thrown;
-  }
+  return (await ifThere(readdir(root, { withFileTypes: true }))) ?? [];
 }

@@ -4,10 +4,9 @@ import { z } from 'zod';
 import type { Config } from '../config/schema.ts';
 import type { ConsulClient } from '../consul/client.ts';
 import { createMembers, leaderOf } from '../consul/members.ts';
-import { asCoveyError } from '../lib/errors.ts';
 import { ifThere, writeIfChanged } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
-import { sleep } from '../lib/sleep.ts';
+import { poll } from '../lib/retry.ts';
 
 const POLL_INTERVAL_MS = 5_000;
 
@@ -23,7 +22,8 @@ export async function updateJoinConfig(
   signal: AbortSignal,
 ): Promise<void> {
   const leader = await leaderOf(consul, signal);
-  const servers = z.array(z.string()).parse(await consul.getJson('/status/peers', { signal }));
+  const { body } = await consul.call((o) => consul.raw.status.peers(o), { signal });
+  const servers = z.array(z.string()).parse(body);
   // Before the first election, and while a server replays the Raft log, the list is not current.
   if (leader === undefined || !servers.includes(leader)) return;
   const self = await createMembers(consul).self(signal);
@@ -45,17 +45,13 @@ export async function maintainJoinConfig(
   const directory = join(dirname(deps.config.consul.tokenFile), 'cluster');
   // docker-compose.yml mounts it. Without it, this peer uses a Consul that covey does not run.
   if ((await ifThere(stat(directory))) === undefined) return;
-  let lastError = '';
-  while (!signal.aborted) {
-    try {
-      await updateJoinConfig(deps.consul, directory, signal);
-      lastError = '';
-    } catch (thrown) {
-      const { message } = asCoveyError(thrown);
-      if (!signal.aborted && message !== lastError)
-        deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`);
-      lastError = message;
-    }
-    await sleep(POLL_INTERVAL_MS, signal);
-  }
+  await poll(
+    () => updateJoinConfig(deps.consul, directory, signal),
+    {
+      intervalMs: POLL_INTERVAL_MS,
+      onError: ({ message }) =>
+        deps.logger.warn(`Cannot update Consul's list of servers in ${directory}: ${message}`),
+    },
+    signal,
+  );
 }

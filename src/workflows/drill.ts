@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { lanesOf } from '../drill/look.ts';
 import type { Sample } from '../drill/report.ts';
@@ -9,15 +8,12 @@ import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsR
 import type { NodesReply__Output as NodesReply } from '../generated/covey/v1/NodesReply.ts';
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
-import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
+import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
-import type { Calls } from './drain.ts';
-import { type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
+import type { ClusterCalls } from './calls.ts';
+import { DEFAULT_DRILL_RATE, type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
 import { bringHome, type Driller, runDrill } from './drill-run.ts';
 import { planWarnings, warned } from './warnings.ts';
-
-/** Requests a second, as `covey drill` sends them unless it is told otherwise. */
-const RATE = 50;
 
 /** Between two looks at how it goes, in milliseconds. */
 const LOOK = 1_000;
@@ -63,7 +59,7 @@ function halved({ span, requests, failed, longest }: Load): Load {
 }
 
 /** What it would do, and whether its user may: that is asked before any request is sent. */
-export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, signal: AbortSignal) {
+export async function drillSteps({ ask }: Pick<ClusterCalls, 'ask'>, request: object, signal: AbortSignal) {
   const { app: name } = wanted.parse(request);
   const [{ app }, { nodes }] = await Promise.all([
     ask<AppReply & { app: App }>('App', { app: name }, signal),
@@ -75,7 +71,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
   const drill: Drill = {
     app: name,
     sites: sites.map(urlOf),
-    rate: RATE,
+    rate: DEFAULT_DRILL_RATE,
     failures: [],
     ...planDrill(app, { to: '', redeployOnly: false }, nodes),
   };
@@ -86,7 +82,7 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
     title: titles[phase],
     afterCommit: false,
   }));
-  const message = `The drill sends ${RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
+  const message = `The drill sends ${DEFAULT_DRILL_RATE} requests per second to ${drill.sites.join(' and ')}, through every node.`;
   const plan: Plan = {
     app: name,
     operation: 'drill',
@@ -102,13 +98,12 @@ export async function drillSteps({ ask }: Pick<Calls, 'ask'>, request: object, s
 
 /** What `covey drill` does, and each second how the requests fare. */
 export async function* drill(
-  calls: Calls,
+  calls: ClusterCalls,
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Progress & { load?: Load }> {
-  const said = (progress: Partial<Progress> & { load?: Load }) => progress as Progress;
   const { plan, drill, app, targets } = await drillSteps(calls, request, signal);
-  yield said({ plan });
+  yield { plan } as Progress;
   const lanes = await lanesOf(targets, { signal });
   let load: Load = { span: LOOK, requests: [], failed: [], longest: [] };
   let detail = '';
@@ -141,16 +136,16 @@ export async function* drill(
       const now = isRunning ? 'RUNNING' : state === 'done' ? 'DONE' : 'FAILED';
       const { title = '' } = plan.steps.find(({ id }) => id === phase) ?? {};
       const step = { id: phase, node: master, title, state: now, detail: isRunning ? detail : '' };
-      return [said({ step: step as StepProgress })];
+      return [{ step } as Progress];
     });
   let isOver = false;
   const running = runDrill(drill, { app, lanes, driller }).finally(() => {
     isOver = true;
   });
   while (!isOver) {
-    await Promise.race([running, pause(LOOK)]); // time itself is meant: see LOOK
+    await Promise.race([running, sleep(LOOK)]); // time itself is meant: see LOOK
     yield* stepsNow();
-    yield said({ load });
+    yield { load } as Progress & { load: Load };
   }
   const failure = await running;
   for (const { atMs, node, way, problem } of drill.failures) {

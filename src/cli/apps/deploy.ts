@@ -18,8 +18,10 @@ Examples:
   covey deploy https://git.example.com/shop master
   covey deploy https://git.example.com/shop master --master node2 --from-replica`;
 
-/** `covey deploy`. A takeover from the replica shows the age of the data, and asks first. */
-export function deploy(): Command {
+/**
+ * `covey deploy`. A failover from the replicas shows the age of the data and asks for confirmation.
+ */
+export function deployCommand(): Command {
   return new Command('deploy')
     .description('deploy or redeploy an app from a git server')
     .argument('<repo>', 'URL of the git repository; the nodes must be able to reach it')

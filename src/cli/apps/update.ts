@@ -16,7 +16,7 @@ Examples:
   covey outdated shop
   covey update shop`;
 
-export function update(): Command {
+export function updateCommand(): Command {
   return new Command('update')
     .description('redeploy an app with the newest images')
     .argument('<app>', APP)
@@ -27,8 +27,8 @@ export function update(): Command {
     .action(async (name: string, options: DeployRequest & Asked, command: Command) => {
       const request = async (session: Session) => {
         const { repo, branch } = await findDeployedApp(name, session);
-        const what = { repo, branch, sameCommit: true, newestImages: true };
-        return { ...options, ...what, requestId: options.requestId || randomUUID() };
+        const source = { repo, branch, sameCommit: true, newestImages: true };
+        return { ...options, ...source, requestId: options.requestId || randomUUID() };
       };
       await operateBy(command, clusterMethods.Deploy, request, options);
     });

@@ -9,7 +9,7 @@ import { table } from '../output.ts';
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];
 const GIB = 1024 ** 3;
 
-export function nodes(): Command {
+export function nodesCommand(): Command {
   return new Command('nodes')
     .description('list the nodes with their state, version and load')
     .addHelpText('after', '\nExample:\n  covey nodes')
@@ -32,9 +32,9 @@ function nodesText({ nodes: all }: NodesReply): string {
   return table([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, 'No nodes.');
 }
 
-function versionText({ version, silent }: Pick<Node, 'version' | 'silent'>): string {
-  // A tenant is not told which one it is.
-  return silent ? 'unreachable' : version || '-';
+function versionText({ version, silent: isUnreachable }: Pick<Node, 'version' | 'silent'>): string {
+  // The version is empty for tenants, who may not see it.
+  return isUnreachable ? 'unreachable' : version || '-';
 }
 
 function loadCells(load: NodeLoad | null): string[] {

@@ -10,7 +10,7 @@ Renders the HAProxy and Caddy configuration from the app records.
 Example:
   covey render --app shop --node node2 --diff`;
 
-export function render(): Command {
+export function renderCommand(): Command {
   return new Command('render')
     .description('print the proxy configuration generated for a node')
     .option('--app <app>', 'print only the configuration of this app (full or short name) or of `swarm/KEY`')
@@ -33,7 +33,7 @@ export function render(): Command {
     );
 }
 
-/** What was refused, and then the files, each below its name; a diff names its files itself. */
+/** Returns the rejected parts, then each file under its name. A diff already names its files. */
 function renderedText({ node, files, refused }: RenderReply, diff: boolean): string {
   const lines = refused.map(
     ({ app, part, error }) => `rejected on ${node}: ${app} (${part}): ${plain(error)}`,

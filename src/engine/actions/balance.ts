@@ -1,8 +1,8 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { parseRecord } from '../../app/record.ts';
 import type { BalanceState } from '../../cluster/view.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { ActionOptions } from './action.ts';
 import { type InFlightDeps, untilQuiet } from './drain.ts';
@@ -48,7 +48,7 @@ export const balanceSeen = (seen: number) => {
     const { signal } = options;
     await set(deps, name, { out: 'leaving' }, signal);
     // Time itself is meant: nobody tells who has asked.
-    await pause(seen, undefined, { signal });
+    await sleepOrThrow(seen, signal);
     // Visitors' connections are told to come back by new ones, which other nodes get.
     await set(deps, name, { out: 'gone' }, signal);
     await untilQuiet(deps, { project }, options);
@@ -66,9 +66,9 @@ export const balanceSeen = (seen: number) => {
         const hint = "Check the container's logs and the port in CADDYFILE.";
         throw new CoveyError('failed', message, { hint });
       }
-      await pause(POLL, undefined, { signal });
+      await sleepOrThrow(POLL, signal);
     }
-    await pause(seen, undefined, { signal }); // as above
+    await sleepOrThrow(seen, signal); // as above
   };
 
   return onNode({

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
 import { upstreamName } from '../../app/stand-ins.ts';
@@ -6,6 +5,7 @@ import { connectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { Requests } from '../../proxy/caddy/requests.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
@@ -170,7 +170,7 @@ async function untilNone(
       if (count > 0 && count !== told) report(-1, `${count} in flight`);
       told = count;
       const left = quietSince === undefined || !isLast ? POLL : quietSince + quiet - performance.now();
-      await pause(Math.max(1, Math.min(POLL, left)), undefined, { signal: bounded });
+      await sleepOrThrow(Math.max(1, Math.min(POLL, left)), bounded);
     }
   } catch (thrown) {
     signal.throwIfAborted();

@@ -1,14 +1,14 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import { APP_PREFIX } from '../../app/keys.ts';
 import type { Existing } from '../../cluster/records.ts';
 import { liveNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { UNGUARDED_AFTER } from '../../lease/bounds.ts';
-import { type Time, whileAwake } from '../../lease/time.ts';
 import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
+import { type Clock, whileAwake } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
+import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { CoordinatorDeps, CoordinatorOptions, Report } from '../actions/action.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
 import { kindOf } from '../actions/table.ts';
@@ -94,7 +94,7 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
         return await journal.resolve();
       } catch (thrown) {
         if (lock.signal.aborted || asCoveyError(thrown).code === 'conflict') throw thrown;
-        await pause(RETRY, undefined, { signal: lock.signal });
+        await sleepOrThrow(RETRY, lock.signal);
       }
     }
   };
@@ -205,7 +205,7 @@ async function ifKnown(done: Promise<unknown>, report: Report): Promise<unknown>
  * seen alive after that, `conflict` where the app's lock is lost.
  */
 export async function takeLease(
-  deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Time },
+  deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Clock },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,

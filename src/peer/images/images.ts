@@ -12,7 +12,7 @@ import { addressOf, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { acceptStreams, imageProtocol, openStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { LinkTimes } from '../../volumes/transfer/link.ts';
-import type { Pace } from '../../volumes/transfer/pace.ts';
+import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { dockerDisk } from '../doctor/disk.ts';
 import { createGiver, giveAll } from '../giver.ts';
 import { createImageTaker } from './take.ts';
@@ -23,7 +23,7 @@ export function startImageTransfers(deps: {
   port: number;
   address: PeerDirectory['address'];
   tls: TlsMaterial | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   logger: Logger;
 }) {
   const { engine, port, address, tls, pace, logger } = deps;
@@ -85,7 +85,7 @@ interface GiverDeps {
   engine: Pick<Engine, 'image'>;
   read(image: ImageLayers): Promise<StoredImage>;
   times?: Partial<LinkTimes> | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
 }
 
 /** Gives peers the layers that they lack of this node's images. Errors: `invalid`, `not-found`. */

@@ -13,15 +13,15 @@ import { peerMethods } from '../../rpc/proto.ts';
 import { acceptStreams, openStream, releaseProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 import { createLink } from '../../volumes/transfer/link.ts';
-import type { Pace } from '../../volumes/transfer/pace.ts';
 import { canPack } from '../../volumes/transfer/packing.ts';
+import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { createGiver, giveAll } from '../giver.ts';
 
 /** Releases that come from other nodes and go to them. */
 interface ReleaseTransfersDeps extends PeerDirectory {
   kept: ReleaseDeps;
   tls: TlsMaterial | undefined;
-  pace?: Pace | undefined;
+  pace?: RateLimiter | undefined;
   logger: Logger;
 }
 

@@ -7,7 +7,7 @@ import type { Sources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
 import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import type { Pace } from '../../../src/proxy/pace.ts';
+import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { createRoutes } from '../../../src/proxy/routes.ts';
 import { type HaproxySettings, haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { host, onFirst } from '../../support/records.ts';
@@ -16,25 +16,25 @@ import { startNode } from './support.ts';
 
 export const signal = AbortSignal.timeout(900_000);
 const logger = createLogger({ level: 'silent' });
-/** HAProxy's port of the app `other`. */
+/** The HAPROXY port of the app `other`. */
 export const PORT = 2222;
 export const domainsMap = '/var/lib/covey/haproxy/domains.map';
 
-/** A node with routes that follow the records which the test writes. */
+/** Starts a node whose routes follow the records that the test writes. */
 export async function setUp({
   pace,
   linger = haproxyDefaults.linger,
 }: {
-  pace: { haproxy: Pace; caddy: Pace };
+  pace: { haproxy: ReloadThrottle; caddy: ReloadThrottle };
   linger?: HaproxySettings['linger'];
 }) {
   const node = await startNode({ publish: [PORT], pace });
-  // Docker's bridge has an address only once a container is on it
+  // Docker's bridge has an address only once a container is attached.
   const [http, tcp] = [await streamUpstream(), await echoUpstream()];
   const state = await mkdtemp(join(tmpdir(), 'covey-pacing-'));
-  const ending = new AbortController();
+  const shutdown = new AbortController();
   onTestFinished(async () => {
-    ending.abort();
+    shutdown.abort();
     http.close();
     tcp.close();
     await node.dispose();
@@ -54,7 +54,7 @@ export async function setUp({
     served,
     lastKnown: { load: async () => undefined, save: async () => undefined },
     logger,
-    signal: ending.signal,
+    signal: shutdown.signal,
   });
 
   const records = new Map<string, { value: string; modifyIndex: number }>();
@@ -82,22 +82,22 @@ export async function setUp({
     maintenance: [...maintenance].map((name) => `maintenance/${name}`),
     members: [...members],
   });
-  /** Waits until the node serves all that the records say. */
+  /** Applies the current records, and waits until the node serves them. */
   const follow = async () => {
-    // a record that is written anew tells when the view is served, also where only a key or a
-    // member has changed
+    // Rewrite a marker record. Its new generation shows when the view is live, even if only a
+    // maintenance key or a member has changed.
     put('mark', { domains: [], urls: '', caddyfile: '' });
     routes.update(sources());
     expect(await served.await('mark', index, signal)).toBe('');
   };
-  /** An app's own port, behind which is the echo. */
-  const port = (wanted: number) => {
-    const [ct, behind] = tcp.address.split(':');
-    const backend = { name: `raw-${wanted}`, ct, port: Number(behind), peer_port: wanted };
-    return { [`raw-${wanted}`]: { frontend: { mode: 'tcp', bind: [`*:${wanted}`] }, backends: [backend] } };
+  /** Returns the HAPROXY definition of an app port that leads to the echo server. */
+  const port = (number: number) => {
+    const [ct, upstreamPort] = tcp.address.split(':');
+    const backend = { name: `raw-${number}`, ct, port: Number(upstreamPort), peer_port: number };
+    return { [`raw-${number}`]: { frontend: { mode: 'tcp', bind: [`*:${number}`] }, backends: [backend] } };
   };
   return { node, http, routes, served, put, maintenance, members, sources, follow, port, site, records };
 }
 
-/** For tests in which nothing has to wait for its turn. */
-export const none = (): Pace => ({ turn: async () => undefined, rest: () => undefined });
+/** Returns a pace that never delays a reload. */
+export const none = (): ReloadThrottle => ({ turn: async () => undefined, rest: () => undefined });

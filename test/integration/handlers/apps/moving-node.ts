@@ -3,7 +3,6 @@ import path from 'node:path';
 import type { Release } from '../../../../src/app/release.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
-import { exists } from '../../../../src/docker/folder.ts';
 import type { NodeActions } from '../../../../src/engine/actions/table.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
 import { createTurns } from '../../../../src/engine/guards/turns.ts';
@@ -12,6 +11,7 @@ import type { StepEvent } from '../../../../src/generated/covey/v1/StepEvent.ts'
 import { runStep, undoStep } from '../../../../src/handlers/operations/run-step.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { exists } from '../../../../src/lib/files.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { openStore, type Store } from '../../../../src/volumes/store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
