@@ -6,67 +6,71 @@ import { hasCode } from '../lib/files.ts';
 
 interface Limits {
   cpus?: number | undefined;
-  /** Bytes, swap included. */
+  /** In bytes, including swap. */
   memory?: number | undefined;
 }
 
-/** A compiler forks more than a site does. */
-const PROCESSES = 4_096;
+/** Generous, because a compiler forks more processes than a web app. */
+const MAX_PROCESSES = 4_096;
 
-/** Of time on the processors, in microseconds. */
-const PERIOD = 100_000;
+/** The period to which a CPU quota applies, in microseconds. */
+const CPU_PERIOD_US = 100_000;
 
-/** What builds get of a busy processor, where all apps get 100: visitors come first. */
-const WEIGHT = 10;
+/** The CPU weight of builds. All apps together have 100, so serving requests takes priority. */
+const BUILD_CPU_WEIGHT = 10;
 
 /**
- * Makes the cgroup `name`, `FOLDER/NAME`, or gives the one that is there other limits: of what is
- * not said, half of the machine. All in the folder together have half of its memory. False where
- * the host's cgroups are not at `root`. Errors: `failed`.
+ * Creates the cgroup `name` (`PARENT/NAME`), or updates its limits. A limit that is not specified
+ * defaults to half of the machine. All cgroups in `PARENT` together are limited to half of the
+ * machine's memory. Returns false if the host's cgroups are not mounted at `root`.
+ * Errors: `failed`.
  */
 export async function limitCgroup(root: string, name: string, limits: Limits): Promise<boolean> {
-  const found = await readdir(root).catch((thrown): string[] => {
-    // The peer was started by the compose file of an older version.
+  const entries = await readdir(root).catch((thrown): string[] => {
+    // The peer was started from the compose file of an older version, which has no such mount.
     if (hasCode(thrown, 'ENOENT')) return [];
     throw thrown;
   });
-  const half = Math.floor(totalmem() / 2);
-  const { cpus = Math.max(1, availableParallelism() / 2), memory = half } = limits;
-  const quota = Math.max(1_000, Math.floor(cpus * PERIOD));
-  const all = path.dirname(name);
-  const set = async (folder: string, values: Record<string, string | number>) => {
-    await mkdir(folder, { recursive: true });
+  const halfOfMemory = Math.floor(totalmem() / 2);
+  const { cpus = Math.max(1, availableParallelism() / 2), memory = halfOfMemory } = limits;
+  const quota = Math.max(1_000, Math.floor(cpus * CPU_PERIOD_US));
+  const parent = path.dirname(name);
+  const set = async (dir: string, values: Record<string, string | number>) => {
+    await mkdir(dir, { recursive: true });
     for (const [file, value] of Object.entries(values))
-      await writeFile(path.join(folder, file), `${value}`, { flag: 'r+' });
+      await writeFile(path.join(dir, file), `${value}`, { flag: 'r+' });
   };
-  /** Of version 1, where memory alone may never have more than it has together with swap. */
-  const setMemory = async (folder: string, bytes: number) => {
-    const together = path.join(folder, 'memory.memsw.limit_in_bytes');
-    await mkdir(folder, { recursive: true });
-    await setIfThere(together, -1);
-    await set(folder, { 'memory.limit_in_bytes': bytes });
-    await setIfThere(together, bytes);
+  /** For cgroup v1, in which the memory limit must never exceed the memory plus swap limit. */
+  const setMemory = async (dir: string, bytes: number) => {
+    const memoryAndSwapFile = path.join(dir, 'memory.memsw.limit_in_bytes');
+    await mkdir(dir, { recursive: true });
+    await setIfExists(memoryAndSwapFile, -1);
+    await set(dir, { 'memory.limit_in_bytes': bytes });
+    await setIfExists(memoryAndSwapFile, bytes);
   };
   try {
-    if (found.includes('cgroup.controllers')) {
-      // Each level has to hand on to the next what can be limited there.
-      for (const above of [root, path.join(root, all)])
-        await set(above, { 'cgroup.subtree_control': '+cpu +memory +pids' });
-      await set(path.join(root, all), { 'cpu.weight': WEIGHT, 'memory.max': half });
+    if (entries.includes('cgroup.controllers')) {
+      // Each level must enable the controllers for its children.
+      for (const ancestor of [root, path.join(root, parent)])
+        await set(ancestor, { 'cgroup.subtree_control': '+cpu +memory +pids' });
+      await set(path.join(root, parent), { 'cpu.weight': BUILD_CPU_WEIGHT, 'memory.max': halfOfMemory });
       await set(path.join(root, name), {
-        'cpu.max': `${quota} ${PERIOD}`,
+        'cpu.max': `${quota} ${CPU_PERIOD_US}`,
         'memory.max': Math.floor(memory),
-        'pids.max': PROCESSES,
+        'pids.max': MAX_PROCESSES,
       });
-      await setIfThere(path.join(root, name, 'memory.swap.max'), 0);
+      await setIfExists(path.join(root, name, 'memory.swap.max'), 0);
       return true;
     }
-    // Version 1: a tree for each of them.
-    if (!found.includes('memory')) return false;
-    await set(path.join(root, 'cpu', all), { 'cpu.shares': Math.floor((1_024 * WEIGHT) / 100) });
-    await set(path.join(root, 'cpu', name), { 'cpu.cfs_period_us': PERIOD, 'cpu.cfs_quota_us': quota });
-    await set(path.join(root, 'pids', name), { 'pids.max': PROCESSES });
-    await setMemory(path.join(root, 'memory', all), half);
+    // cgroup v1 has a separate hierarchy for each controller.
+    if (!entries.includes('memory')) return false;
+    await set(path.join(root, 'cpu', parent), { 'cpu.shares': Math.floor((1_024 * BUILD_CPU_WEIGHT) / 100) });
+    await set(path.join(root, 'cpu', name), {
+      'cpu.cfs_period_us': CPU_PERIOD_US,
+      'cpu.cfs_quota_us': quota,
+    });
+    await set(path.join(root, 'pids', name), { 'pids.max': MAX_PROCESSES });
+    await setMemory(path.join(root, 'memory', parent), halfOfMemory);
     await setMemory(path.join(root, 'memory', name), Math.floor(memory));
     return true;
   } catch (cause) {
@@ -75,11 +79,11 @@ export async function limitCgroup(root: string, name: string, limits: Limits): P
   }
 }
 
-/** Kernels without an account of swap do not have the file. */
-async function setIfThere(file: string, value: number): Promise<void> {
-  const isThere = await access(file).then(
+/** Skips a missing file. Kernels without swap accounting have no swap limit files. */
+async function setIfExists(file: string, value: number): Promise<void> {
+  const fileExists = await access(file).then(
     () => true,
-    () => false, // nothing else keeps root from seeing it
+    () => false, // For root, the only possible cause is a missing file.
   );
-  if (isThere) await writeFile(file, `${value}`, { flag: 'r+' });
+  if (fileExists) await writeFile(file, `${value}`, { flag: 'r+' });
 }

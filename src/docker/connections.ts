@@ -1,17 +1,17 @@
-/** States in `/proc/net/tcp` of an established connection, and of listeners there and for UDP. */
+/** The state codes of `/proc/net/tcp` and `udp` for established and listening sockets. */
 const ESTABLISHED = '01';
 const LISTENING: Record<string, string> = { tcp: '0A', udp: '07' };
 
 export interface Listener {
   port: number;
   protocol: 'tcp' | 'udp';
-  /** As the kernel writes it; empty: all. */
+  /** In the kernel's hexadecimal format. Empty means all addresses. */
   address: string;
-  /** By which the kernel's table and the file descriptors of a process name one socket. */
+  /** Identifies the socket in both the kernel's table and the file descriptors of a process. */
   inode: string;
 }
 
-/** The listening sockets of `/proc/net/tcp`, `tcp6`, `udp` or `udp6`. */
+/** Returns the listening sockets in `/proc/net/tcp`, `tcp6`, `udp` or `udp6`. */
 export function parseListeners(table: string, protocol: Listener['protocol'] = 'tcp'): Listener[] {
   return table
     .split('\n')
@@ -24,28 +24,35 @@ export function parseListeners(table: string, protocol: Listener['protocol'] = '
     });
 }
 
-/** Whether it keeps others from its port at that IPv4 address; `0.0.0.0`: all, empty: IPv6 too. */
-export function isInTheWay({ address }: Pick<Listener, 'address'>, wanted: string): boolean {
-  if (wanted === '0.0.0.0') return address.length <= WORD || address.startsWith(MAPPED);
-  return address === '' || wanted === '' || written(wanted).includes(address);
+/**
+ * Whether the listener prevents binding its port at an IPv4 address. `0.0.0.0` means all IPv4
+ * addresses, and an empty string includes IPv6.
+ */
+export function isInTheWay({ address }: Pick<Listener, 'address'>, bindAddress: string): boolean {
+  if (bindAddress === '0.0.0.0')
+    return address.length <= IPV4_HEX_LENGTH || address.startsWith(IPV4_MAPPED_PREFIX);
+  return address === '' || bindAddress === '' || toKernelFormats(bindAddress).includes(address);
 }
 
-/** How many connections of `/proc/net/tcp` and `tcp6` lead to one of these IPv4 addresses. */
+/** Counts the connections in `/proc/net/tcp` or `tcp6` that lead to one of the IPv4 addresses. */
 export function connectionsTo(table: string, addresses: readonly string[]): number {
-  const wanted = new Set(addresses.flatMap(written));
+  const targets = new Set(addresses.flatMap(toKernelFormats));
   return table.split('\n').filter((line) => {
     const [, , remote = '', state] = line.trim().split(/\s+/);
-    return state === ESTABLISHED && wanted.has(remote.slice(0, remote.indexOf(':')));
+    return state === ESTABLISHED && targets.has(remote.slice(0, remote.indexOf(':')));
   }).length;
 }
 
-/** An address as the kernel writes it: the bytes of each word backwards; also as a part of IPv6. */
-function written(address: string): string[] {
+/**
+ * Returns the kernel's spellings of an IPv4 address, plain and mapped to IPv6. The kernel reverses
+ * the bytes of each word.
+ */
+function toKernelFormats(address: string): string[] {
   const bytes = address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'));
   const word = bytes.toReversed().join('').toUpperCase();
-  return [word, `${MAPPED}${word}`];
+  return [word, `${IPV4_MAPPED_PREFIX}${word}`];
 }
 
-/** Length of an IPv4 address as the kernel writes it, and its prefix in IPv6. */
-const WORD = 8;
-const MAPPED = '0000000000000000FFFF0000';
+/** The length of an IPv4 address in the kernel's format, and its prefix if mapped to IPv6. */
+const IPV4_HEX_LENGTH = 8;
+const IPV4_MAPPED_PREFIX = '0000000000000000FFFF0000';

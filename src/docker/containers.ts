@@ -9,7 +9,7 @@ import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/sealed.ts';
 import { callDocker, untilBegun } from './docker-call.ts';
 import { keptId } from './images/image-name.ts';
 
-/** One that leads, or one that follows and lacks so many bytes of what the leader has. */
+/** The role of a service member. `lag` is the number of bytes by which a replica is behind. */
 interface Member {
   role: 'leader' | 'replica';
   lag: number;
@@ -17,53 +17,61 @@ interface Member {
 
 export interface Container {
   id: string;
-  /** Without the slash that Docker puts before it. */
+  /** The name without Docker's leading slash. */
   name: string;
-  /** Compose project and service; empty if compose did not make it. */
+  /** The compose project and service. Empty if compose did not create the container. */
   project: string;
   service: string;
-  /** Of those of its service, as compose counts them; 0 if compose did not make it. */
+  /**
+   * Compose's container number within the service, or 0 if compose did not create the container.
+   */
   number: number;
-  /** Folder that compose was run in; empty if compose did not make it. */
+  /** The directory in which compose ran. Empty if compose did not create the container. */
   workingDir: string;
-  /** Services that it needs while it runs, as the compose file says. */
+  /** The services that the container needs while it runs, according to the compose file. */
   dependsOn: string[];
-  /** Whether `docker compose run` made it: a task beside the service, which nobody depends on. */
+  /** Whether `docker compose run` created it. No service depends on such a one-off container. */
   oneOff: boolean;
   /** created, running, paused, restarting, removing, exited or dead. */
   state: string;
-  /** `none` without a healthcheck; else starting, healthy or unhealthy. */
+  /** starting, healthy or unhealthy, or `none` without a health check. */
   health: string;
-  /** Why it is not healthy: the last line that its healthcheck has printed. */
+  /** Why the container is not healthy: the last output line of its failed health check. */
   complaint?: string | undefined;
-  /** What it does among the members of its service, as its healthcheck has printed last. */
+  /** The container's role among the members of its service, from its last health check output. */
   member?: Member | undefined;
-  /** By when that has said so, in milliseconds from its start, as it says itself; 0 without one. */
+  /**
+   * The longest time from the start until the health check has a result, according to the
+   * container's own settings. It is 0 without a health check.
+   */
   healthWithin: number;
-  /** How long it may take to stop, in seconds. */
+  /** How long the container may take to stop before it is killed. */
   grace: number;
   /** Present if it has `pre_stop` hooks. */
   hasPreStop?: true;
-  /** Network -> IPv4 address; only those that have one, so none of a stopped container. */
+  /** Network -> IPv4 address, for networks with an address. Empty for a stopped container. */
   networks: Record<string, string>;
   hostNetwork: boolean;
-  /** Network -> further names there, such as its swarm service's; only where it has an address. */
+  /** Network -> additional names, such as that of a swarm service, for networks with an address. */
   aliases: Record<string, readonly string[]>;
-  /** `NAME:ALIAS`, by which it finds others. */
+  /** The `NAME:ALIAS` links through which the container resolves other containers. */
   links: readonly string[];
-  /** Of the last start; the epoch if it never was started. */
+  /** The time of the last start, or the epoch if the container was never started. */
   startedAt: Date;
   restarts: number;
-  /** Whether Docker starts it again when it ends, other than by being told to stop. */
+  /** Whether Docker restarts the container if it exits without having been stopped. */
   restartable: boolean;
-  /** Whether it does so also when it ends with 0, as policies other than `on-failure` say. */
+  /** Whether Docker also restarts it after exit code 0, as all policies but `on-failure` do. */
   alwaysRestarted: boolean;
-  /** Of its last end; 0 while it runs. */
+  /** The code of the last exit, or 0 while the container runs. */
   exitCode: number;
-  /** The name of its image in the compose file, and the id that this had where it was made. */
+  /** The image's name in the compose file, and its ID on the node that created the image. */
   image: string;
   imageId: string;
-  /** Mounts besides memory: `source` on the host, `target` inside, `name` of the volume. */
+  /**
+   * All mounts except tmpfs. `source` is the path on the host, `target` the path in the container,
+   * and `name` the name of the volume.
+   */
   mounts: readonly {
     volume: boolean;
     source: string;
@@ -73,7 +81,10 @@ export interface Container {
   }[];
 }
 
-/** All containers, or those of a project, volume or name, by name. Removed ones are skipped. */
+/**
+ * Returns all containers, or those that match a project, volume or name, sorted by name. Skips
+ * containers that are removed during the call.
+ */
 export async function listContainers(
   docker: Docker,
   { project, volume, name }: { project?: string; volume?: string; name?: string },
@@ -82,11 +93,11 @@ export async function listContainers(
   const filters: Record<string, string[]> = {
     ...(project === undefined ? {} : { label: [`com.docker.compose.project=${project}`] }),
     ...(volume === undefined ? {} : { volume: [volume] }),
-    // It is a regular expression there.
+    // Docker treats the name filter as a regular expression.
     ...(name === undefined ? {} : { name: [`^${name.replaceAll('.', '[.]')}$`] }),
   };
   const listed = await docker.listContainers({ all: true, filters, abortSignal });
-  const found = await Promise.all(
+  const containers = await Promise.all(
     listed.map(async ({ Id }) => {
       try {
         return readContainer(await docker.getContainer(Id).inspect({ abortSignal }));
@@ -96,7 +107,7 @@ export async function listContainers(
       }
     }),
   );
-  return found.filter((one) => one !== null).sort((a, b) => (a.name < b.name ? -1 : 1));
+  return containers.filter((container) => container !== null).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 export function readContainer(info: Docker.ContainerInspectInfo): Container {
@@ -115,12 +126,12 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     service: labels['com.docker.compose.service'] ?? '',
     number: Number(labels['com.docker.compose.container-number'] ?? 0),
     workingDir: labels['com.docker.compose.project.working_dir'] ?? '',
-    dependsOn: servicesIn(labels['com.docker.compose.depends_on'] ?? ''),
+    dependsOn: parseDependsOn(labels['com.docker.compose.depends_on'] ?? ''),
     oneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true',
     state: info.State.Status,
     health: info.State.Health?.Status ?? 'none',
-    complaint: complaintIn(info.State.Health),
-    member: memberIn(info.State.Health?.Log?.at(-1)),
+    complaint: lastHealthError(info.State.Health),
+    member: parseMember(info.State.Health?.Log?.at(-1)),
     healthWithin: healthWithin(info),
     grace: graceOf(info),
     ...(PRE_STOP_LABEL in labels && { hasPreStop: true }),
@@ -130,7 +141,7 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     links: [
       ...new Set(Object.values(info.NetworkSettings.Networks ?? {}).flatMap(({ Links }) => Links ?? [])),
     ],
-    // Docker writes the year 1 for "never".
+    // Docker reports the year 1 for "never".
     startedAt: started.getTime() > 0 ? started : new Date(0),
     restarts: info.RestartCount,
     restartable: !['', 'no'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),
@@ -150,57 +161,62 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
   };
 }
 
-function complaintIn(health: Docker.ContainerInspectInfo['State']['Health']): string | undefined {
+function lastHealthError(health: Docker.ContainerInspectInfo['State']['Health']): string | undefined {
   const check = health?.Log?.at(-1);
   if (check === undefined || check.ExitCode === 0 || health?.Status === 'healthy') return undefined;
   const lines = check.Output.split(/[\r\n]+/).map((line) => line.trim());
   return lines.findLast((line) => line !== '');
 }
 
-/** `leader`, `replica` or `replica 1048576` in the last line of what a healthcheck printed. */
-function memberIn(check: { ExitCode: number; Output: string } | undefined): Member | undefined {
+/** Parses `leader`, `replica` or `replica 1048576` in the last line of a health check's output. */
+function parseMember(check: { ExitCode: number; Output: string } | undefined): Member | undefined {
   if (check?.ExitCode !== 0) return undefined;
   const [, role, lag = '0'] = /(?:^|\n)(leader|replica)(?: (\d{1,15}))?\s*$/.exec(check.Output) ?? [];
   return role === 'leader' || role === 'replica' ? { role, lag: Number(lag) } : undefined;
 }
 
-/** Docker's own name for a volume that nobody has named. */
-const UNNAMED = /^[0-9a-f]{64}$/;
+/** Matches the name that Docker generates for an anonymous volume. */
+const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
 
-/** Volumes without a name that no other project's containers have: nothing leads to them later. */
+/**
+ * Returns the anonymous volumes that only this project's containers mount. Nothing refers to them
+ * once those containers are removed.
+ */
 export function ownUnnamed(
   containers: readonly Pick<Container, 'project' | 'mounts'>[],
   project: string,
 ): string[] {
   const namesOf = (isOwn: boolean) =>
     containers
-      .filter((one) => (one.project === project) === isOwn)
-      .flatMap(({ mounts }) => mounts.flatMap(({ name = '' }) => (UNNAMED.test(name) ? [name] : [])));
+      .filter((container) => (container.project === project) === isOwn)
+      .flatMap(({ mounts }) =>
+        mounts.flatMap(({ name = '' }) => (ANONYMOUS_VOLUME.test(name) ? [name] : [])),
+      );
   const others = namesOf(false);
   return [...new Set(namesOf(true))].filter((name) => !others.includes(name));
 }
 
-/** `service:/path` of each unnamed volume that a container writes to. */
+/** Returns `service:/path` for each anonymous volume that a container can write to. */
 export function unnamedVolumes(
   containers: readonly Pick<Container, 'service' | 'oneOff' | 'mounts'>[],
 ): string[] {
-  const found = containers
+  const mountPaths = containers
     .filter(({ oneOff }) => !oneOff)
     .flatMap(({ service, mounts }) =>
       mounts.flatMap(({ volume, name = '', target, writable }) =>
-        volume && writable && UNNAMED.test(name) ? [`${service}:${target}`] : [],
+        volume && writable && ANONYMOUS_VOLUME.test(name) ? [`${service}:${target}`] : [],
       ),
     );
-  return [...new Set(found)].sort();
+  return [...new Set(mountPaths)].sort();
 }
 
-/** As compose writes them: `db:service_started:false,redis:service_healthy:true`. */
-function servicesIn(label: string): string[] {
+/** Parses compose's label, such as `db:service_started:false,redis:service_healthy:true`. */
+function parseDependsOn(label: string): string[] {
   const names = label.split(',').map((each) => (each.split(':')[0] ?? '').trim());
   return names.filter((name) => name !== '');
 }
 
-/** Events that change a container. The exec_… ones are left out: each healthcheck makes three. */
+/** Events that change a container. Excludes exec_… events: each health check causes three. */
 const EVENTS: Record<string, string[]> = {
   type: ['container', 'network'],
   event: [
@@ -219,32 +235,35 @@ export async function* watchContainers(deps: {
   onError?: (error: CoveyError) => void;
 }): AsyncGenerator<Container[]> {
   const { docker, socket, list, signal, onError } = deps;
-  const subscribe = (begun: AbortSignal) => docker.getEvents({ filters: EVENTS, abortSignal: begun });
+  const subscribe = (requestSignal: AbortSignal) =>
+    docker.getEvents({ filters: EVENTS, abortSignal: requestSignal });
   let failures = 0;
   while (!signal.aborted) {
     const changed = createWatched(undefined);
-    const ended = new AbortController();
+    const streamClosed = new AbortController();
     let events: Readable | undefined;
     try {
-      // The list comes after the subscription, so that no change falls between them.
+      // Subscribe before listing, so that no change is missed in between.
       events = (await callDocker('stream its events', { socket, signal, timeoutMs: 30_000 }, (abortSignal) =>
         untilBegun(abortSignal, subscribe),
       )) as Readable;
-      const silence = new CoveyError('unavailable', `Docker on ${socket} closed its event stream.`);
+      const closedError = new CoveyError('unavailable', `Docker on ${socket} closed its event stream.`);
       events.on('data', () => changed.set(undefined));
-      events.on('error', (error) => ended.abort(error)).on('close', () => ended.abort(silence));
-      for await (const _ of changed.changes(AbortSignal.any([signal, ended.signal]))) {
+      events
+        .on('error', (error) => streamClosed.abort(error))
+        .on('close', () => streamClosed.abort(closedError));
+      for await (const _ of changed.changes(AbortSignal.any([signal, streamClosed.signal]))) {
         yield await list({ signal });
         failures = 0;
       }
-      ended.signal.throwIfAborted();
+      streamClosed.signal.throwIfAborted();
     } catch (error) {
       if (signal.aborted) return;
       onError?.(asCoveyError(error));
     } finally {
       events?.destroy();
     }
-    // Nothing will tell us when Docker is back.
+    // Docker sends no notification when it is available again, so retry after a delay.
     await sleep(backoffDelay(++failures, RETRY_BACKOFF), signal);
   }
 }

@@ -6,46 +6,48 @@ import { graceOf } from './compose/own-times.ts';
 import { type Call, type CallOptions, gone } from './docker-call.ts';
 import { runPreStop } from './pre-stop.ts';
 
-/** What Docker's API does with existing containers. Errors: as of `Engine`. */
+/** Docker API calls on existing containers. Errors: as `Engine`. */
 export interface Controls {
-  /** SIGTERM, and SIGKILL after `graceSeconds` (default: the container's own, usually 10). */
+  /** Sends SIGTERM, and SIGKILL after `graceSeconds` (default: the container's own, usually 10). */
   stopContainer(id: string, options?: CallOptions & { graceSeconds?: number }): Promise<void>;
   /** Runs the container's `pre_stop` hooks, and returns why one failed, or undefined. */
   runPreStop(id: string, options?: CallOptions): Promise<string | undefined>;
   setRestartPolicy(id: string, policy: 'no' | 'unless-stopped', options?: CallOptions): Promise<void>;
-  /** Removes a container, also a running one with `force`; its volumes stay. */
+  /** Removes a container, but not its volumes. `force` also removes a running container. */
   removeContainer(id: string, options?: CallOptions & { force?: boolean }): Promise<void>;
-  /** Renames a container, running or not. Errors: also `conflict` where the name is taken. */
+  /** Renames a running or stopped container. Errors: also `conflict` if the name is in use. */
   renameContainer(id: string, name: string, options?: CallOptions): Promise<void>;
   /**
-   * Ids of a project's running containers that have been told to stop: Docker kills them when their
-   * grace is over, whoever asked. Where Docker may have forgotten that, they are among them: stop
-   * them again to be sure.
+   * Returns the IDs of a project's running containers that have received a stop request from any
+   * caller. Docker kills them when their grace period expires. A container is also included if
+   * Docker's event history is too short to rule out a request, so stop each one again to be sure.
    */
   ending(project: string, options?: CallOptions): Promise<string[]>;
-  /** What a running container has used since its start; undefined where Docker can't tell. */
+  /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: CallOptions): Promise<Used | undefined>;
 }
 
 export interface Used {
-  /** Milliseconds of processors. */
+  /** CPU time since the start, in milliseconds. */
   cpu: number;
-  /** Bytes to and from disks; 0 where the kernel does not count them. */
+  /**
+   * Bytes read from and written to disks since the start, or 0 if the kernel does not count them.
+   */
   moved: number;
-  /** Bytes of memory now, without the files that the kernel keeps there while there is room. */
+  /** Current memory usage in bytes, excluding the inactive page cache. */
   memory: number;
 }
 
-/** Seconds that a busy machine may take to end a container after its grace. */
-const LAST = 600;
+/** The time that a busy machine may need to stop a container after its grace period. */
+const STOP_MARGIN_SECONDS = 600;
 
-/** From the end of the grace to that of the container, in seconds. */
-const KILL = 2;
+/** The usual time between the end of the grace period and the exit of the container. */
+const KILL_DELAY_SECONDS = 2;
 
-/** Docker remembers so many events in all. Healthchecks alone may make as many in seconds. */
-const REMEMBERED = 256;
+/** The size of Docker's event history. Health checks alone can fill it within seconds. */
+const EVENT_HISTORY_SIZE = 256;
 
-/** Asks many servers to read their settings anew, and ends none that Docker would call stopped. */
+/** Many servers reload their configuration on this signal. It is not treated as a stop request. */
 const SIGHUP = '1';
 
 const event = z.looseObject({
@@ -61,17 +63,19 @@ const event = z.looseObject({
 export function controlCalls(docker: Docker, call: Call): Controls {
   return {
     async stopContainer(id, options) {
-      const t = options?.graceSeconds;
+      const graceSeconds = options?.graceSeconds;
       const container = docker.getContainer(id);
       const stop = async () => {
-        const own = (abortSignal: AbortSignal) => container.inspect({ abortSignal });
-        const limit =
-          t === undefined ? graceOf(await call(`inspect container ${id}`, options, own)) + LAST : t + 30;
+        const inspect = (abortSignal: AbortSignal) => container.inspect({ abortSignal });
+        const timeoutSeconds =
+          graceSeconds === undefined
+            ? graceOf(await call(`inspect container ${id}`, options, inspect)) + STOP_MARGIN_SECONDS
+            : graceSeconds + 30;
         const work = (abortSignal: AbortSignal) =>
-          container.stop({ abortSignal, ...(t !== undefined && { t }) });
-        await call(`stop container ${id}`, options, work, limit * 1_000);
+          container.stop({ abortSignal, ...(graceSeconds !== undefined && { t: graceSeconds }) });
+        await call(`stop container ${id}`, options, work, timeoutSeconds * 1_000);
       };
-      await gone(stop(), [304, 404]); // 304: it is stopped already
+      await gone(stop(), [304, 404]); // 304: the container is already stopped.
     },
 
     runPreStop: (id, options) => runPreStop(docker, call, id, options),
@@ -90,7 +94,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
 
     async renameContainer(id, name, options) {
       await call(`rename container ${id} to ${name}`, options, (abortSignal) =>
-        // The library's types know no signal here; it takes one.
+        // The library's types have no signal here, but it accepts one.
         docker.getContainer(id).rename({ name, abortSignal } as { name: string }),
       );
     },
@@ -103,39 +107,44 @@ export function controlCalls(docker: Docker, call: Call): Controls {
         const running = [];
         for (const { Id } of listed) running.push(await docker.getContainer(Id).inspect({ abortSignal }));
         const now = Date.now() / 1_000;
-        // All that it remembers, since that tells how far back it does.
-        const said = (await docker.getEvents({ since: 1, until: now, abortSignal })) as Readable;
-        const lines = (await text(said)).split('\n').filter((line) => line !== '');
+        // Request the entire history, because its oldest event shows how far back it reaches.
+        const eventStream = (await docker.getEvents({ since: 1, until: now, abortSignal })) as Readable;
+        const lines = (await text(eventStream)).split('\n').filter((line) => line !== '');
         const events = lines.map((line) => event.parse(JSON.parse(line)));
         const oldest = Math.min(...events.map(({ timeNano }) => timeNano / 1e9));
-        const told = events.filter(
+        const killEvents = events.filter(
           ({ Type, Action, Actor }) =>
             Type === 'container' && Action === 'kill' && Actor.Attributes?.signal !== SIGHUP,
         );
-        const isEnding = (info: Docker.ContainerInspectInfo) => {
-          // One that has had its grace and still runs was only told something.
-          const from = Math.max(Date.parse(info.State.StartedAt) / 1_000, now - graceOf(info) - KILL);
-          const isForgotten = events.length >= REMEMBERED && oldest > from;
+        const isStopping = (info: Docker.ContainerInspectInfo) => {
+          // If a container outlives its grace period, the signal was not a stop request.
+          const from = Math.max(
+            Date.parse(info.State.StartedAt) / 1_000,
+            now - graceOf(info) - KILL_DELAY_SECONDS,
+          );
+          const isHistoryTooShort = events.length >= EVENT_HISTORY_SIZE && oldest > from;
           return (
-            isForgotten || told.some(({ Actor, timeNano }) => Actor.ID === info.Id && timeNano / 1e9 > from)
+            isHistoryTooShort ||
+            killEvents.some(({ Actor, timeNano }) => Actor.ID === info.Id && timeNano / 1e9 > from)
           );
         };
-        return running.filter(isEnding).map(({ Id }) => Id);
+        return running.filter(isStopping).map(({ Id }) => Id);
       }),
 
     usage: (id, options) =>
       call(`report the resource usage of container ${id}`, options, async (abortSignal) => {
-        const asked = { stream: false as const, 'one-shot': true, abortSignal };
-        const { cpu_stats, blkio_stats, memory_stats } = await docker.getContainer(id).stats(asked);
+        const statsOptions = { stream: false as const, 'one-shot': true, abortSignal };
+        const { cpu_stats, blkio_stats, memory_stats } = await docker.getContainer(id).stats(statsOptions);
         const cpu = (cpu_stats?.cpu_usage?.total_usage ?? 0) / 1_000_000;
-        // Control groups version 1 count sums beside `Read` and `Write`, version 2 has lower case.
-        const moved = (blkio_stats?.io_service_bytes_recursive ?? [])
+        // cgroup v1 reports totals in addition to `Read` and `Write`. cgroup v2 uses lower case.
+        const diskBytes = (blkio_stats?.io_service_bytes_recursive ?? [])
           .filter(({ op }) => ['read', 'write'].includes(op.toLowerCase()))
           .reduce((sum, { value }) => sum + value, 0);
         const { usage = 0, stats } = memory_stats ?? {};
         const memory = usage - (stats?.inactive_file ?? stats?.total_inactive_file ?? 0);
-        // What runs has used some: nothing is what Docker says where the kernel does not count.
-        return cpu > 0 ? { cpu, moved, memory } : undefined;
+        // A running container has always used some CPU time, so 0 means that the kernel does not
+        // account for it.
+        return cpu > 0 ? { cpu, moved: diskBytes, memory } : undefined;
       }),
   };
 }

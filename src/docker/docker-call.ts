@@ -10,39 +10,42 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** One call: what it is about, for messages, its signal, and its deadline in milliseconds. */
+/** Runs one Docker request with a signal and a timeout. `action` describes it in error messages. */
 export type Call = <T>(
-  what: string,
+  action: string,
   options: CallOptions | undefined,
   work: DockerCall<T>,
   timeoutMs?: number,
 ) => Promise<T>;
 
-/** Runs a call under its deadline and translates its errors; `cause` keeps the `statusCode`. */
+/** Runs a request with a timeout and translates its errors. `cause` retains the `statusCode`. */
 export async function callDocker<T>(
-  what: string,
+  action: string,
   { socket, signal, timeoutMs }: { socket: string; signal: AbortSignal | undefined; timeoutMs: number },
   work: DockerCall<T>,
 ): Promise<T> {
-  if (signal?.aborted) throw abortError(signal, `The Docker request to ${what}`);
+  if (signal?.aborted) throw abortError(signal, `The Docker request to ${action}`);
   const deadline = AbortSignal.timeout(timeoutMs);
   try {
     return await work(signal ? AbortSignal.any([signal, deadline]) : deadline);
   } catch (error) {
-    if (signal?.aborted) throw abortError(signal, `The Docker request to ${what}`);
+    if (signal?.aborted) throw abortError(signal, `The Docker request to ${action}`);
     if (deadline.aborted)
-      throw new CoveyError('timeout', `Docker did not ${what} within ${timeoutMs / 1000} s.`);
-    throw dockerError(what, socket, error);
+      throw new CoveyError('timeout', `Docker did not ${action} within ${timeoutMs / 1000} s.`);
+    throw dockerError(action, socket, error);
   }
 }
 
-/** Ends a streamed request by its signal only until it begins; dockerode would tie all of it. */
+/**
+ * Applies the signal to a streaming request only until the stream starts. dockerode would apply it
+ * for the lifetime of the stream.
+ */
 export async function untilBegun<T>(abortSignal: AbortSignal, request: DockerCall<T>): Promise<T> {
-  const begun = new AbortController();
-  const forward = () => begun.abort(abortSignal.reason);
+  const controller = new AbortController();
+  const forward = () => controller.abort(abortSignal.reason);
   abortSignal.addEventListener('abort', forward, { once: true });
   try {
-    return await request(begun.signal);
+    return await request(controller.signal);
   } finally {
     abortSignal.removeEventListener('abort', forward);
   }
@@ -57,17 +60,17 @@ interface Info {
   Swarm?: { LocalNodeState?: string };
 }
 
-/** What Docker says of itself: the library's types know neither the signal nor all of it. */
+/** Calls `docker info`. The library's types lack the signal and some of the fields. */
 export const infoOf = (docker: Docker, abortSignal: AbortSignal): Promise<Info> =>
   (docker as unknown as { info(options: object): Promise<Info> }).info({ abortSignal });
 
-const CODES: Record<number, 'invalid' | 'not-found' | 'conflict'> = {
+const ERROR_CODE_BY_STATUS: Record<number, 'invalid' | 'not-found' | 'conflict'> = {
   400: 'invalid',
   404: 'not-found',
   409: 'conflict',
 };
 
-export function dockerError(what: string, socket: string, thrown: unknown): CoveyError {
+export function dockerError(action: string, socket: string, thrown: unknown): CoveyError {
   if (thrown instanceof CoveyError) return thrown;
   const error = thrown as {
     statusCode?: number;
@@ -80,7 +83,7 @@ export function dockerError(what: string, socket: string, thrown: unknown): Cove
       error.code ?? '',
     );
     if (!unreachable)
-      return new CoveyError('failed', joinSentences([`Docker could not ${what}: ${error.message}`]), {
+      return new CoveyError('failed', joinSentences([`Docker could not ${action}: ${error.message}`]), {
         cause: thrown,
       });
     return new CoveyError('unavailable', `Cannot connect to Docker on ${socket} (${error.code}).`, {
@@ -88,17 +91,20 @@ export function dockerError(what: string, socket: string, thrown: unknown): Cove
       hint: 'Check that Docker Engine is running and that its socket is mounted.',
     });
   }
-  const said = error.json?.message ?? error.message ?? `status ${error.statusCode}`;
+  const reason = error.json?.message ?? error.message ?? `status ${error.statusCode}`;
   return new CoveyError(
-    CODES[error.statusCode] ?? 'failed',
-    joinSentences([`Docker could not ${what}: ${said}`]),
+    ERROR_CODE_BY_STATUS[error.statusCode] ?? 'failed',
+    joinSentences([`Docker could not ${action}: ${reason}`]),
     {
       cause: thrown,
     },
   );
 }
 
-/** For calls that ask something to be gone or stopped: that it is so already is fine. */
+/**
+ * Awaits a request and ignores the HTTP statuses that mean that its goal is already reached, such
+ * as 404 for a removal.
+ */
 export async function gone(work: Promise<unknown>, statuses: readonly number[] = [404]): Promise<void> {
   try {
     await work;
@@ -113,16 +119,19 @@ export async function gone(work: Promise<unknown>, statuses: readonly number[] =
 
 export type StreamName = 'stdout' | 'stderr';
 
-/** A stream of what is made of Docker's, which waits while nobody reads. `end`: for its errors. */
+/**
+ * Creates an object stream for items parsed from a Docker stream. The Docker stream is paused while
+ * the items are not being read. Call `end` to pass on its errors.
+ */
 export function collected<T>(stream: Readable): {
   items: Readable;
   push: (item: T) => void;
   end: (error?: Error) => void;
 } {
   const items = new Readable({ objectMode: true, read: () => void stream.resume() });
-  // Whoever reads is told; where nobody does yet, or any more, it would end the peer.
+  // A reader receives the error. Without a reader, the unhandled error would crash the peer.
   items.on('error', () => undefined);
-  // After the others' listeners, so that what they hold comes first.
+  // Run after the other `end` listeners, so that the data that they have buffered comes first.
   stream.on('end', () => setImmediate(() => items.push(null)));
   return {
     items,
@@ -136,13 +145,15 @@ export function collected<T>(stream: Readable): {
   };
 }
 
-/** Takes Docker's frames out of a stream without a terminal, each as it is whole. */
+/**
+ * Demultiplexes the stream of a container without a terminal, and passes on each complete frame.
+ */
 export function takeFrames(
   docker: Docker,
   stream: Readable,
-  take: (name: StreamName, frame: Buffer) => void,
+  onFrame: (name: StreamName, frame: Buffer) => void,
 ): void {
   const sink = (name: StreamName) =>
-    ({ write: (frame: Buffer) => take(name, frame) }) as unknown as NodeJS.WritableStream;
+    ({ write: (frame: Buffer) => onFrame(name, frame) }) as unknown as NodeJS.WritableStream;
   docker.modem.demuxStream(stream, sink('stdout'), sink('stderr'));
 }

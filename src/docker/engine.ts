@@ -11,19 +11,20 @@ import { type Networks, networkCalls } from './networks.ts';
 export type { Container };
 
 /**
- * Docker's API. Each call has a deadline besides the caller's signal. Removing what is gone is no
- * error. Errors: `unavailable` (Docker does not answer), `not-found`, `conflict` (in use), `failed`
- * with what Docker says, `timeout`, `cancelled`.
+ * The Docker Engine API. Each call has a timeout in addition to the caller's signal. Removing an
+ * object that does not exist is not an error.
+ * Errors: `unavailable` (Docker does not respond), `not-found`, `conflict` (in use), `failed` with
+ * Docker's message, `timeout`, `cancelled`.
  */
 export interface Engine extends Images, Logs, Execs, Controls, Networks {
-  /** All containers in any state, or those of a compose project or with a volume, by name. */
+  /** Returns containers in any state, sorted by name: all, or those of a project or a volume. */
   containers(options?: CallOptions & { project?: string; volume?: string }): Promise<Container[]>;
-  /** The container of that name, in any state; undefined where there is none. */
+  /** Returns the container with this name, in any state, or undefined if there is none. */
   container(name: string, options?: CallOptions): Promise<Container | undefined>;
   /**
-   * All containers now, or those of a project, and again after changes. It survives a restart of
-   * Docker: `onError` is told, and the next list comes after the reconnection. Ends with the
-   * signal.
+   * Yields all containers, or those of a project, immediately and after each change. If Docker
+   * restarts, it calls `onError` and yields the next list after reconnecting. Stops when the signal
+   * aborts.
    */
   watchContainers(options: {
     signal: AbortSignal;
@@ -31,26 +32,27 @@ export interface Engine extends Images, Logs, Execs, Controls, Networks {
     onError?: (error: CoveyError) => void;
   }): AsyncGenerator<Container[]>;
   /**
-   * Bytes that the containers of a project have written beside their volumes. Docker looks at each
-   * file for it.
+   * Returns the bytes that a project's containers have written outside their volumes. Docker scans
+   * every file to compute this.
    */
   writtenBytes(project: string, options?: CallOptions & { timeoutMs?: number }): Promise<number>;
-  /** The last lines that a container wrote, standard output and error together. */
+  /** Returns the last lines of a container's log, with stdout and stderr combined. */
   logs(id: string, options: CallOptions & { lines: number }): Promise<string>;
   /**
-   * Runs a command. Without `tailBytes` it may print 16 MiB at most. An abort ends the waiting:
-   * Docker can't end it.
+   * Runs a command in a container. Without `tailBytes`, its output is limited to 16 MiB. An abort
+   * only stops waiting, because Docker cannot terminate the command.
    */
   exec(
     id: string,
     argv: readonly string[],
     options?: CallOptions & ExecSettings & { timeoutMs?: number },
   ): Promise<{ exitCode: number; stdout: string; stderr: string }>;
-  /** The names of Docker's volumes, all or those of a compose project or driver. */
+  /** Returns the names of all Docker volumes, or of those of a compose project or a driver. */
   volumes(options?: CallOptions & { project?: string; driver?: string }): Promise<string[]>;
   /**
-   * Where Docker itself keeps the files of a volume, which go with it, and its labels. Undefined:
-   * there is none of that name, or its files are a driver's, or lie elsewhere, such as on NFS.
+   * Returns the directory and labels of a volume whose files Docker itself stores, and deletes with
+   * the volume. Returns undefined if the volume does not exist, uses another driver, or stores its
+   * files elsewhere, such as on NFS.
    */
   localVolume(
     name: string,
@@ -63,18 +65,18 @@ export interface Engine extends Images, Logs, Execs, Controls, Networks {
   ): Promise<{ driver: string; options: Readonly<Record<string, string>> }>;
   /** Removes a volume, through its driver. Errors: `conflict` if a container uses it. */
   removeVolume(name: string, options?: CallOptions): Promise<void>;
-  /** Of the engine, and the newest API that it speaks. */
+  /** Returns the engine's version and the newest API version that it supports. */
   version(options?: CallOptions): Promise<{ version: string; api: string }>;
-  /** Of containers that name none: `json-file`, unless the node's operator has set another one. */
+  /** Returns the default logging driver: `json-file`, unless the operator has set another one. */
   loggingDriver(options?: CallOptions): Promise<string>;
-  /** The names of what containers can run by: `runc`, and what was added (`runsc`). */
+  /** Returns the names of the container runtimes: `runc` and any added ones, such as `runsc`. */
   runtimes(options?: CallOptions): Promise<string[]>;
 }
 
 export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: string } = {}): Engine {
   const docker = new Docker({ socketPath: socket });
-  const call: Call = (what, options, work, timeoutMs = 30_000) =>
-    callDocker(what, { socket, signal: options?.signal, timeoutMs }, work);
+  const call: Call = (action, options, work, timeoutMs = 30_000) =>
+    callDocker(action, { socket, signal: options?.signal, timeoutMs }, work);
 
   const containers: Engine['containers'] = (options = {}) =>
     call('list containers', options, (abortSignal) => listContainers(docker, options, abortSignal));
@@ -83,7 +85,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
     containers,
     container: (name, options) =>
       call(`inspect container ${name}`, options, async (abortSignal) => {
-        // Docker takes what nobody is named for the beginning of an id: "db" would be any of them.
+        // Inspect treats an unknown name as an ID prefix, so "db" could match any container.
         const [found] = await listContainers(docker, { name }, abortSignal);
         return found;
       }),
@@ -160,7 +162,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
 
     version: (options) =>
       call('report its version', options, async (abortSignal) => {
-        // The library's types know no options here; it takes them.
+        // The library's types have no options here, but it accepts them.
         const { version } = docker as unknown as { version(o: object): Promise<Docker.DockerVersion> };
         const { Version, ApiVersion } = await version.call(docker, { abortSignal });
         return { version: Version, api: ApiVersion };

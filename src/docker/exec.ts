@@ -17,42 +17,42 @@ export interface ExecOptions {
   argv: readonly string[];
   tty: boolean;
   size?: TerminalSize | undefined;
-  /** Each "NAME=value". */
+  /** Entries of the form "NAME=value". */
   environment: readonly string[];
-  /** As of the container where it is empty. */
+  /** If empty, the container's default user. */
   user: string;
-  /** What the container is called in errors. */
+  /** The container's name in error messages. */
   name: string;
 }
 
 export interface ExecSession {
-  /** What it writes, asked for as it is taken. Ends with it, and with the signal as an error. */
+  /** The command's output, read on demand. Ends with the command, and throws on an abort. */
   output: AsyncIterable<{ stream: StreamName; data: Buffer }>;
-  /** Resolves once there is room for more. */
+  /** Resolves once the connection can accept more input. */
   write(bytes: Uint8Array): Promise<void>;
-  /** What reads its input finds the end of it. On a terminal there is none: its user types that. */
+  /** Closes the command's stdin. Has no effect on a terminal, where the user types Ctrl-D. */
   endInput(): void;
-  /** Has no effect on a command that has just ended. */
+  /** Has no effect on a command that has just exited. */
   resize(size: TerminalSize): Promise<void>;
-  /** Once its output has ended: how it ended. */
+  /** Returns the exit code. Call it after the output has ended. */
   exitCode(): Promise<number>;
-  /** Ends its input, or types Ctrl-C and Ctrl-D. Docker can't end a command that goes on. */
+  /** Closes stdin, or sends Ctrl-C and Ctrl-D. Docker cannot kill a command that keeps running. */
   close(): void;
 }
 
-/** Interactive commands. Errors as of `Engine`; only their beginning has a deadline. */
+/** Interactive commands. Only their start has a timeout. Errors: as `Engine`. */
 export interface Execs {
   openExec(id: string, options: ExecOptions): Promise<ExecSession>;
 }
 
-const START_MS = 30_000;
+const START_TIMEOUT_MS = 30_000;
 const CTRL_C = '\x03';
 const CTRL_D = '\x04';
-const INTERRUPT_MS = 200;
-/** For what was written last to reach Docker. */
-const FLUSH_MS = 1_000;
-/** Docker tells the end of the output before that of a command that closed it earlier. */
-const LOOK_AGAIN_MS = 100;
+const INTERRUPT_DELAY_MS = 200;
+/** The time allowed for the last input to reach Docker. */
+const FLUSH_TIMEOUT_MS = 1_000;
+/** A command that closes its output early is still running when Docker ends the stream. */
+const EXIT_POLL_INTERVAL_MS = 100;
 
 export async function openExec(
   docker: Docker,
@@ -60,42 +60,44 @@ export async function openExec(
   id: string,
   { signal, argv, tty, size, environment, user, name }: ExecOptions,
 ): Promise<ExecSession> {
-  const what = `run ${argv[0]} in container ${name}`;
+  const action = `run ${argv[0]} in container ${name}`;
   const call = <T>(work: (abortSignal: AbortSignal) => Promise<T>) =>
-    callDocker(what, { socket, signal, timeoutMs: START_MS }, work);
+    callDocker(action, { socket, signal, timeoutMs: START_TIMEOUT_MS }, work);
   const { exec, stream } = await call(async (abortSignal) => {
-    const made = await docker.getContainer(id).exec({
+    const created = await docker.getContainer(id).exec({
       Cmd: [...argv],
       Env: [...environment],
       ...(user === '' ? {} : { User: user }),
       Tty: tty,
-      // Older engines do not know it, and are told by the resize below.
+      // Older engines ignore this option, and get the size from the resize call below.
       ...(tty && size ? { ConsoleSize: [size.rows, size.columns] } : {}),
       AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,
       abortSignal,
     });
-    // Only a hijacked connection can say "no more input" and still be read from.
-    const start = (begun: AbortSignal) =>
-      made.start({ hijack: true, stdin: true, Tty: tty, abortSignal: begun });
-    return { exec: made, stream: await untilBegun(abortSignal, start) };
+    // Only a hijacked connection can close its input and still be read from.
+    const start = (requestSignal: AbortSignal) =>
+      created.start({ hijack: true, stdin: true, Tty: tty, abortSignal: requestSignal });
+    return { exec: created, stream: await untilBegun(abortSignal, start) };
   });
   let state: 'open' | 'ended' | 'broken' = 'open';
   const { items, push, end } = collected<{ stream: StreamName; data: Buffer }>(stream);
   stream.on('end', () => {
     state = 'ended';
   });
-  // Docker breaks the connection if a command ends with unread input. It has an exit code then.
+  // Docker resets the connection if a command exits with unread input. The exit code is still
+  // available.
   stream.on('error', () => {
     state = 'broken';
     end();
   });
   if (tty) stream.on('data', (data: Buffer) => push({ stream: 'stdout', data }));
-  else takeFrames(docker, stream, (of, data) => push({ stream: of, data }));
+  else takeFrames(docker, stream, (streamName, data) => push({ stream: streamName, data }));
   addAbortSignal(signal, items);
   const resize: ExecSession['resize'] = async ({ rows, columns }) => {
-    await call(() => exec.resize({ h: rows, w: columns })).catch(() => undefined); // only the look depends on it, and it may have ended
+    // The size affects only the display, and the command may have exited.
+    await call(() => exec.resize({ h: rows, w: columns })).catch(() => undefined);
   };
   if (tty && size) await resize(size);
 
@@ -103,13 +105,13 @@ export async function openExec(
     try {
       yield* items;
     } catch (thrown) {
-      throw signal.aborted ? abortError(signal, `The Docker request to ${what}`) : thrown;
+      throw signal.aborted ? abortError(signal, `The Docker request to ${action}`) : thrown;
     }
   }
 
   return {
     output: output(),
-    write: (bytes) => written(stream, bytes, signal),
+    write: (bytes) => writeInput(stream, bytes, signal),
     endInput: () => {
       if (!tty) stream.end();
     },
@@ -127,8 +129,8 @@ export async function openExec(
             },
           );
         }
-        // Nothing tells us when.
-        await sleepOrThrow(LOOK_AGAIN_MS, signal);
+        // Docker sends no notification of the exit, so poll for it.
+        await sleepOrThrow(EXIT_POLL_INTERVAL_MS, signal);
       }
     },
     close: () => {
@@ -138,28 +140,28 @@ export async function openExec(
   };
 }
 
-/** Ends its input, and lets go of it in the end, whether Docker took that or not. */
+/** Closes the command's input and then the connection, whether or not Docker reads the input. */
 async function hangUp(stream: Duplex, tty: boolean): Promise<void> {
   if (tty) {
     stream.write(CTRL_C);
-    // Time itself is meant: what is typed while a shell is being interrupted is dropped.
-    await sleep(INTERRUPT_MS);
+    // The delay is intended: a shell discards input while it handles the interrupt.
+    await sleep(INTERRUPT_DELAY_MS);
   }
-  // It may have ended by that.
+  // Ctrl-C may have terminated the command.
   if (!stream.writable) {
     stream.destroy();
     return;
   }
   stream.end(tty ? CTRL_D : undefined);
-  const limit = setTimeout(() => stream.destroy(), FLUSH_MS);
+  const flushTimer = setTimeout(() => stream.destroy(), FLUSH_TIMEOUT_MS);
   stream.once('finish', () => {
-    clearTimeout(limit);
+    clearTimeout(flushTimer);
     stream.destroy();
   });
 }
 
-/** A command that reads no more has no use for the rest: it is dropped. */
-function written(stream: Duplex & Readable, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
+/** Writes input with backpressure. Discards the input if the command no longer reads it. */
+function writeInput(stream: Duplex & Readable, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   if (!stream.writable || stream.write(bytes)) return Promise.resolve();
   const done = () => resolve();
@@ -183,7 +185,7 @@ export async function execIn(
   { input, tailBytes, process: overrides }: ExecSettings,
   abortSignal: AbortSignal,
 ): Promise<{ exitCode: number; stdout: string; stderr: string }> {
-  const what = `${argv[0]} in container ${id}`;
+  const description = `${argv[0]} in container ${id}`;
   const exec = await docker.getContainer(id).exec({
     ...overrides,
     Cmd: [...argv],
@@ -192,10 +194,10 @@ export async function execIn(
     AttachStdin: input !== undefined,
     abortSignal,
   });
-  // Only a hijacked connection can say "no more input" and still be read from.
+  // Only a hijacked connection can close its input and still be read from.
   const stream = await exec.start({ hijack: true, stdin: input !== undefined, abortSignal });
   const printed: Record<StreamName, Buffer[]> = { stdout: [], stderr: [] };
-  const room = { stdout: MAX_OUTPUT_BYTES, stderr: MAX_OUTPUT_BYTES };
+  const remainingBytes = { stdout: MAX_OUTPUT_BYTES, stderr: MAX_OUTPUT_BYTES };
   const abort = () => stream.destroy(abortSignal.reason);
   abortSignal.addEventListener('abort', abort, { once: true });
   try {
@@ -205,8 +207,9 @@ export async function execIn(
         printed[name] = [Buffer.concat(printed[name]).subarray(-tailBytes)];
         return;
       }
-      room[name] -= frame.length;
-      if (room[name] < 0) stream.destroy(new CoveyError('failed', `The output of ${what} exceeds 16 MiB.`));
+      remainingBytes[name] -= frame.length;
+      if (remainingBytes[name] < 0)
+        stream.destroy(new CoveyError('failed', `The output of ${description} exceeds 16 MiB.`));
     });
     if (input !== undefined) stream.end(input);
     await finished(stream, { writable: false });
@@ -216,7 +219,7 @@ export async function execIn(
   }
   const { ExitCode } = await exec.inspect({ abortSignal });
   if (ExitCode === null)
-    throw new CoveyError('failed', `The connection to ${what} was lost before the command exited.`);
+    throw new CoveyError('failed', `The connection to ${description} was lost before the command exited.`);
   const text = (name: StreamName) => Buffer.concat(printed[name]).toString('utf8');
   return { exitCode: ExitCode, stdout: text('stdout'), stderr: text('stderr') };
 }

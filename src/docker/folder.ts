@@ -8,62 +8,68 @@ import { exists, hasCode, mountPoints, syncFolder } from '../lib/files.ts';
 
 export { exists };
 
-/** Other programs' files on the same disk are written too, in milliseconds. */
-const SYNC_TIMEOUT = 10 * 60_000;
+/** The timeout is long because the sync also flushes other programs' files on the same disk. */
+const SYNC_TIMEOUT_MS = 10 * 60_000;
 
-/** The releases of one app below `root`, as full paths. The original named them by their date. */
+/**
+ * Returns the full paths of an app's release directories in `root`. The suffix `@DATE` is the
+ * naming scheme of the original implementation.
+ */
 export async function deploymentsOf(root: string, name: string): Promise<string[]> {
   return (await readDeployments(root))(name);
 }
 
-/** As `deploymentsOf`, for many apps by one look at the disk. */
+/** Reads `root` once, and returns a function that works like `listReleaseDirs` for any app. */
 export async function readDeployments(root: string): Promise<(name: string) => string[]> {
-  const folders = (await entriesOf(root)).filter((entry) => entry.isDirectory());
+  const dirs = (await entriesOf(root)).filter((entry) => entry.isDirectory());
   return (name) =>
-    folders
-      .filter((folder) => folder.name.startsWith(name))
-      .filter((folder) => /^(-[A-Za-z0-9_-]+|@[0-9T:.-]+)$/.test(folder.name.slice(name.length)))
-      .map((folder) => path.join(root, folder.name))
+    dirs
+      .filter((dir) => dir.name.startsWith(name))
+      .filter((dir) => /^(-[A-Za-z0-9_-]+|@[0-9T:.-]+)$/.test(dir.name.slice(name.length)))
+      .map((dir) => path.join(root, dir.name))
       .sort();
 }
 
 /**
- * Makes a release's folder by `fill`, which gets a new path beside it. The folder appears when it
- * is whole and on the disk, and replaces what is there; on an error all stays as before.
+ * Creates a release directory by calling `fill` with a new staging path next to it. The directory
+ * appears only when it is complete and synced to disk, and replaces an existing one. After an
+ * error, everything is as it was before.
  */
 export async function placeDeployment(dir: string, fill: (staging: string) => Promise<void>): Promise<void> {
   const unique = randomBytes(4).toString('hex');
-  const hidden = (what: string) => path.join(path.dirname(dir), `.${path.basename(dir)}.${what}-${unique}`);
-  const [staging, replaced] = [hidden('cloning'), hidden('replaced')];
-  let isPlaced = false;
+  const hiddenPath = (purpose: string) =>
+    path.join(path.dirname(dir), `.${path.basename(dir)}.${purpose}-${unique}`);
+  const [staging, replaced] = [hiddenPath('cloning'), hiddenPath('replaced')];
+  let isInstalled = false;
   const undo = async () => {
-    if (isPlaced) await rename(dir, staging);
+    if (isInstalled) await rename(dir, staging);
     if (await exists(replaced)) await rename(replaced, dir);
     await rm(staging, { recursive: true, force: true });
   };
   await mkdir(path.dirname(dir), { recursive: true });
   try {
     await fill(staging);
-    // By filesystem: one file after the other takes a thousand times as long.
-    await run('sync', ['--file-system', staging], { timeoutMs: SYNC_TIMEOUT });
+    // Sync the file system: syncing the files one by one takes a thousand times as long.
+    await run('sync', ['--file-system', staging], { timeoutMs: SYNC_TIMEOUT_MS });
     if (await exists(dir)) await rename(dir, replaced);
     await rename(staging, dir);
-    isPlaced = true;
+    isInstalled = true;
     await syncFolder(path.dirname(dir));
   } catch (error) {
-    await undo().catch(() => undefined); // the first error tells more, and a sweep does the rest
+    // The first error is more useful, and `sweepReleaseDirs` removes any leftovers.
+    await undo().catch(() => undefined);
     throw error;
   }
   await rm(replaced, { recursive: true, force: true });
 }
 
-/** Removes a release's folder. Errors: as `assertDeployment`. */
+/** Removes a release directory. Errors: as `assertReleaseDir`. */
 export async function removeDeployment(root: string, dir: string): Promise<void> {
   assertDeployment(root, dir);
   await discard(root, dir);
 }
 
-/** @throws CoveyError `invalid` if it is not directly below `root` */
+/** @throws CoveyError `invalid` if `dir` is not directly in `root` */
 export function assertDeployment(root: string, dir: string): void {
   const name = path.basename(dir);
   if (path.resolve(path.dirname(dir)) !== path.resolve(root) || name === '' || name.startsWith('.')) {
@@ -72,9 +78,9 @@ export function assertDeployment(root: string, dir: string): void {
 }
 
 /**
- * Removes a folder below `root`, if it is there. It renames it first, so that a crash leaves no
- * half of it under a name that means a whole one. Errors: `refused` where something is mounted in
- * it.
+ * Removes a directory below `root`, if it exists. It is renamed first, so that a crash cannot leave
+ * a partial directory under the original name.
+ * Errors: `refused` if a file system is mounted in it.
  */
 export async function discard(root: string, dir: string): Promise<void> {
   const [mounted] = await mountPoints(dir);
@@ -82,17 +88,20 @@ export async function discard(root: string, dir: string): Promise<void> {
     throw new CoveyError('refused', `Cannot remove ${dir}: a file system is mounted at ${mounted}.`, {
       hint: `Check that the mount is no longer needed, and then run \`umount ${mounted}\`.`,
     });
-  const leaving = path.join(root, `.${path.basename(dir)}.leaving-${randomBytes(4).toString('hex')}`);
+  const trash = path.join(root, `.${path.basename(dir)}.leaving-${randomBytes(4).toString('hex')}`);
   try {
-    await rename(dir, leaving);
+    await rename(dir, trash);
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return;
     throw error;
   }
-  await rm(leaving, { recursive: true, force: true });
+  await rm(trash, { recursive: true, force: true });
 }
 
-/** Removes what a crash left, and puts back what was not replaced. Not while that goes on. */
+/**
+ * Removes the temporary directories that a crash left, and restores a release whose replacement was
+ * interrupted. Do not call it while a release directory is being created or removed.
+ */
 export async function sweepDeployments(root: string): Promise<string[]> {
   const entries = (await entriesOf(root)).map(({ name }) => name);
   const leftovers = entries.filter((name) => /^\..+\.(cloning|replaced|leaving)-[0-9a-f]{8}$/.test(name));

@@ -10,38 +10,37 @@ import {
   untilBegun,
 } from './docker-call.ts';
 
-/** A line of a container's log, or a piece of one. */
+/** A line of a container's log, or a fragment of one. */
 export interface LogLine {
   stream: StreamName;
-  /** When Docker took it: RFC 3339 in UTC with nine digits of fraction, so texts sort as times. */
+  /** When Docker received it: RFC 3339 in UTC with nine fractional digits, so it sorts as text. */
   time: string;
-  /** Without its end; at most 64 KiB. */
+  /** The content without the line break, at most 64 KiB. */
   line: Buffer;
-  /** The next one of the same stream goes on with it. */
+  /** Whether the next entry of the same stream continues this line. */
   partial: boolean;
 }
 
 export interface LogOptions {
   signal: AbortSignal;
   tail: number;
-  /** Microseconds since the epoch, or a `time` of a line. */
+  /** Microseconds since the epoch, or the `time` of a line. */
   since?: number | string | undefined;
   follow: boolean;
-  /** What the container is called in errors. */
+  /** The container's name in error messages. */
   name?: string;
 }
 
-/** The calls about logs that are taken as they come; errors and bounds as of `Engine`. */
+/** Streams container logs. Errors and timeouts: as `Engine`. */
 export interface Logs {
   /**
-   * A container's lines, oldest first: the last `tail` of those since `since`. `follow` goes on
-   * until the container stops. Docker is asked for them as they are taken. Ends with the signal, as
-   * an error.
+   * Yields the last `tail` lines since `since`, oldest first. With `follow`, it continues until the
+   * container stops. Lines are read from Docker on demand. Throws if the signal aborts.
    */
   logLines(id: string, options: LogOptions): AsyncGenerator<LogLine, void>;
 }
 
-const LONGEST = 64 * 1024;
+const MAX_LINE_BYTES = 64 * 1024;
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 const SPACE = 0x20;
@@ -52,7 +51,7 @@ export async function* logLines(
   id: string,
   { signal, tail, since, follow, name = id }: LogOptions,
 ): AsyncGenerator<LogLine, void> {
-  const what = `read the log of container ${name}`;
+  const action = `read the log of container ${name}`;
   const query = {
     stdout: true,
     stderr: true,
@@ -61,27 +60,36 @@ export async function* logLines(
     follow,
     ...(since === undefined ? {} : { since: unixSeconds(since) }),
   };
-  const { stream, isTty } = await callDocker(what, { socket, signal, timeoutMs: 30_000 }, async (within) => {
-    const { Config } = await docker.getContainer(id).inspect({ abortSignal: within });
-    return { isTty: Config.Tty, stream: await open(docker, id, query, within) };
-  });
+  const { stream, isTty } = await callDocker(
+    action,
+    { socket, signal, timeoutMs: 30_000 },
+    async (requestSignal) => {
+      const { Config } = await docker.getContainer(id).inspect({ abortSignal: requestSignal });
+      return { isTty: Config.Tty, stream: await openLogStream(docker, id, query, requestSignal) };
+    },
+  );
   const lines = isTty ? terminalLines(stream) : framedLines(docker, stream);
   addAbortSignal(signal, lines);
   try {
     yield* lines;
   } catch (thrown) {
-    if (signal.aborted) throw abortError(signal, `The Docker request to ${what}`);
-    throw dockerError(what, socket, thrown);
+    if (signal.aborted) throw abortError(signal, `The Docker request to ${action}`);
+    throw dockerError(action, socket, thrown);
   } finally {
     stream.destroy();
   }
 }
 
-/** The log as a stream; the library has a whole log that is not followed in memory at once. */
-function open(docker: Docker, id: string, options: object, abortSignal: AbortSignal): Promise<Readable> {
+/** Opens the log as a stream. Without `follow`, dockerode would buffer the entire log in memory. */
+function openLogStream(
+  docker: Docker,
+  id: string,
+  options: object,
+  abortSignal: AbortSignal,
+): Promise<Readable> {
   return untilBegun(
     abortSignal,
-    (begun) =>
+    (requestSignal) =>
       new Promise((resolve, reject) => {
         docker.modem.dial(
           {
@@ -89,66 +97,69 @@ function open(docker: Docker, id: string, options: object, abortSignal: AbortSig
             method: 'GET',
             isStream: true,
             statusCodes: { 200: true, 404: 'no such container', 500: 'server error' },
-            abortSignal: begun,
+            abortSignal: requestSignal,
             options,
           },
-          (error, answer) => (error ? reject(error) : resolve(answer as Readable)),
+          (error, response) => (error ? reject(error) : resolve(response as Readable)),
         );
       }),
   );
 }
 
-/** Each of Docker's frames is a line of the log, or a piece of a long one. */
+/** Each of Docker's frames is one log line, or a fragment of a long one. */
 function framedLines(docker: Docker, stream: Readable): Readable {
   const { items, push, end } = collected<LogLine>(stream);
   stream.on('error', end);
   takeFrames(docker, stream, (name, frame) => {
     const { time, rest } = splitTime(frame);
-    const isWhole = rest.at(-1) === NEWLINE;
-    for (const line of pieces(name, time, isWhole ? rest.subarray(0, -1) : rest, isWhole)) push(line);
+    const isComplete = rest.at(-1) === NEWLINE;
+    for (const line of splitLine(name, time, isComplete ? rest.subarray(0, -1) : rest, isComplete))
+      push(line);
   });
   return items;
 }
 
-/** With a terminal there are no frames, only lines; what Docker has cut it shows as one. */
+/**
+ * The log of a terminal has no frames, so a long line that Docker has split appears as one line.
+ */
 function terminalLines(stream: Readable): Readable {
   const { items, push, end } = collected<LogLine>(stream);
   stream.on('error', end);
   let rest: Buffer = Buffer.alloc(0);
   let time = '';
-  const put = (bytes: Buffer, isWhole: boolean) => {
+  const emit = (bytes: Buffer, isComplete: boolean) => {
     const split = splitTime(bytes);
     if (split.time !== '') time = split.time;
-    for (const line of pieces('stdout', time, split.rest, isWhole)) push(line);
+    for (const line of splitLine('stdout', time, split.rest, isComplete)) push(line);
   };
   stream.on('data', (chunk: Buffer) => {
     rest = Buffer.concat([rest, chunk]);
     for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {
-      put(rest.subarray(0, rest[end - 1] === RETURN ? end - 1 : end), true);
+      emit(rest.subarray(0, rest[end - 1] === RETURN ? end - 1 : end), true);
       rest = rest.subarray(end + 1);
     }
-    if (rest.length >= LONGEST) {
-      put(rest, false);
+    if (rest.length >= MAX_LINE_BYTES) {
+      emit(rest, false);
       rest = Buffer.alloc(0);
     }
   });
   stream.on('end', () => {
-    if (rest.length > 0) put(rest, false);
+    if (rest.length > 0) emit(rest, false);
   });
   return items;
 }
 
-function pieces(stream: StreamName, time: string, text: Buffer, isWhole: boolean): LogLine[] {
-  const count = Math.max(1, Math.ceil(text.length / LONGEST));
-  return Array.from({ length: count }, (_, at) => ({
+function splitLine(stream: StreamName, time: string, text: Buffer, isComplete: boolean): LogLine[] {
+  const count = Math.max(1, Math.ceil(text.length / MAX_LINE_BYTES));
+  return Array.from({ length: count }, (_, index) => ({
     stream,
     time,
-    line: text.subarray(at * LONGEST, (at + 1) * LONGEST),
-    partial: at + 1 < count || !isWhole,
+    line: text.subarray(index * MAX_LINE_BYTES, (index + 1) * MAX_LINE_BYTES),
+    partial: index + 1 < count || !isComplete,
   }));
 }
 
-/** Docker puts the time and a space before each entry. */
+/** Docker prefixes each entry with a timestamp and a space. */
 function splitTime(entry: Buffer): { time: string; rest: Buffer } {
   const end = entry.indexOf(SPACE);
   const time = end < 0 ? '' : entry.toString('latin1', 0, end);
@@ -156,7 +167,7 @@ function splitTime(entry: Buffer): { time: string; rest: Buffer } {
   return { time, rest: entry.subarray(end + 1) };
 }
 
-/** As Docker's API wants it, with nine digits of fraction. */
+/** Formats a time for Docker's API: Unix seconds with up to nine fractional digits. */
 function unixSeconds(since: number | string): string {
   if (typeof since === 'number') return (since / 1_000_000).toFixed(6);
   const [, fraction = ''] = /\.(\d+)Z$/.exec(since) ?? [];

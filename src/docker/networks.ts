@@ -2,68 +2,73 @@ import type Docker from 'dockerode';
 import { asCoveyError } from '../lib/errors.ts';
 import { type Call, type CallOptions, gone, infoOf } from './docker-call.ts';
 
-/** A network to be. Without `subnets` Docker takes one of its address pools. */
-interface Wanted {
+/** A network to create. Without `subnets`, Docker allocates one from its address pools. */
+interface NetworkSpec {
   subnets?: readonly Readonly<Record<string, unknown>>[] | undefined;
   ipv6?: boolean | undefined;
 }
 
-interface PortOfContainer {
+interface PublishedPort {
   container: string;
-  /** Compose project; empty if compose did not make it. */
+  /** The compose project. Empty if compose did not create the container. */
   project: string;
   port: number;
   protocol: string;
   address: string;
 }
 
-/** By which names a container is found on a network, and by which it finds others there. */
-interface Known {
+/** The names by which a container is resolved on a network, and by which it resolves others. */
+interface EndpointNames {
   aliases?: readonly string[];
-  /** `NAME:ALIAS` each. */
+  /** Entries of the form `NAME:ALIAS`. */
   links?: readonly string[];
 }
 
-/** Docker's networks, and its ports of the host. Errors: as of `Engine`. */
+/** Docker API calls on networks and published ports. Errors: as `Engine`. */
 export interface Networks {
   networks(options?: CallOptions): Promise<string[]>;
   /**
-   * Why Docker could not make these networks now; undefined: it could. Only a try counts its pools,
-   * its networks and the host's routes, so it makes them under covey's names and removes them at
-   * once.
+   * Returns why Docker cannot create these networks now, or undefined if it can. Only a real
+   * attempt accounts for address pools, existing networks and the host's routes, so the networks
+   * are created under temporary names and removed immediately.
    */
-  networkProblem(wanted: readonly Wanted[], options?: CallOptions): Promise<string | undefined>;
-  /** Removes the networks of a compose project, but for those that running containers are on. */
+  networkProblem(specs: readonly NetworkSpec[], options?: CallOptions): Promise<string | undefined>;
+  /** Removes the networks of a compose project, except those with running containers. */
   removeNetworks(project: string, options?: CallOptions): Promise<void>;
-  /** Network -> names of the containers that are on it, or will be as soon as they start. */
+  /** Returns network -> names of the containers that are attached, or will be when they start. */
   joined(options?: CallOptions): Promise<Map<string, string[]>>;
-  /** Makes a bridge, whose interface has that name; one that is there stays. Errors: no pool. */
+  /**
+   * Creates a bridge network with the interface name `bridge`, unless the network exists. Fails if
+   * no address pool is free.
+   */
   makeNetwork(name: string, options: CallOptions & { bridge: string }): Promise<void>;
-  /** The host's own address on a bridge; undefined where there is no such network. */
+  /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: CallOptions): Promise<string | undefined>;
-  /** Removes a network; one that running containers are on stays. */
+  /** Removes a network, unless running containers are attached to it. */
   removeNetwork(name: string, options?: CallOptions): Promise<void>;
-  /** Puts a container on a network, also one that does not run. That it is there is fine. */
-  connect(network: string, container: string, options?: CallOptions & Known): Promise<void>;
-  /** Takes a container off a network, also one that does not run. */
+  /** Attaches a running or stopped container to a network. Succeeds if it is already attached. */
+  connect(network: string, container: string, options?: CallOptions & EndpointNames): Promise<void>;
+  /** Detaches a running or stopped container from a network. */
   disconnect(network: string, container: string, options?: CallOptions): Promise<void>;
-  publishedPorts(options?: CallOptions): Promise<PortOfContainer[]>;
-  /** Whether the node is in a Docker swarm, which lists networks only where they are used. */
+  publishedPorts(options?: CallOptions): Promise<PublishedPort[]>;
+  /**
+   * Whether the node is in a Docker swarm, whose networks are listed only on nodes that use them.
+   */
   isInSwarm(options?: CallOptions): Promise<boolean>;
 }
 
-/** Label of networks made as a try. The next try removes what a dying peer left. */
-const TRY = 'covey.try';
+/** The label of probe networks. The next probe removes those that a crashed peer left behind. */
+const PROBE_LABEL = 'covey.try';
 
 /** install.sh gives this network the MTU of the host's default route. */
 const SHARED_NETWORK = 'cluster_default';
-const MTU = 'com.docker.network.driver.mtu';
+const MTU_OPTION = 'com.docker.network.driver.mtu';
 
-/** Where a network that is to go has containers, and where a container is on a network already. */
-const IN_USE = 403;
+/** Docker's status for removing a network with containers, or attaching a container twice. */
+const IN_USE_STATUS = 403;
 
-/** Docker makes one in some tenths of a second. What is older than this was left; in seconds. */
-const LEFT = 60;
+/** A probe takes a fraction of a second per network, so an older one has been left behind. */
+const STALE_PROBE_SECONDS = 60;
 
 export function networkCalls(docker: Docker, call: Call): Networks {
   const list = (filters: Record<string, string[]>, options: CallOptions | undefined) =>
@@ -77,25 +82,26 @@ export function networkCalls(docker: Docker, call: Call): Networks {
   return {
     networks: async (options) => (await list({}, options)).map(({ Name }) => Name),
 
-    async networkProblem(wanted, options) {
-      const before = await list({ label: [TRY] }, options);
-      for (const { Id, Name, Created } of before)
-        if (Date.parse(Created ?? '') < Date.now() - LEFT * 1_000) await remove(Id, Name, options);
-      const made: { id: string; name: string }[] = [];
+    async networkProblem(specs, options) {
+      const earlierProbes = await list({ label: [PROBE_LABEL] }, options);
+      for (const { Id, Name, Created } of earlierProbes)
+        if (Date.parse(Created ?? '') < Date.now() - STALE_PROBE_SECONDS * 1_000)
+          await remove(Id, Name, options);
+      const created: { id: string; name: string }[] = [];
       try {
-        for (const { subnets, ipv6 } of wanted) {
+        for (const { subnets, ipv6 } of specs) {
           const name = `covey-try-${crypto.randomUUID()}`;
           const network = {
             Name: name,
             Driver: 'bridge',
-            Labels: { [TRY]: 'true' },
-            ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(asDocker) } }),
+            Labels: { [PROBE_LABEL]: 'true' },
+            ...(subnets && { IPAM: { Driver: 'default', Config: subnets.map(toIpamConfig) } }),
             ...(ipv6 && { EnableIPv6: true }),
           };
           const { id } = await call('create a network', options, (abortSignal) =>
             docker.createNetwork({ ...network, abortSignal }),
           );
-          made.push({ id, name });
+          created.push({ id, name });
         }
         return undefined;
       } catch (thrown) {
@@ -104,14 +110,14 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         if (code === 'unavailable' || code === 'timeout') throw thrown;
         return message;
       } finally {
-        // Also for a caller who has gone: it must not stay.
-        for (const { id, name } of made) await remove(id, name);
+        // Remove them without the signal: they must not remain even if the caller has aborted.
+        for (const { id, name } of created) await remove(id, name);
       }
     },
 
     async removeNetworks(project, options) {
       for (const { Id, Name } of await list({ label: [`com.docker.compose.project=${project}`] }, options))
-        await remove(Id, Name, options, [404, IN_USE]);
+        await remove(Id, Name, options, [404, IN_USE_STATUS]);
     },
 
     joined: (options) =>
@@ -125,34 +131,36 @@ export function networkCalls(docker: Docker, call: Call): Networks {
 
     async makeNetwork(name, { bridge, ...options }) {
       const found = await list({ name: [SHARED_NETWORK] }, options);
-      const mtu = found.find(({ Name }) => Name === SHARED_NETWORK)?.Options?.[MTU];
+      const mtu = found.find(({ Name }) => Name === SHARED_NETWORK)?.Options?.[MTU_OPTION];
       const network = {
         Name: name,
         Driver: 'bridge',
         CheckDuplicate: true,
-        Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU]: mtu }) },
+        Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) },
       };
-      const make = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
-      await gone(call(`create network ${name}`, options, make), [409]);
+      const create = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
+      await gone(call(`create network ${name}`, options, create), [409]);
     },
 
     gateway: async (network, options) => {
       const found = await list({ name: [network] }, options);
-      // Docker takes a part of a name too.
+      // Docker's name filter also matches substrings.
       return found.find(({ Name }) => Name === network)?.IPAM?.Config?.[0]?.Gateway;
     },
 
-    removeNetwork: (name, options) => remove(name, name, options, [404, IN_USE]),
+    removeNetwork: (name, options) => remove(name, name, options, [404, IN_USE_STATUS]),
 
     async connect(network, container, { aliases, links, ...options } = {}) {
       const EndpointConfig = {
         ...(aliases && { Aliases: [...aliases] }),
         ...(links && { Links: [...links] }),
       };
-      // The library's types know no signal here; it takes one.
+      // The library's types have no signal here, but it accepts one.
       const join = (abortSignal: AbortSignal) =>
         docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object);
-      await gone(call(`connect container ${container} to network ${network}`, options, join), [IN_USE]);
+      await gone(call(`connect container ${container} to network ${network}`, options, join), [
+        IN_USE_STATUS,
+      ]);
     },
 
     async disconnect(network, container, options) {
@@ -183,15 +191,17 @@ export function networkCalls(docker: Docker, call: Call): Networks {
   };
 }
 
-const FIELDS: Record<string, string> = {
+const IPAM_FIELDS: Record<string, string> = {
   subnet: 'Subnet',
   gateway: 'Gateway',
   ip_range: 'IPRange',
   aux_addresses: 'AuxiliaryAddresses',
 };
 
-/** A subnet as a compose file has it, as Docker's API takes it. */
-function asDocker(subnet: Readonly<Record<string, unknown>>): Record<string, string> {
-  const known = Object.entries(subnet).flatMap(([key, value]) => (FIELDS[key] ? [[FIELDS[key], value]] : []));
-  return Object.fromEntries(known);
+/** Converts a subnet from the compose format to that of Docker's API. */
+function toIpamConfig(subnet: Readonly<Record<string, unknown>>): Record<string, string> {
+  const entries = Object.entries(subnet).flatMap(([key, value]) =>
+    IPAM_FIELDS[key] ? [[IPAM_FIELDS[key], value]] : [],
+  );
+  return Object.fromEntries(entries);
 }

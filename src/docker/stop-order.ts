@@ -3,51 +3,60 @@ import type { Container } from './containers.ts';
 export type Stoppable = Pick<Container, 'id' | 'service' | 'dependsOn' | 'oneOff'>;
 
 /**
- * The containers that each one waits for before it stops: those that need it, by id. Circles wait
- * for nobody of their own. A one-off run goes first, before its own service too.
+ * Returns, by ID, the containers that must stop before each container: those that depend on it.
+ * Containers in a dependency cycle do not wait for each other. A one-off container stops first,
+ * even before its own service.
  */
 export function stopOrder(containers: readonly Stoppable[]): Map<string, readonly string[]> {
-  const needs = new Map(containers.map((one) => [one.id, neededBy(one, containers)]));
-  const waits = (id: string) => containers.map((one) => one.id).filter((other) => needs.get(other)?.has(id));
+  const dependencies = new Map(
+    containers.map((container) => [container.id, dependenciesOf(container, containers)]),
+  );
+  const dependentsOf = (id: string) =>
+    containers.map((container) => container.id).filter((other) => dependencies.get(other)?.has(id));
   return new Map(
     containers.map(({ id }) => {
-      const reached = reachedFrom(id, needs);
-      return [id, waits(id).filter((other) => !reached.has(other))];
+      const reached = reachableFrom(id, dependencies);
+      return [id, dependentsOf(id).filter((other) => !reached.has(other))];
     }),
   );
 }
 
-/** Docker's own grace, in seconds. */
-const USUAL = 10;
+const DEFAULT_GRACE_SECONDS = 10;
 
-/** Seconds beyond Docker's usual grace that containers may take to stop in their order. */
+/**
+ * Returns the extra seconds, beyond Docker's default grace period, that the containers may need to
+ * stop in dependency order.
+ */
 export function slowStop(containers: readonly (Stoppable & Pick<Container, 'grace'>)[]): number {
   const order = stopOrder(containers);
-  const until = new Map<string, number>();
-  const endOf = (id: string): number => {
-    const known = until.get(id);
-    if (known !== undefined) return known;
-    const own = Math.max(0, (containers.find((one) => one.id === id)?.grace ?? 0) - USUAL);
-    const end = own + Math.max(0, ...(order.get(id) ?? []).map(endOf));
-    until.set(id, end);
+  const finishTimes = new Map<string, number>();
+  const finishTimeOf = (id: string): number => {
+    const cached = finishTimes.get(id);
+    if (cached !== undefined) return cached;
+    const extra = Math.max(
+      0,
+      (containers.find((container) => container.id === id)?.grace ?? 0) - DEFAULT_GRACE_SECONDS,
+    );
+    const end = extra + Math.max(0, ...(order.get(id) ?? []).map(finishTimeOf));
+    finishTimes.set(id, end);
     return end;
   };
-  return Math.max(0, ...containers.map(({ id }) => endOf(id)));
+  return Math.max(0, ...containers.map(({ id }) => finishTimeOf(id)));
 }
 
-function neededBy(one: Stoppable, containers: readonly Stoppable[]): Set<string> {
-  const services = one.oneOff ? [...one.dependsOn, one.service] : one.dependsOn;
+function dependenciesOf(container: Stoppable, containers: readonly Stoppable[]): Set<string> {
+  const services = container.oneOff ? [...container.dependsOn, container.service] : container.dependsOn;
   const needed = containers.filter(({ service, oneOff }) => !oneOff && services.includes(service));
   return new Set(needed.map(({ id }) => id));
 }
 
-function reachedFrom(id: string, needs: ReadonlyMap<string, ReadonlySet<string>>): Set<string> {
+function reachableFrom(id: string, dependencies: ReadonlyMap<string, ReadonlySet<string>>): Set<string> {
   const reached = new Set<string>();
-  const open = [...(needs.get(id) ?? [])];
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  const pending = [...(dependencies.get(id) ?? [])];
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
     if (reached.has(next)) continue;
     reached.add(next);
-    open.push(...(needs.get(next) ?? []));
+    pending.push(...(dependencies.get(next) ?? []));
   }
   return reached;
 }

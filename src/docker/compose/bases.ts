@@ -3,65 +3,77 @@ import { z } from 'zod';
 import { isPinned, shortName } from '../images/image-name.ts';
 import { readReleaseFile } from './release-files.ts';
 
-/** The images that another one is built upon: name -> digest; empty: Docker had it here already. */
+/**
+ * The base images of a built image: name -> digest. The digest is empty if Docker used a local
+ * image.
+ */
 export type Bases = Readonly<Record<string, string>>;
 
-/** As a Dockerfile is given to a build. */
+/** A Dockerfile and the arguments with which it is built. */
 export interface Recipe {
   dockerfile: string;
-  /** Build arguments; null: from the environment, which has none. */
+  /**
+   * Build arguments. Null means that the value comes from the environment, which does not set it.
+   */
   args: Readonly<Record<string, string | null>>;
 }
 
-const word = z.union([z.string(), z.number(), z.boolean()]).transform(String);
+const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 
-/** Of a service's `build`, as compose prints it, what tells of its Dockerfile. */
-const asked = z.looseObject({
+/** The keys of a service's `build` section that specify its Dockerfile, as compose prints them. */
+const buildSchema = z.looseObject({
   context: z.string(),
   dockerfile: z.string().nullish(),
   dockerfile_inline: z.string().nullish(),
-  args: z.record(z.string(), word.nullable()).nullish(),
+  args: z.record(z.string(), scalar.nullable()).nullish(),
 });
 
-/** Undefined for a Dockerfile that is not in the release, but in another repository say. */
+/** Returns undefined if the Dockerfile is not in the release, such as one in another repository. */
 export async function readRecipe(build: unknown): Promise<Recipe | undefined> {
-  const { context, dockerfile, dockerfile_inline: inline, args } = asked.parse(build);
-  const read =
+  const { context, dockerfile, dockerfile_inline: inline, args } = buildSchema.parse(build);
+  const content =
     inline ??
-    (await readReleaseFile(path.resolve(context), dockerfile ?? 'Dockerfile').catch(() => undefined)); // as it says above
-  return read === undefined ? undefined : { dockerfile: read, args: args ?? {} };
+    // The Dockerfile is not in the release.
+    (await readReleaseFile(path.resolve(context), dockerfile ?? 'Dockerfile').catch(() => undefined));
+  return content === undefined ? undefined : { dockerfile: content, args: args ?? {} };
 }
 
-/** What a build says of an image that it takes. What RUN prints has the time before it. */
-const TAKEN = /^#\d+ (?:\[[^\]]*\] )?FROM (\S+?)(?:@(sha256:[0-9a-f]{64}))?$/;
-
-/** `FROM image` and `--from=image`; what names a stage is none that a build takes. */
-const NAMED = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|\bfrom=([^\s,]+)/gim;
-
-const ARGS = /^[ \t]*ARG[ \t]+(.+)$/gim;
-const VALUE = /(\w+)=("[^"]*"|'[^']*'|\S*)/g;
-
-/** An argument may be made of others. */
-const DEPTH = 5;
+/**
+ * Matches the build output line that reports a base image. The output of RUN cannot match, because
+ * its lines have a timestamp after the step number.
+ */
+const BASE_IMAGE_LINE = /^#\d+ (?:\[[^\]]*\] )?FROM (\S+?)(?:@(sha256:[0-9a-f]{64}))?$/;
 
 /**
- * Hears from Docker itself which images builds take, arguments resolved. A Dockerfile only tells
- * which of them are its own, since several services are built at once.
+ * Matches `FROM image` and `--from=image`. A stage name matches too, but builds never report one as
+ * a base image.
+ */
+const IMAGE_REFERENCE = /^[ \t]*FROM[ \t]+(?:--\S+[ \t]+)*(\S+)|\bfrom=([^\s,]+)/gim;
+
+const ARG_INSTRUCTION = /^[ \t]*ARG[ \t]+(.+)$/gim;
+const ARG_ASSIGNMENT = /(\w+)=("[^"]*"|'[^']*'|\S*)/g;
+
+/** Limits the expansion of build arguments that refer to other arguments. */
+const MAX_EXPANSION_DEPTH = 5;
+
+/**
+ * Collects base images from Docker's build output, in which arguments are already resolved. Several
+ * services are built at once, so each Dockerfile is used to select the images that belong to it.
  */
 export function hearBases(): { line(text: string): void; of(recipe: Recipe): Bases } {
-  const taken = new Map<string, string>();
+  const reported = new Map<string, string>();
   return {
     line: (text) => {
-      const [, name, digest = ''] = TAKEN.exec(text) ?? [];
-      if (name !== undefined) taken.set(shortName(name), digest);
+      const [, name, digest = ''] = BASE_IMAGE_LINE.exec(text) ?? [];
+      if (name !== undefined) reported.set(shortName(name), digest);
     },
     of: (recipe) => {
       const bases: Record<string, string> = {};
-      for (const named of namesIn(recipe)) {
-        const isMeant = patternOf(named);
-        for (const [name, digest] of taken) {
-          const whole = isPinned(named) ? `${name}@${digest}` : name;
-          if (isMeant.test(whole)) bases[whole] = digest;
+      for (const reference of imageReferencesIn(recipe)) {
+        const pattern = patternOf(reference);
+        for (const [name, digest] of reported) {
+          const fullName = isPinned(reference) ? `${name}@${digest}` : name;
+          if (pattern.test(fullName)) bases[fullName] = digest;
         }
       }
       return bases;
@@ -69,25 +81,28 @@ export function hearBases(): { line(text: string): void; of(recipe: Recipe): Bas
   };
 }
 
-/** With `*` for what no argument of the file says. */
-function namesIn({ dockerfile, args }: Recipe): string[] {
-  const given = [...dockerfile.matchAll(ARGS)].flatMap(([, line = '']) =>
-    [...line.matchAll(VALUE)].map(([, name, value = '']) => [name, value.replace(/^(["'])(.*)\1$/, '$2')]),
+/** Returns the image names in a Dockerfile, with `*` for each variable that has no value. */
+function imageReferencesIn({ dockerfile, args }: Recipe): string[] {
+  const defaults = [...dockerfile.matchAll(ARG_INSTRUCTION)].flatMap(([, line = '']) =>
+    [...line.matchAll(ARG_ASSIGNMENT)].map(([, name, value = '']) => [
+      name,
+      value.replace(/^(["'])(.*)\1$/, '$2'),
+    ]),
   );
-  const values: Record<string, string | null> = { ...Object.fromEntries(given), ...args };
-  const filled = (text: string, depth = 0): string =>
-    text.replace(/\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?[^}]*\})/g, (_, plain, braced, otherwise) => {
-      const value = values[plain ?? braced] ?? otherwise;
-      return value === undefined || depth === DEPTH ? '*' : filled(value, depth + 1);
+  const values: Record<string, string | null> = { ...Object.fromEntries(defaults), ...args };
+  const expand = (text: string, depth = 0): string =>
+    text.replace(/\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?[^}]*\})/g, (_, plain, braced, fallback) => {
+      const value = values[plain ?? braced] ?? fallback;
+      return value === undefined || depth === MAX_EXPANSION_DEPTH ? '*' : expand(value, depth + 1);
     });
-  return [...dockerfile.matchAll(NAMED)].map(([, from, copied]) =>
-    filled((from ?? copied ?? '').replace(/^(["'])(.*)\1$/, '$2')),
+  return [...dockerfile.matchAll(IMAGE_REFERENCE)].map(([, from, copied]) =>
+    expand((from ?? copied ?? '').replace(/^(["'])(.*)\1$/, '$2')),
   );
 }
 
-function patternOf(named: string): RegExp {
-  const parts = shortName(named)
+function patternOf(reference: string): RegExp {
+  const parts = shortName(reference)
     .split('*')
     .map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
-  return new RegExp(`^${parts.join('.*')}${isPinned(named) ? '' : '(:latest)?'}$`);
+  return new RegExp(`^${parts.join('.*')}${isPinned(reference) ? '' : '(:latest)?'}$`);
 }

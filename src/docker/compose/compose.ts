@@ -20,14 +20,18 @@ import { buildStrictly } from './strict-build.ts';
 import { asTrial, readTrial } from './trial.ts';
 
 export interface ComposeSettings {
-  /** Folder with the operator's `config.json`, for private images. */
+  /** The directory with the operator's `config.json`, for private images. */
   dockerConfig?: string;
   socket?: string;
-  /** Added to docker's environment (`https_proxy`, say); `${…}` in compose files sees it. */
+  /** Extra environment for docker, such as `https_proxy`. Compose files can use it in `${…}`. */
   env?: Readonly<Record<string, string>>;
-  /** Sees to the network of a tenant before a release of his gets or starts containers. */
+  /**
+   * Prepares a tenant's network before containers of the tenant's release are created or started.
+   */
   join?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
-  /** Without it external secrets are left to compose, which refuses to start their services. */
+  /**
+   * If absent, external secrets are left to compose, which fails to start services that use them.
+   */
   secrets?: SecretFiles;
   /** The program that builds for tenants. Default: `docker-buildx`. */
   buildx?: string;
@@ -37,94 +41,113 @@ interface ComposeOptions extends CallOptions {
   onLine?: ((line: string) => void) | undefined;
 }
 
-/** Only these services, without those that they depend on; absent: all. */
-interface Chosen {
+/** Selects only these services, without their dependencies. Default: all services. */
+interface ServiceSelection {
   services?: readonly string[] | undefined;
 }
 
-interface OfTenant {
+interface TenantOption {
   /**
-   * Whose app it is: images, also to build upon, come from registries alone, by his own login.
-   * What is here, and what the node may read, may be another app's.
+   * The tenant who owns the app. Images, including base images, then come only from registries,
+   * with the tenant's login: a local image, or one that the node's login can pull, may belong to
+   * another app.
    */
   tenant?: string | undefined;
 }
 
-interface Building {
-  /** Of RUN. */
+interface BuildOptions {
+  /** The network for RUN instructions. */
   network?: string;
-  /** A name for each image that no other app takes. */
+  /** Returns an additional tag for a service's image, which no other app uses. */
   alias?: (service: string) => string;
-  /** Has what a tenant's RUN starts, with its limits. */
+  /** The cgroup that limits the processes of a tenant's RUN instructions. */
   cgroup?: string | undefined;
-  /** Asks registries for what it builds upon, though that is here. */
+  /** Pulls base images from their registries even if they exist locally. */
   newest?: boolean | undefined;
 }
 
-interface Naming {
-  /** Names as version 1 of compose gave: `shop_web_1` and `shop_web`, not `shop-web-1`. */
+interface NamingOptions {
+  /** Uses the names of Compose v1: `shop_web_1` and `shop_web`, not `shop-web-1`. */
   underscores?: boolean | undefined;
 }
 
 /**
- * `docker compose` in a release's folder, for one project. An abort ends the command with all its
- * children. Errors: `invalid` (the compose file), `unavailable` (no docker or compose), `failed`
- * with what compose said last, `timeout`, `cancelled`.
+ * Runs `docker compose` for one project in a release directory. An abort terminates the command and
+ * all its children.
+ * Errors: `invalid` (the compose file), `unavailable` (docker or compose is missing), `failed` with
+ * the last output of compose, `timeout`, `cancelled`.
  */
 export interface Compose {
   /**
-   * What the repository declares, as compose normalises it (plain JSON), sealed or not. `whole`:
-   * with what is behind profiles, and no word of it taken for covey's own.
+   * Returns the model that the repository declares, normalized by compose (plain JSON), whether or
+   * not the release is pinned. With `allProfiles`, the model includes the services of all profiles,
+   * and none of its keys is interpreted as an addition by covey.
    */
   config(
     dir: string,
     project: string,
     options?: ComposeOptions & Pick<LoadOptions, 'onWarning'> & { whole?: boolean },
   ): Promise<unknown>;
-  /** The images of the services that `up` starts. */
+  /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
-  /** Writes down how everybody starts the release from now on. Not for a sealed folder. */
-  seal(dir: string, project: string, seal: Seal, options?: ComposeOptions): Promise<void>;
-  /** Of the plugin, `2.26.1-4` say. */
+  /**
+   * Writes the pinned compose file, which every later start of the release uses. The release must
+   * not be pinned yet.
+   */
+  seal(dir: string, project: string, pinOptions: Seal, options?: ComposeOptions): Promise<void>;
+  /** Returns the version of the compose plugin, such as `2.26.1-4`. */
   version(options?: ComposeOptions): Promise<string>;
   /**
-   * Pulls what is not built, or of that the missing; `newest`: also what the compose file would
-   * leave as it is. What can't be pulled but is here stays.
+   * Pulls the images that are not built. `missing` skips images that exist locally, and `newest`
+   * overrides a `pull_policy` that would use the local image. If a pull fails, an existing local
+   * image is used, except for a tenant.
    */
-  pull: Act<Chosen & OfTenant & { missing?: boolean | undefined; newest?: boolean | undefined }>;
-  /** Builds services, and gives what of each its image is built upon. */
+  pull: ComposeCommand<
+    ServiceSelection & TenantOption & { missing?: boolean | undefined; newest?: boolean | undefined }
+  >;
+  /** Builds services, and returns the base images of each one. */
   build(
     dir: string,
     project: string,
-    options?: ComposeOptions & Chosen & OfTenant & Building,
+    options?: ComposeOptions & ServiceSelection & TenantOption & BuildOptions,
   ): Promise<Record<string, Bases>>;
   /** Creates networks, volumes and containers without starting them. Docker mounts the volumes. */
-  create: Act;
-  /** Starts existing containers, dependencies first. Errors: also `failed` where one lacks. */
-  start: Act<Chosen>;
-  /** Creates and starts what is not up as declared, or all `anew`; what has no service goes. */
-  up: Act<Naming & Chosen & { anew?: boolean | undefined }>;
-  /** Has so many containers of each service in all. Old ones stay, `staying` also later. */
-  scaleUp(dir: string, project: string, options: ComposeOptions & Scaling): Promise<void>;
-  /** Stops the containers and keeps them. */
-  stop: Act;
+  create: ComposeCommand;
+  /** Starts existing containers, dependencies first. Errors: also `failed` if one is missing. */
+  start: ComposeCommand<ServiceSelection>;
   /**
-   * Has the release's secrets in place while `work` starts containers of it by itself. What creates
-   * or starts any here does so too.
+   * Creates and starts the containers that are not running as declared, or all of them with
+   * `forceRecreate`. Removes containers whose service no longer exists.
+   */
+  up: ComposeCommand<NamingOptions & ServiceSelection & { anew?: boolean | undefined }>;
+  /**
+   * Scales each service to the given total number of containers, without recreating existing ones.
+   * The `retained` containers keep their links, so that a later `up` does not recreate them either.
+   */
+  scaleUp(dir: string, project: string, options: ComposeOptions & ScaleOptions): Promise<void>;
+  /** Stops the containers without removing them. */
+  stop: ComposeCommand;
+  /**
+   * Provides the release's secret files while `work` starts containers in another way, such as from
+   * a script. The methods that create or start containers already do this.
    */
   withSecrets<T>(dir: string, project: string, work: () => Promise<T>, options?: CallOptions): Promise<T>;
-  /** Removes containers and networks, and the volumes only where asked to. */
-  down: Act<{ removeVolumes?: boolean }>;
+  /** Removes containers and networks. Removes volumes only with `removeVolumes`. */
+  down: ComposeCommand<{ removeVolumes?: boolean }>;
 }
 
-interface Scaling {
+interface ScaleOptions {
   scale: Readonly<Record<string, number>>;
   staying: readonly Pick<Container, 'service' | 'links'>[];
 }
 
-type Act<O = object> = (dir: string, project: string, options?: ComposeOptions & O) => Promise<void>;
+type ComposeCommand<O = object> = (
+  dir: string,
+  project: string,
+  options?: ComposeOptions & O,
+) => Promise<void>;
 
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 
 const services = z.looseObject({
   services: z
@@ -143,19 +166,25 @@ const services = z.looseObject({
     .default({}),
 });
 
-/** What docker, compose and the scripts that call them see besides the base environment. */
+/**
+ * Returns the variables that docker, compose and app scripts get on top of the base environment.
+ */
 export function dockerEnvironment({ dockerConfig, socket }: ComposeSettings) {
   return {
-    // Compose replaces ${…} everywhere. Covey replaces this one later, so it stands for itself.
+    // Compose interpolates ${…} everywhere. covey substitutes this variable later, so it must
+    // expand to itself.
     CONTAINER: '$CONTAINER',
-    // Else it would be written below DOCKER_CONFIG, which is the operator's, and may be read-only.
+    // By default, buildx writes below DOCKER_CONFIG, which is the operator's and may be read-only.
     BUILDX_CONFIG: '/tmp/covey-buildx',
     ...(dockerConfig === undefined ? {} : { DOCKER_CONFIG: dockerConfig }),
     ...(socket === undefined ? {} : { DOCKER_HOST: `unix://${socket}` }),
   };
 }
 
-/** What `docker login` has written for a tenant, if anything: see docs/guides/tenants.md. */
+/**
+ * Returns the environment that selects a tenant's `docker login` credentials, or an empty one
+ * without a tenant. See docs/guides/tenants.md.
+ */
 export const loginOf = (
   { dockerConfig }: Pick<ComposeSettings, 'dockerConfig'>,
   tenant: string | undefined,
@@ -167,7 +196,7 @@ export const loginOf = (
 export function makeCompose(settings: ComposeSettings = {}): Compose {
   const env = {
     ...dockerEnvironment(settings),
-    // BuildKit's attestation has the time in it, so each build would have another id.
+    // BuildKit's attestation contains a timestamp, so each build would get a different image ID.
     BUILDX_NO_DEFAULT_ATTESTATIONS: '1',
     ...settings.env,
   };
@@ -177,7 +206,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     project: string,
     args: string[],
     options: ComposeOptions &
-      Naming &
+      NamingOptions &
       Pick<RunOptions, 'env' | 'input' | 'timeoutMs'> & { profiles?: readonly string[] },
   ): Promise<RunOutcome> {
     await findComposeFile(dir);
@@ -186,62 +215,64 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     const profiles = (options.profiles ?? []).flatMap((name) => ['--profile', name]);
     const plain = ['--ansi', 'never', '--progress', 'plain'];
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
-    const about = { timeoutMs: 10 * MINUTE, ...options, env: { ...env, ...options.env }, cwd: dir };
+    const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env, ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
-    return run('docker', ['compose', ...global, ...args], { ...about, label });
+    return run('docker', ['compose', ...global, ...args], { ...runOptions, label });
   }
 
   const sourceOf = (dir: string, project: string, signal: AbortSignal | undefined): ModelSource => ({
     dir,
     config: (flags, profiles) =>
-      compose(dir, project, ['config', ...flags], { signal, profiles, timeoutMs: 2 * MINUTE }),
+      compose(dir, project, ['config', ...flags], { signal, profiles, timeoutMs: 2 * MINUTE_MS }),
   });
 
-  /** With `$` doubled in values: good to be fed to compose again. */
+  /** Returns the model with `$` doubled in values, so that it can be passed to compose again. */
   async function escapedConfig(
     dir: string,
     project: string,
     options: ComposeOptions & LoadOptions,
     load = loadModel,
   ): Promise<unknown> {
-    const read = await load(sourceOf(dir, project, options.signal), options);
+    const model = await load(sourceOf(dir, project, options.signal), options);
     const hosts = (await isSealed(dir)) ? undefined : await readTrial(dir);
-    return hosts ? asTrial(read, { hosts, project, dir }) : read;
+    return hosts ? asTrial(model, { hosts, project, dir }) : model;
   }
 
-  const sealedConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
+  const effectiveConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
     unescapeDollars(await escapedConfig(dir, project, options));
 
-  const config: Compose['config'] = async (dir, project, { whole = false, ...options } = {}) =>
-    whole
+  const config: Compose['config'] = async (dir, project, { whole: allProfiles = false, ...options } = {}) =>
+    allProfiles
       ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
-      : opened(withoutPreviewNetwork(withoutSecretsAsFiles(await sealedConfig(dir, project, options))));
+      : opened(withoutPreviewNetwork(withoutSecretsAsFiles(await effectiveConfig(dir, project, options))));
 
-  async function imageIsHere(image: string, signal: AbortSignal | undefined): Promise<boolean> {
+  async function hasLocalImage(image: string, signal: AbortSignal | undefined): Promise<boolean> {
     const args = ['image', 'inspect', '--format', '{{.Id}}', image];
     return (await run('docker', args, { env, signal, accept: [0, 1] })).exitCode === 0;
   }
 
   /**
-   * Gets a release ready to have containers. Gives how long they may take to start, in
-   * milliseconds: that may wait for healthy dependencies, whose own times count.
+   * Prepares the network that a release's containers need. Returns the timeout for starting them in
+   * milliseconds, which includes the time that compose may wait for healthy dependencies.
    */
-  async function ready(dir: string, { signal }: ComposeOptions): Promise<number> {
-    const read = await readSealed(dir);
-    const owner = previewNetworkOwner(read) ?? tenantOf(read);
+  async function prepareStart(dir: string, { signal }: ComposeOptions): Promise<number> {
+    const model = await readSealed(dir);
+    const owner = previewNetworkOwner(model) ?? tenantOf(model);
     if (owner !== undefined) await settings.join?.(owner, signal);
-    return 15 * MINUTE + healthyInTurn(read);
+    return 15 * MINUTE_MS + healthyInTurn(model);
   }
 
   const withSecrets: Compose['withSecrets'] = async (dir, project, work, { signal } = {}) => {
-    const read = settings.secrets && (await readSealed(dir));
-    const files = filesOfSecrets(read);
+    const model = settings.secrets && (await readSealed(dir));
+    const files = filesOfSecrets(model);
     if (files.length === 0 || !settings.secrets) return work();
-    return settings.secrets.during({ dir, project, owner: tenantOf(read), files }, work, signal);
+    return settings.secrets.during({ dir, project, owner: tenantOf(model), files }, work, signal);
   };
 
-  /** `docker compose`, where it creates or starts containers. */
-  const bring: typeof compose = (dir, project, args, options) =>
+  /**
+   * Runs a `docker compose` command that creates or starts containers, and so needs the secrets.
+   */
+  const composeWithSecrets: typeof compose = (dir, project, args, options) =>
     withSecrets(dir, project, () => compose(dir, project, args, options), options);
 
   return {
@@ -249,129 +280,145 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     withSecrets,
 
     images: async (dir, project, options = {}) =>
-      imagesIn(await sealedConfig(dir, project, options), project),
+      imagesIn(await effectiveConfig(dir, project, options), project),
 
-    async seal(dir, project, seal, { signal } = {}) {
-      // Services behind a profile too: a script of the release may run one of them by hand.
-      const all = await escapedConfig(dir, project, { signal }, loadAllProfiles);
-      const release = { dir, project, owner: seal.tenant?.name };
+    async seal(dir, project, pinOptions, { signal } = {}) {
+      // Include the services of all profiles, because a script of the release may run one of them.
+      const declared = await escapedConfig(dir, project, { signal }, loadAllProfiles);
+      const release = { dir, project, owner: pinOptions.tenant?.name };
       const { secrets } = settings;
-      const read = secrets ? await withSecretsAsFiles(all, release, secrets, signal) : all;
-      const isTrial = (await readTrial(dir)) !== undefined;
-      const model = sealed(read, { ...seal, isTrial });
-      await writeSealed(dir, project, isTrial ? withPreviewNetwork(model) : model);
-      // If compose cannot load it, that must show before the running release is stopped.
+      const withSecretMounts = secrets
+        ? await withSecretsAsFiles(declared, release, secrets, signal)
+        : declared;
+      const isPreview = (await readTrial(dir)) !== undefined;
+      const model = sealed(withSecretMounts, { ...pinOptions, isTrial: isPreview });
+      await writeSealed(dir, project, isPreview ? withPreviewNetwork(model) : model);
+      // If compose cannot load the pinned file, fail now, before the running release is stopped.
       await loadModel(sourceOf(dir, project, signal));
     },
 
     async version({ signal } = {}) {
-      const asked = { env, signal, label: 'docker compose version' };
-      const found = run('docker', ['compose', 'version', '--short'], asked);
-      return (await found.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
+      const runOptions = { env, signal, label: 'docker compose version' };
+      const result = run('docker', ['compose', 'version', '--short'], runOptions);
+      return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 
-    async pull(dir, project, { missing = false, newest, tenant, services: chosen, ...options } = {}) {
+    async pull(dir, project, { missing = false, newest, tenant, services: selected, ...options } = {}) {
       const { signal, onLine } = options;
       const declared = Object.entries(services.parse(await config(dir, project, options)).services);
-      const wanted: { service: string; image: string }[] = [];
+      const toPull: { service: string; image: string }[] = [];
       for (const [service, { image, build, pull_policy: policy }] of declared) {
         if (!image || build || policy === 'never' || policy === 'build') continue;
-        if (chosen && !chosen.includes(service)) continue;
-        if (!missing || !(await imageIsHere(image, signal))) wanted.push({ service, image });
+        if (selected && !selected.includes(service)) continue;
+        if (!missing || !(await hasLocalImage(image, signal))) toPull.push({ service, image });
       }
-      if (wanted.length === 0) return;
-      const isTenants = tenant !== undefined;
-      const isForced = isTenants || newest;
-      const read = isForced ? alwaysPulled(await escapedConfig(dir, project, options)) : undefined;
-      const how = { ...(isForced && { input: serializeModel(read) }), env: loginOf(settings, tenant) };
+      if (toPull.length === 0) return;
+      const isTenantApp = tenant !== undefined;
+      const isForced = isTenantApp || newest;
+      const model = isForced ? alwaysPulled(await escapedConfig(dir, project, options)) : undefined;
+      const pullOptions = {
+        ...(isForced && { input: serializeModel(model) }),
+        env: loginOf(settings, tenant),
+      };
       const pull = (names: readonly string[]) =>
-        compose(dir, project, ['pull', ...names], { ...options, ...how, timeoutMs: 60 * MINUTE });
+        compose(dir, project, ['pull', ...names], { ...options, ...pullOptions, timeoutMs: 60 * MINUTE_MS });
       try {
-        await pull(wanted.map(({ service }) => service));
+        await pull(toPull.map(({ service }) => service));
         return;
       } catch (error) {
-        if (isTenants || asCoveyError(error).code !== 'failed') throw error;
+        if (isTenantApp || asCoveyError(error).code !== 'failed') throw error;
       }
-      // One of them failed, and compose gives up the others with it: which may be done without?
-      for (const { service, image } of wanted) {
+      // One failed pull makes compose abort the others. Pull the images one by one, and fall back
+      // to the local image if there is one.
+      for (const { service, image } of toPull) {
         try {
           await pull([service]);
         } catch (error) {
-          if (asCoveyError(error).code !== 'failed' || !(await imageIsHere(image, signal))) throw error;
+          if (asCoveyError(error).code !== 'failed' || !(await hasLocalImage(image, signal))) throw error;
           onLine?.(`Cannot pull ${image}, using the local image instead`);
         }
       }
     },
 
-    async build(dir, project, { services: chosen, ...how } = {}) {
-      const { network, alias, tenant, cgroup, newest, onLine, ...options } = how;
-      const read = await escapedConfig(dir, project, options);
-      const input = services.parse(read);
+    async build(dir, project, { services: selected, ...buildOptions } = {}) {
+      const { network, alias, tenant, cgroup, newest, onLine, ...options } = buildOptions;
+      const model = await escapedConfig(dir, project, options);
+      const input = services.parse(model);
       const built = Object.entries(input.services).flatMap(([name, { build }]) =>
-        build && (chosen?.includes(name) ?? true) ? [{ name, build }] : [],
+        build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
       );
       if (built.length === 0) return {};
-      const heard = hearBases();
-      const hear = (line: string) => {
-        heard.line(line);
+      const baseImages = hearBases();
+      const onBuildLine = (line: string) => {
+        baseImages.line(line);
         // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
         if (!line.includes('configured to build using Bake')) onLine?.(line);
       };
-      const bounds = { ...options, onLine: hear, timeoutMs: 120 * MINUTE };
+      const commandOptions = { ...options, onLine: onBuildLine, timeoutMs: 120 * MINUTE_MS };
       if (tenant !== undefined) {
-        const wanted = built.map(({ name: service }) => ({
+        const builds = built.map(({ name: service }) => ({
           project,
           service,
           cgroup,
           name: alias?.(service) ?? builtName(project, service),
         }));
-        const about = { ...bounds, cwd: dir, env: { ...env, ...loginOf(settings, tenant) } };
-        await buildStrictly(unescapeDollars(read), wanted, about, settings.buildx);
+        const runOptions = { ...commandOptions, cwd: dir, env: { ...env, ...loginOf(settings, tenant) } };
+        await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx);
       } else {
-        // `compose build` has no option for most of it, so it goes into the file.
+        // `compose build` has no flags for these settings, so they are added to the model.
         for (const { name, build } of built) {
           if (network !== undefined) build.network = network;
           if (alias) build.tags = [...(build.tags ?? []), alias(name)];
         }
-        const args = ['build', ...(newest ? ['--pull'] : []), ...(chosen ?? [])];
-        await compose(dir, project, args, { ...bounds, input: serializeModel(input) });
+        const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];
+        await compose(dir, project, args, { ...commandOptions, input: serializeModel(input) });
       }
       const bases: Record<string, Bases> = {};
       for (const { name, build } of built) {
         const recipe = await readRecipe(unescapeDollars(build));
-        if (recipe) bases[name] = heard.of(recipe);
+        if (recipe) bases[name] = baseImages.of(recipe);
       }
       return bases;
     },
 
     async create(dir, project, options = {}) {
-      await ready(dir, options);
-      await bring(dir, project, ['create', '--no-build'], { ...options, timeoutMs: 15 * MINUTE });
+      await prepareStart(dir, options);
+      await composeWithSecrets(dir, project, ['create', '--no-build'], {
+        ...options,
+        timeoutMs: 15 * MINUTE_MS,
+      });
     },
 
-    async start(dir, project, { services: chosen = [], ...options } = {}) {
-      const timeoutMs = await ready(dir, options);
-      await bring(dir, project, ['start', ...chosen], { ...options, timeoutMs });
+    async start(dir, project, { services: selected = [], ...options } = {}) {
+      const timeoutMs = await prepareStart(dir, options);
+      await composeWithSecrets(dir, project, ['start', ...selected], { ...options, timeoutMs });
     },
 
-    async up(dir, project, { services: chosen, anew, ...options } = {}) {
-      const how = anew ? ['--force-recreate'] : [];
-      const args = ['up', '--detach', '--no-build', '--remove-orphans', ...how];
-      const bounds = { ...options, timeoutMs: await ready(dir, options) };
+    async up(dir, project, { services: selected, anew: forceRecreate, ...options } = {}) {
+      const recreateFlags = forceRecreate ? ['--force-recreate'] : [];
+      const args = ['up', '--detach', '--no-build', '--remove-orphans', ...recreateFlags];
+      const commandOptions = { ...options, timeoutMs: await prepareStart(dir, options) };
       const start = async () => {
-        // Compose writes secret variables into it, from the files that are there by now.
-        const part = chosen && serializeModel(partOf(await escapedConfig(dir, project, options), chosen));
-        await compose(dir, project, args, { ...bounds, ...(part && { input: part }) });
+        // Load the model only now: compose reads secret variables into it from the secret files.
+        const partialModel =
+          selected && serializeModel(partOf(await escapedConfig(dir, project, options), selected));
+        await compose(dir, project, args, {
+          ...commandOptions,
+          ...(partialModel && { input: partialModel }),
+        });
       };
       await withSecrets(dir, project, start, options);
     },
 
-    async scaleUp(dir, project, { scale, staying, ...options }) {
-      const read = await readSealed(dir);
-      if (read) await writeSealed(dir, project, withLinksOf(read, staying));
+    async scaleUp(dir, project, { scale, staying: retained, ...options }) {
+      const model = await readSealed(dir);
+      if (model) await writeSealed(dir, project, withLinksOf(model, retained));
       const counts = Object.entries(scale).flatMap(([service, count]) => ['--scale', `${service}=${count}`]);
       const args = ['up', '--detach', '--no-build', '--no-recreate', ...counts];
-      await bring(dir, project, args, { ...options, timeoutMs: await ready(dir, options) });
+      await composeWithSecrets(dir, project, args, {
+        ...options,
+        timeoutMs: await prepareStart(dir, options),
+      });
     },
 
     async stop(dir, project, options = {}) {

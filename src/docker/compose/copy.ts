@@ -6,27 +6,33 @@ import { filesOfSecrets } from './release-secrets.ts';
 import { IMAGE_LABEL, LAST } from './sealed.ts';
 import type { SecretFile } from './secret-files.ts';
 
-/** The compose project of the copy of an app, and its only network. No app's project has a "-". */
+/**
+ * The compose project of the isolated copy that verifies a backup, and the name of its only
+ * network. It cannot collide with an app's project, which never contains a "-".
+ */
 export const COPY = 'covey-proof';
 
-/** Of the copy's network; rules of a host's firewall for tenants count for it too: `cvt-+`. */
+/**
+ * The interface of the copy's network. A host's firewall rules for tenants (`cvt-+`) match it too.
+ */
 const BRIDGE = 'cvt-proof';
 
 /**
- * Docker before 25 gives an internal network a default route through the node, which leads to
- * the ports that live apps publish. So the route points at an address that nothing has. Docker
- * accepts that only with a fixed subnet; this one is reserved for tests (RFC 2544).
+ * Docker before 25 gives an internal network a default route through the node, which leads to the
+ * ports that live apps publish. The route is therefore pointed at an unused address. Docker accepts
+ * that only with a fixed subnet; this one is reserved for tests (RFC 2544).
  */
-const ADDRESSES = { subnet: '198.18.254.0/24', aux_addresses: { DefaultGatewayIPv4: '198.18.254.254' } };
+const UNROUTED_IPAM = { subnet: '198.18.254.0/24', aux_addresses: { DefaultGatewayIPv4: '198.18.254.254' } };
 
 /** From this major version on, an internal network has no default route and rejects a gateway. */
 const FIRST_DOCKER_WITHOUT_ROUTE = 25;
 
 /**
- * All of a service that a copy has besides what is written anew below. What else a compose file can
- * say reaches something outside of it: ports, devices, other rights, namespaces of the host.
+ * The service keys that the copy inherits unchanged. `isolateService` rewrites a few more. The
+ * other compose keys reach outside the copy: ports, devices, further privileges, the host's
+ * namespaces.
  */
-const TAKEN = [
+const INHERITED_KEYS = [
   ...['command', 'depends_on', 'entrypoint', 'environment', 'healthcheck', 'hostname', 'image', 'init'],
   ...['links', 'mem_limit', 'mem_reservation', 'memswap_limit', 'cpus', 'pids_limit', 'platform'],
   ...['profiles', 'pull_policy', 'read_only', 'runtime', 'secrets', 'configs', 'shm_size'],
@@ -34,18 +40,19 @@ const TAKEN = [
   ...['cap_drop', 'group_add', 'working_dir'],
 ];
 
-/** Rights that concern the container alone. Docker gives most of them anyway. */
-const RIGHTS = [
+/** Capabilities that affect only the container. Docker grants most of them by default. */
+const CONFINED_CAPABILITIES = [
   ...['AUDIT_WRITE', 'CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'FSETID', 'IPC_LOCK', 'KILL', 'NET_BIND_SERVICE'],
   ...['SETFCAP', 'SETGID', 'SETPCAP', 'SETUID', 'SYS_CHROOT'],
 ];
 
-/** What every machine has, and no app keeps anything in. */
-const OF_EACH_NODE = /^\/(etc\/(localtime|timezone|ssl\/certs|ca-certificates)|usr\/share\/zoneinfo)(\/|$)/;
+/** Host paths that exist on every machine and never contain app data. */
+const COMMON_HOST_PATHS =
+  /^\/(etc\/(localtime|timezone|ssl\/certs|ca-certificates)|usr\/share\/zoneinfo)(\/|$)/;
 
 const text = z.string().nullish();
 const texts = z.array(z.string()).nullish();
-const joined = z.looseObject({ aliases: texts }).nullable();
+const serviceNetwork = z.looseObject({ aliases: texts }).nullable();
 
 const mount = z.looseObject({ type: z.string(), source: text, target: text });
 type Mount = z.output<typeof mount>;
@@ -53,7 +60,7 @@ type Mount = z.output<typeof mount>;
 const service = z.looseObject({
   container_name: text,
   network_mode: text,
-  networks: z.record(z.string(), joined).nullish(),
+  networks: z.record(z.string(), serviceNetwork).nullish(),
   restart: text,
   scale: z.number().nullish(),
   image: text,
@@ -83,63 +90,63 @@ const config = z.looseObject({
   'x-covey-source': z.looseObject({}).optional(),
 });
 
-/** Where everything is that the copy has in the place of the app's own. */
+/** The paths that the copy uses instead of the app's own. */
 export interface Places {
   /** The app's compose project. */
   project: string;
-  /** The release's folder: the one that its compose file names, and that of the copy. */
+  /** The release directory that the compose file refers to, and the one of the copy. */
   release: { was: string; is: string };
-  /** Full name of a volume -> the folder with its data. All others are empty. */
+  /** Full volume name -> the directory with its data. All other volumes start empty. */
   volumes: ReadonlyMap<string, string>;
-  /** Below it are the secrets of each project, as files. */
+  /** The directory that contains the secret files of each project. */
   secrets: string;
-  /** An empty file. */
+  /** The path of an empty file. */
   nothing: string;
-  /** Paths in the copy's release from which a symbolic link leads out of it. */
+  /** Paths in the copy's release directory that lead out of it through a symbolic link. */
   leaving?: ReadonlySet<string>;
 }
 
 export interface Copy {
-  /** What compose is to start. */
+  /** The compose model to start. */
   config: unknown;
-  /** The images by the names that it has for them, and those that the app has. */
+  /** Image name in the copy -> image name in the app. */
   images: ReadonlyMap<string, string>;
-  /** The files that it needs before. */
+  /** The secret files that must exist before the copy starts. */
   secrets: SecretFile[];
-  /** What the app has of the node, by paths there: no backup has it, and the copy has nothing. */
+  /** Host paths that the app uses. No backup contains them, so they are empty in the copy. */
   missing: string[];
 }
 
 /**
- * A sealed release as one that can harm nobody: a project, a network and volumes of its own. Nobody
- * reaches it but the node, and it reaches nothing.
+ * Converts a pinned release into an isolated copy with its own project, network and volumes. Only
+ * the node can reach the copy, and the copy can reach nothing.
  */
-export function copyOf(read: unknown, places: Places, dockerVersion: string): Copy {
+export function copyOf(pinned: unknown, paths: Places, dockerVersion: string): Copy {
   const hasDefaultRoute = Number.parseInt(dockerVersion, 10) < FIRST_DOCKER_WITHOUT_ROUTE;
-  const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(read);
-  const { tenant: _, ...before } = source ?? {};
+  const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(pinned);
+  const { tenant: _, ...sourceWithoutTenant } = source ?? {};
   const missing = new Set<string>();
   const images = new Map<string, string>();
   for (const { image } of Object.values(services)) {
     const id = image && keptId(image);
     if (id) images.set(keptName(COPY, id), image);
   }
-  const move = mover(places);
-  const moved = (declared: z.output<typeof config>['secrets']) =>
+  const mapPath = createPathMapper(paths);
+  const mapFileSources = (declared: z.output<typeof config>['secrets']) =>
     Object.fromEntries(
       Object.entries(declared ?? {}).map(([key, { file: path, name: __, ...rest }]) => {
         if (!path) return [key, rest];
-        const to = move(path);
+        const to = mapPath(path);
         if (to === undefined) missing.add(path);
-        return [key, { file: to ?? places.nothing }];
+        return [key, { file: to ?? paths.nothing }];
       }),
     );
   const entries = Object.entries(services).map(([name, each]) => {
-    const mounts = (each.volumes ?? []).map((one) => mountOf(one, move, missing));
-    return [name, { ...serviceOf(name, each, places, move), volumes: mounts }];
+    const mounts = (each.volumes ?? []).map((one) => isolateMount(one, mapPath, missing));
+    return [name, { ...isolateService(name, each, paths, mapPath), volumes: mounts }];
   });
-  const own = Object.entries(volumes ?? {}).map(([key, declared]) => {
-    const device = places.volumes.get(declared?.name ?? key);
+  const copyVolumes = Object.entries(volumes ?? {}).map(([key, declared]) => {
+    const device = paths.volumes.get(declared?.name ?? key);
     const options = { type: 'none', o: 'bind', device };
     return [key, device === undefined ? {} : { driver: 'local', driver_opts: options }];
   });
@@ -152,80 +159,87 @@ export function copyOf(read: unknown, places: Places, dockerVersion: string): Co
           name: COPY,
           internal: true,
           driver_opts: { 'com.docker.network.bridge.name': BRIDGE },
-          ...(hasDefaultRoute && { ipam: { config: [ADDRESSES] } }),
+          ...(hasDefaultRoute && { ipam: { config: [UNROUTED_IPAM] } }),
         },
       },
-      volumes: Object.fromEntries(own),
-      secrets: moved(secrets),
-      configs: moved(configs),
-      ...(source && { 'x-covey-source': before }),
+      volumes: Object.fromEntries(copyVolumes),
+      secrets: mapFileSources(secrets),
+      configs: mapFileSources(configs),
+      ...(source && { 'x-covey-source': sourceWithoutTenant }),
     },
     images,
-    secrets: filesOfSecrets(read).map((each) => ({ ...each, path: move(each.path) ?? each.path })),
+    secrets: filesOfSecrets(pinned).map((each) => ({ ...each, path: mapPath(each.path) ?? each.path })),
     missing: [...missing].sort(),
   };
 }
 
-type Move = (path: string) => string | undefined;
+type MapPath = (path: string) => string | undefined;
 
-/** Where the copy has what lies there; undefined: it has none of it. */
-function mover({ project, release, secrets, leaving }: Places): Move {
-  const folders = [
+/**
+ * Returns a function that maps a path of the app to the copy's path, or to undefined if the copy
+ * has no equivalent.
+ */
+function createPathMapper({ project, release, secrets, leaving: escaping }: Places): MapPath {
+  const directories = [
     { was: release.was, is: release.is },
     { was: posix.join(secrets, project), is: posix.join(secrets, COPY) },
   ];
   return (path) => {
-    const plain = posix.normalize(path);
-    const found = folders.find(({ was }) => plain === was || plain.startsWith(`${was}/`));
-    const moved = found && `${found.is}${plain.slice(found.was.length)}`;
-    return moved && leaving?.has(moved) ? undefined : moved;
+    const normalized = posix.normalize(path);
+    const found = directories.find(({ was }) => normalized === was || normalized.startsWith(`${was}/`));
+    const mapped = found && `${found.is}${normalized.slice(found.was.length)}`;
+    return mapped && escaping?.has(mapped) ? undefined : mapped;
   };
 }
 
-function serviceOf(name: string, declared: Service, { project }: Places, move: Move): object {
-  const { deploy, networks, network_mode: mode, labels, image, container_name: chosen } = declared;
-  const taken = Object.entries(declared).filter(([key]) => TAKEN.includes(key));
-  // By which the app may ask for it; another one may have them on the node.
-  const names = [`${project}-${name}-1`, `${project}_${name}_1`, ...(chosen ? [chosen] : [])];
+function isolateService(name: string, declared: Service, { project }: Places, mapPath: MapPath): object {
+  const { deploy, networks, network_mode: mode, labels, image, container_name: containerName } = declared;
+  const inherited = Object.entries(declared).filter(([key]) => INHERITED_KEYS.includes(key));
+  // The app may connect to these container names. They become aliases, because the live app's
+  // containers may have the names on this node.
+  const names = [`${project}-${name}-1`, `${project}_${name}_1`, ...(containerName ? [containerName] : [])];
   const aliases = Object.values(networks ?? {}).flatMap((each) => each?.aliases ?? []);
-  const isAlone = mode === 'none' || mode?.startsWith('service:');
+  const hasNoOwnNetwork = mode === 'none' || mode?.startsWith('service:');
   const policy = declared.restart ?? deploy?.restart_policy?.condition ?? 'no';
   const limits = deploy?.resources?.limits;
   const { devices: _, ...amounts } = limits ?? {};
   const id = image && keptId(image);
   return {
-    ...Object.fromEntries(taken),
+    ...Object.fromEntries(inherited),
     ...(id && { image: keptName(COPY, id) }),
     ...(labels?.[IMAGE_LABEL] && { labels: { [IMAGE_LABEL]: labels[IMAGE_LABEL] } }),
-    ...(isAlone
+    ...(hasNoOwnNetwork
       ? { network_mode: mode }
       : { networks: { default: { aliases: [...new Set([...names, ...aliases])] } } }),
-    // Docker before version 26 asks others for names, also on such a network.
-    ...(!isAlone && { dns: ['127.0.0.1'] }),
-    // Some wait so for others. After a boot of the node it stays down.
+    // Docker before 26 forwards DNS queries to external servers, even on an internal network.
+    ...(!hasNoOwnNetwork && { dns: ['127.0.0.1'] }),
+    // Some services wait for others by failing and restarting. With `on-failure`, the copy still
+    // stays down after the node reboots.
     restart: ['no', 'none'].includes(policy) ? 'no' : 'on-failure',
     ...((declared.scale ?? deploy?.replicas) === 0 && { scale: 0 }),
     ...(limits && { deploy: { resources: { limits: amounts } } }),
-    ...(declared.cap_add && { cap_add: declared.cap_add.filter((each) => RIGHTS.includes(each)) }),
+    ...(declared.cap_add && {
+      cap_add: declared.cap_add.filter((each) => CONFINED_CAPABILITIES.includes(each)),
+    }),
     ...(declared.security_opt && { security_opt: declared.security_opt.filter(isConfinedSecurityOption) }),
     ...(declared.volumes_from && {
       volumes_from: declared.volumes_from.filter((each) => !each.startsWith('container:')),
     }),
     ...(declared.env_file && {
-      env_file: declared.env_file.map(({ path, ...rest }) => ({ ...rest, path: move(path) ?? path })),
+      env_file: declared.env_file.map(({ path, ...rest }) => ({ ...rest, path: mapPath(path) ?? path })),
     }),
     ...LAST,
     logging: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '1' } },
   };
 }
 
-/** What lies on the node itself is not touched: an empty volume has its place. */
-function mountOf(declared: Mount, move: Move, missing: Set<string>): object {
+/** Returns the copy's mount. An empty volume replaces a host path, so the node's files are safe. */
+function isolateMount(declared: Mount, mapPath: MapPath, missing: Set<string>): object {
   const { type, source, target } = declared;
   if (type === 'volume' || type === 'tmpfs') return declared;
-  const to = type === 'bind' && source ? move(source) : undefined;
+  const to = type === 'bind' && source ? mapPath(source) : undefined;
   if (to !== undefined) return { ...declared, source: to };
-  if (type === 'bind' && source && OF_EACH_NODE.test(posix.normalize(source)))
+  if (type === 'bind' && source && COMMON_HOST_PATHS.test(posix.normalize(source)))
     return { type, source, target, read_only: true };
   missing.add(source ?? type);
   return { type: 'volume', target };

@@ -1,40 +1,47 @@
 import { z } from 'zod';
 
-/** Where the members of services are that decide by majority, and which of them this node has. */
+/** The placement of the members of majority-based services, from the view of one node. */
 export interface Members {
   services: readonly string[];
   node: string;
-  /** All that have one. */
+  /** All nodes that run a member. */
   nodes: readonly string[];
-  /** Node -> IP, of those that Consul knows. */
+  /** Node -> IP address, for the nodes that are registered in Consul. */
   addresses: Readonly<Record<string, string>>;
 }
 
-/** What such a service is given in its sealed file. */
-const NODE = 'COVEY_NODE';
-const NODES = 'COVEY_NODES';
+/** The variables and the host name suffix that such a service gets in the pinned file. */
+const NODE_VARIABLE = 'COVEY_NODE';
+const NODES_VARIABLE = 'COVEY_NODES';
 const DOMAIN = '.covey.internal';
 
-/** Of a service, what that changes. */
+/** The keys of a service that `withMembers` changes. */
 export const memberService = z.looseObject({
   environment: z.record(z.string(), z.unknown()).nullish(),
   extra_hosts: z.array(z.string()).nullish(),
 });
 type Service = z.output<typeof memberService>;
 
-/** A member that knows its own node and all others, and reaches each as `NODE.covey.internal`. */
+/**
+ * Adds the member's own node and the list of all nodes to the environment, and makes each node
+ * reachable as `NODE.covey.internal`.
+ */
 export function withMembers<T extends Service>(service: T, { node, nodes, addresses }: Members): T {
   const hosts = Object.entries(addresses).map(([name, address]) => `${name}${DOMAIN}:${address}`);
   return {
     ...service,
-    environment: { ...service.environment, [NODE]: node, [NODES]: nodes.toSorted().join(',') },
+    environment: {
+      ...service.environment,
+      [NODE_VARIABLE]: node,
+      [NODES_VARIABLE]: nodes.toSorted().join(','),
+    },
     extra_hosts: [...(service.extra_hosts ?? []), ...hosts],
   };
 }
 
-/** The opposite of `withMembers`. */
+/** Reverses `withMembers`. */
 export function withoutMembers<T extends Service>({ environment, extra_hosts: hosts, ...rest }: T): T {
-  const { [NODE]: _, [NODES]: __, ...others } = environment ?? {};
+  const { [NODE_VARIABLE]: _, [NODES_VARIABLE]: __, ...others } = environment ?? {};
   const declared = hosts?.filter((host) => !host.split(/[=:]/, 1)[0]?.endsWith(DOMAIN));
   return {
     ...rest,

@@ -1,28 +1,31 @@
 import type Docker from 'dockerode';
 import { z } from 'zod';
 
-/** How an app's own times are bounded in sum, in milliseconds: timers take no more than 24 days. */
-const MOST = 20 * 86_400_000;
+/** The cap on timeouts derived from an app's settings. Timers overflow after 24 days. */
+const MAX_TIMEOUT_MS = 20 * 86_400_000;
 
-/** Docker's defaults in seconds, and a number of retries. */
-const GRACE = 10;
-const PROBE = { interval: 30, timeout: 30, retries: 3 };
+/** Docker's defaults. Durations are in seconds. */
+const DEFAULT_GRACE_SECONDS = 10;
+const DEFAULT_HEALTH_CHECK = { interval: 30, timeout: 30, retries: 3 };
 
-const NANO = 1e9;
+const NANOSECONDS_PER_SECOND = 1e9;
 
-/** Of a container, how many seconds it has to end from being told to, before it is killed. */
+/** Returns the seconds between a container's stop signal and SIGKILL. */
 export function graceOf({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
-  // Not in the library's types.
+  // The library's types do not include `StopTimeout`.
   const { StopTimeout } = Config as { StopTimeout?: number | null };
-  return Math.min(MOST / 1_000, StopTimeout ?? GRACE);
+  return Math.min(MAX_TIMEOUT_MS / 1_000, StopTimeout ?? DEFAULT_GRACE_SECONDS);
 }
 
-/** Until a container's healthcheck has judged it, in milliseconds from its start; 0: none. */
+/**
+ * Returns the longest time from a container's start until its health check reports healthy or
+ * unhealthy. Returns 0 if it has no health check.
+ */
 export function healthWithin({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
   const { Healthcheck: check } = Config;
   if (!check?.Test || check.Test.length === 0 || check.Test[0] === 'NONE') return 0;
-  const seconds = (nanoseconds: number | undefined) => (nanoseconds || 0) / NANO;
-  return longest({
+  const seconds = (nanoseconds: number | undefined) => (nanoseconds || 0) / NANOSECONDS_PER_SECOND;
+  return worstCaseHealthMs({
     start: seconds(check.StartPeriod),
     interval: seconds(check.Interval),
     timeout: seconds(check.Timeout),
@@ -30,12 +33,20 @@ export function healthWithin({ Config }: Pick<Docker.ContainerInspectInfo, 'Conf
   });
 }
 
-/** The start period may end with a late probe; then that many in a row have to fail. */
-function longest(own: { start: number; interval: number; timeout: number; retries: number }): number {
-  const interval = own.interval || PROBE.interval;
-  const timeout = own.timeout || PROBE.timeout;
-  const retries = own.retries || PROBE.retries;
-  return Math.min(MOST, 1_000 * (own.start + timeout + retries * (interval + timeout)));
+/**
+ * In the worst case, a slow probe runs past the start period, and then `retries` consecutive probes
+ * time out. The settings are in seconds.
+ */
+function worstCaseHealthMs(settings: {
+  start: number;
+  interval: number;
+  timeout: number;
+  retries: number;
+}): number {
+  const interval = settings.interval || DEFAULT_HEALTH_CHECK.interval;
+  const timeout = settings.timeout || DEFAULT_HEALTH_CHECK.timeout;
+  const retries = settings.retries || DEFAULT_HEALTH_CHECK.retries;
+  return Math.min(MAX_TIMEOUT_MS, 1_000 * (settings.start + timeout + retries * (interval + timeout)));
 }
 
 const duration = z.string().nullish();
@@ -56,22 +67,43 @@ const healthchecks = z.looseObject({
   ),
 });
 
-/** How long compose may wait for healthy services, in milliseconds: one after the other. */
+/** Returns how long compose may wait for healthy services if it starts them one after another. */
 export function healthyInTurn(config: unknown): number {
   const { data } = healthchecks.safeParse(config);
   const services = Object.values(data?.services ?? {});
   const sum = services.reduce((total, { healthcheck: check }) => {
     if (!check || check.disable) return total;
-    const own = { interval: secondsOf(check.interval), timeout: secondsOf(check.timeout) };
-    return total + longest({ ...own, start: secondsOf(check.start_period), retries: check.retries ?? 0 });
+    const settings = {
+      interval: parseDurationSeconds(check.interval),
+      timeout: parseDurationSeconds(check.timeout),
+    };
+    return (
+      total +
+      worstCaseHealthMs({
+        ...settings,
+        start: parseDurationSeconds(check.start_period),
+        retries: check.retries ?? 0,
+      })
+    );
   }, 0);
-  return Math.min(MOST, sum);
+  return Math.min(MAX_TIMEOUT_MS, sum);
 }
 
-const UNITS: Record<string, number> = { h: 3_600, m: 60, s: 1, ms: 1e-3, us: 1e-6, µs: 1e-6, ns: 1e-9 };
+const SECONDS_PER_UNIT: Record<string, number> = {
+  h: 3_600,
+  m: 60,
+  s: 1,
+  ms: 1e-3,
+  us: 1e-6,
+  µs: 1e-6,
+  ns: 1e-9,
+};
 
-/** As compose prints durations: `6m0s`, `1.5s`. */
-function secondsOf(text: string | null | undefined): number {
+/** Parses a duration as compose prints it (`6m0s`, `1.5s`) into seconds. */
+function parseDurationSeconds(text: string | null | undefined): number {
   const parts = [...(text ?? '').matchAll(/(\d+(?:\.\d+)?)(ms|us|µs|ns|h|m|s)/g)];
-  return parts.reduce((sum, [, amount, unit = '']) => sum + Number(amount) * (UNITS[unit] ?? 0), 0);
+  return parts.reduce(
+    (sum, [, amount, unit = '']) => sum + Number(amount) * (SECONDS_PER_UNIT[unit] ?? 0),
+    0,
+  );
 }

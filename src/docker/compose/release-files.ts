@@ -6,19 +6,22 @@ import { exists, hasCode, readIfThere, writeIfChanged } from '../../lib/files.ts
 import { serializeModel } from './model.ts';
 import { SEALED_FILE } from './sealed.ts';
 
-/** In the order in which compose looks for them. */
+/** In the order in which compose searches for them. */
 const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 
-/** Whichever of them is there is read besides. */
+/** Compose also reads whichever of these files exists. */
 const OVERRIDES = ['compose', 'docker-compose'].flatMap((name) => [
   `${name}.override.yml`,
   `${name}.override.yaml`,
 ]);
 
-/** All names of compose files that compose looks for by itself. */
+/** All file names that compose loads automatically. */
 export const STARTS = [...COMPOSE_FILES, ...OVERRIDES];
 
-/** The compose file, or `.env` where that names it. Errors: `invalid` if there is none. */
+/**
+ * Returns the name of the compose file, or `.env` if that sets `COMPOSE_FILE`.
+ * Errors: `invalid` if there is no compose file.
+ */
 export async function findComposeFile(dir: string): Promise<string> {
   for (const name of COMPOSE_FILES) if (await exists(path.join(dir, name))) return name;
   if (/^\s*(export\s+)?COMPOSE_FILE\s*=\s*\S/m.test(await readEnv(dir))) return ENV_FILE;
@@ -27,63 +30,67 @@ export async function findComposeFile(dir: string): Promise<string> {
   });
 }
 
-const used = z.record(z.string(), z.unknown()).nullish();
-const whole = z.looseObject({
+const resources = z.record(z.string(), z.unknown()).nullish();
+const modelSchema = z.looseObject({
   services: z.record(
     z.string(),
     z.looseObject({
       depends_on: z.unknown().optional(),
-      networks: used,
+      networks: resources,
       volumes: z.array(z.looseObject({ source: z.string().nullish() })).nullish(),
     }),
   ),
-  networks: used,
-  volumes: used,
+  networks: resources,
+  volumes: resources,
 });
 
-/** These services, networks and volumes alone: compose makes all volumes of a file. */
+/**
+ * Returns the model with only these services and the networks and volumes that they use. Compose
+ * would otherwise create all volumes in the file.
+ */
 export function partOf(config: unknown, services: readonly string[]): unknown {
-  const read = whole.parse(config);
-  const chosen = Object.entries(read.services).filter(([name]) => services.includes(name));
-  const volumes = chosen.flatMap(([, service]) => service.volumes ?? []).map(({ source }) => source);
-  const networks = chosen.flatMap(([, service]) => Object.keys(service.networks ?? {}));
-  const kept = (of: z.output<typeof used>, names: readonly unknown[]) =>
-    Object.fromEntries(Object.entries(of ?? {}).filter(([name]) => names.includes(name)));
+  const model = modelSchema.parse(config);
+  const selected = Object.entries(model.services).filter(([name]) => services.includes(name));
+  const volumes = selected.flatMap(([, service]) => service.volumes ?? []).map(({ source }) => source);
+  const networks = selected.flatMap(([, service]) => Object.keys(service.networks ?? {}));
+  const pick = (declared: z.output<typeof resources>, names: readonly unknown[]) =>
+    Object.fromEntries(Object.entries(declared ?? {}).filter(([name]) => names.includes(name)));
   return {
-    ...read,
-    services: Object.fromEntries(chosen.map(([name, { depends_on: _, ...rest }]) => [name, rest])),
-    networks: kept(read.networks, networks),
-    volumes: kept(read.volumes, volumes),
+    ...model,
+    services: Object.fromEntries(selected.map(([name, { depends_on: _, ...rest }]) => [name, rest])),
+    networks: pick(model.networks, networks),
+    volumes: pick(model.volumes, volumes),
   };
 }
 
-/** With images from registries alone: by its `pull_policy` compose may take one that is here. */
+/** Sets `pull_policy: always` on all services. Other policies let compose use a local image. */
 export function alwaysPulled(config: unknown): unknown {
-  const read = whole.parse(config);
-  const services = Object.entries(read.services).map(([name, service]) => [
+  const model = modelSchema.parse(config);
+  const services = Object.entries(model.services).map(([name, service]) => [
     name,
     { ...service, pull_policy: 'always' },
   ]);
-  return { ...read, services: Object.fromEntries(services) };
+  return { ...model, services: Object.fromEntries(services) };
 }
 
-/** Bytes of a service.json. It is kept in the record, and Consul takes 512 KiB a value. */
-const MOST_SERVICE_JSON = 32 * 1024;
+/** `service.json` is stored in the record, and Consul limits a value to 512 KiB. */
+const MAX_SERVICE_JSON_BYTES = 32 * 1024;
 
-/** The text of a release's `service.json`, if it has one. Errors: as `readReleaseFile`. */
+/** Returns the text of a release's `service.json`, if any. Errors: as `readReleaseFile`. */
 export function readServiceJson(dir: string): Promise<string | undefined> {
-  return readReleaseFile(dir, 'service.json', MOST_SERVICE_JSON);
+  return readReleaseFile(dir, 'service.json', MAX_SERVICE_JSON_BYTES);
 }
 
 /**
- * The text of a release's file, if it is there. The repository is not trusted: it may be a link to
- * anything. Errors: `invalid` if it leads out of the folder, is no file, or longer than `most`
- * bytes.
+ * Returns the text of a file in a release, or undefined if it does not exist. The repository is not
+ * trusted, so the file may be a link to anything.
+ * Errors: `invalid` if the path leads out of the directory, is not a regular file, or is larger
+ * than `maxBytes`.
  */
 export async function readReleaseFile(
   dir: string,
   name: string,
-  most = Number.POSITIVE_INFINITY,
+  maxBytes = Number.POSITIVE_INFINITY,
 ): Promise<string | undefined> {
   try {
     const real = await realpath(path.join(dir, name));
@@ -91,15 +98,15 @@ export async function readReleaseFile(
       throw new CoveyError('invalid', `${name} links to ${real}, which is outside the repository.`, {
         hint: 'Commit the file itself.',
       });
-    const found = await stat(real);
-    if (!found.isFile())
+    const stats = await stat(real);
+    if (!stats.isFile())
       throw new CoveyError('invalid', `${name} is not a regular file.`, {
         hint: 'Replace it with a file, or remove it.',
       });
-    if (found.size > most) {
+    if (stats.size > maxBytes) {
       throw new CoveyError(
         'invalid',
-        `${name} is too large: it has ${found.size} bytes, and the limit is ${most}.`,
+        `${name} is too large: it has ${stats.size} bytes, and the limit is ${maxBytes}.`,
         { hint: 'Shorten the file.' },
       );
     }
@@ -111,41 +118,55 @@ export async function readReleaseFile(
 }
 
 export async function filesAmong(paths: readonly string[]): Promise<Set<string>> {
-  const isFolder = () => true; // Docker makes a folder where nothing is
-  const found = await Promise.all(paths.map((each) => stat(each).then((one) => one.isDirectory(), isFolder)));
-  return new Set(paths.filter((_, index) => !found[index]));
+  const assumeDirectory = () => true; // Docker creates a directory for a missing path.
+  const isDirectory = await Promise.all(
+    paths.map((each) => stat(each).then((stats) => stats.isDirectory(), assumeDirectory)),
+  );
+  return new Set(paths.filter((_, index) => !isDirectory[index]));
 }
 
 /**
  * The marker above the lines that covey adds to `.env`. Do not reword it: peers of every version
  * find and remove those lines by this exact text.
  */
-const OWN = '# Below: what docker compose by hand needs. Written by covey.';
+const MARKER = '# Below: what docker compose by hand needs. Written by covey.';
 
-/** That line and the two below it. */
-const OWN_LINES = new RegExp(`(?<![^\\n])${OWN.replaceAll('.', '[.]')}(?:\\n[^\\n]*){0,2}(?:\\n|$)`, 'g');
+/** Matches the marker and the two lines below it. */
+const COVEY_LINES = new RegExp(
+  `(?<![^\\n])${MARKER.replaceAll('.', '[.]')}(?:\\n[^\\n]*){0,2}(?:\\n|$)`,
+  'g',
+);
 
-/** JSON is YAML too, and quotes what YAML would read as something else. */
-const SEALED_HEAD = `# covey generated this file during the deploy. It replaces the repository's compose files.
+/**
+ * The header of the pinned file. The body is JSON, which is valid YAML and quotes the values that
+ * YAML would misinterpret.
+ */
+const PINNED_FILE_HEADER = `# covey generated this file during the deploy. It replaces the repository's compose files.
 # Images are pinned by ID, so nothing is pulled or built.
 # To change the app, change the repository and deploy again.
 `;
 
-/** What version 0.1.0 added, without a line above it; and the file that its last line names. */
-const OLDER =
+/** The lines that version 0.1.0 added without a marker, and the file that the last one names. */
+const LEGACY_LINES =
   /^CONTAINER='\$CONTAINER'$\n(?:^COMPOSE_PROJECT_NAME=.*$\n?)?|^COMPOSE_FILE=.*\/covey\.logging\.yml$\n?/gm;
-const OLDER_FILE = 'covey.logging.yml';
+const LEGACY_FILE = 'covey.logging.yml';
 
 export const ENV_FILE = '.env';
 
-/** Has everybody start a release as `config` says. Errors: as `writeOwnLines`. */
+/**
+ * Writes the pinned compose file, which both covey and a manual `docker compose` then use.
+ * Errors: as `writeCoveyEnvLines`.
+ */
 export async function writeSealed(dir: string, project: string, config: unknown): Promise<void> {
-  const text = `${SEALED_HEAD}${serializeModel(config, 2)}\n`;
+  const text = `${PINNED_FILE_HEADER}${serializeModel(config, 2)}\n`;
   await writeIfChanged(path.join(dir, SEALED_FILE), text, { sync: true });
   await writeOwnLines(dir, project);
 }
 
-/** What `writeSealed` wrote; undefined where there is none, or somebody changed it to no JSON. */
+/**
+ * Returns the model that `writePinnedModel` wrote. Returns undefined if the file is missing or was
+ * edited and is no longer JSON.
+ */
 export async function readSealed(dir: string): Promise<unknown> {
   const text = await readIfThere(path.join(dir, SEALED_FILE));
   try {
@@ -156,57 +177,61 @@ export async function readSealed(dir: string): Promise<unknown> {
 }
 
 /**
- * Makes `docker compose` by hand mean this project and its sealed file. Containers with `env_file:
- * .env` get none of these lines: the sealed file has their variables. Errors: `invalid` if `.env`
- * is a link out of the folder, or no file.
+ * Adds lines to `.env` that point a manual `docker compose` at this project and its pinned file.
+ * Containers with `env_file: .env` do not get these lines, because the pinned file already contains
+ * their variables.
+ * Errors: `invalid` if `.env` links out of the directory or is not a regular file.
  */
 export async function writeOwnLines(dir: string, project: string): Promise<void> {
-  const own = [OWN, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${path.join(dir, SEALED_FILE)}`];
-  const text = withoutOwnLines(await readEnv(dir));
+  const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${path.join(dir, SEALED_FILE)}`];
+  const text = withoutCoveyLines(await readEnv(dir));
   const separator = text === '' || text.endsWith('\n') ? '' : '\n';
-  await writeIfChanged(path.join(dir, ENV_FILE), `${text}${separator}${own.join('\n')}\n`, { sync: true });
+  await writeIfChanged(path.join(dir, ENV_FILE), `${text}${separator}${lines.join('\n')}\n`, { sync: true });
 }
 
 /**
- * Removes covey's lines and files, but leaves an empty `.env` where the repository has none: apps
- * that keep theirs out of git often have `env_file: .env`. Errors: as `writeOwnLines`.
+ * Removes the pinned file and covey's lines in `.env`. Leaves an empty `.env` if the repository has
+ * none, because apps that do not commit theirs often have `env_file: .env`.
+ * Errors: as `writeCoveyEnvLines`.
  */
 export async function dropOwnLines(dir: string): Promise<void> {
   const text = await readEnv(dir);
-  const before = withoutOwnLines(text);
-  if (before !== text || text === '') await writeIfChanged(path.join(dir, ENV_FILE), before);
-  for (const file of [SEALED_FILE, OLDER_FILE]) await rm(path.join(dir, file), { force: true });
+  const original = withoutCoveyLines(text);
+  if (original !== text || text === '') await writeIfChanged(path.join(dir, ENV_FILE), original);
+  for (const file of [SEALED_FILE, LEGACY_FILE]) await rm(path.join(dir, file), { force: true });
 }
 
 /**
- * Removes what covey wrote into a release's folder. What is no plain file any more is somebody
- * else's and stays, as does an `.env` with other lines.
+ * Removes everything that covey wrote into a release directory. A path that is no longer a regular
+ * file is not covey's and stays, as does an `.env` with other lines.
  */
 export async function removeOwnFiles(dir: string): Promise<void> {
-  for (const name of [SEALED_FILE, OLDER_FILE, ENV_FILE]) {
+  for (const name of [SEALED_FILE, LEGACY_FILE, ENV_FILE]) {
     const file = path.join(dir, name);
-    const found = await lstat(file).catch((thrown) => {
+    const stats = await lstat(file).catch((thrown) => {
       if (!hasCode(thrown, 'ENOENT')) throw thrown;
     });
-    if (!found?.isFile()) continue;
-    const text = name === ENV_FILE ? withoutOwnLines(await readFile(file, 'utf8')) : '';
+    if (!stats?.isFile()) continue;
+    const text = name === ENV_FILE ? withoutCoveyLines(await readFile(file, 'utf8')) : '';
     if (text === '') await rm(file);
     else await writeIfChanged(file, text);
   }
 }
 
 /**
- * All of them, also where somebody else has written such lines: to take them away again changes
- * nothing, so a tenant's release is judged by the very `.env` that compose reads later.
+ * Removes all such lines, even those that covey did not write. Removing them again then changes
+ * nothing, so a tenant's release is validated with exactly the `.env` that compose reads later.
  */
-const withoutOwnLines = (text: string): string => text.replace(OWN_LINES, '').replace(OLDER, '');
+const withoutCoveyLines = (text: string): string => text.replace(COVEY_LINES, '').replace(LEGACY_LINES, '');
 
-/** The text of a folder's `.env`; empty where there is none. Errors: as `readReleaseFile`. */
+/**
+ * Returns the text of `.env`, or an empty string if it is missing. Errors: as `readReleaseFile`.
+ */
 async function readEnv(dir: string): Promise<string> {
   return (await readReleaseFile(dir, ENV_FILE)) ?? '';
 }
 
-/** Whether a release is sealed: its folder says what is started, whatever images are called. */
+/** Whether a release is pinned, so that moving an image tag cannot change what it starts. */
 export function isSealed(dir: string): Promise<boolean> {
   return exists(path.join(dir, SEALED_FILE));
 }

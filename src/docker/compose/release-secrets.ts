@@ -13,25 +13,28 @@ import {
   withVariableFiles,
 } from './secret-variables.ts';
 
-/** What compose reads of a release, with its secrets as files: of variables those that are kept. */
+/**
+ * Returns the model with its secrets provided as files. A variable without a value becomes a secret
+ * only if the app has a stored secret of that name.
+ */
 export async function withSecretsAsFiles(
-  read: unknown,
+  model: unknown,
   release: AskingRelease,
-  { folder, kept }: SecretFiles,
+  { folder: dir, kept: findStored }: SecretFiles,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
-  const about = { folder, project: release.project };
-  const open = openVariables(read);
-  const names = open.length === 0 ? [] : await kept(release, open, signal);
-  return withVariableFiles(withSecretFiles(read, about), { ...about, names });
+  const location = { folder: dir, project: release.project };
+  const valueless = openVariables(model);
+  const names = valueless.length === 0 ? [] : await findStored(release, valueless, signal);
+  return withVariableFiles(withSecretFiles(model, location), { ...location, names });
 }
 
-/** What the repository declares. */
-export const withoutSecretsAsFiles = (read: unknown): unknown =>
-  withoutVariableFiles(withoutSecretFiles(read));
+/** Reverses `withSecretsAsFiles`, and returns the model that the repository declares. */
+export const withoutSecretsAsFiles = (model: unknown): unknown =>
+  withoutVariableFiles(withoutSecretFiles(model));
 
-/** The files that a sealed release needs before its containers start. */
-export const filesOfSecrets = (read: unknown): SecretFile[] => [
-  ...secretFilesOf(read),
-  ...variableFilesOf(read),
+/** Returns the files that must exist before the containers of a pinned release start. */
+export const filesOfSecrets = (model: unknown): SecretFile[] => [
+  ...secretFilesOf(model),
+  ...variableFilesOf(model),
 ];

@@ -8,38 +8,39 @@ const extension = z.looseObject({
 });
 
 /**
- * The service of a release, sealed or not, in whose container the scripts of a tenant run. Errors:
- * `invalid` where it is not known which.
+ * Returns the service in whose container a tenant's scripts run. The model may be pinned or not.
+ * Errors: `invalid` if the service cannot be determined.
  */
-export function scriptService(read: unknown): string {
-  const { 'x-covey': own, services } = extension.parse(read);
+export function scriptService(model: unknown): string {
+  const { 'x-covey': settings, services } = extension.parse(model);
   const running = Object.keys(services).filter((name) => !services[name]?.profiles?.length);
-  const chosen = own?.scripts;
-  if (chosen && running.includes(chosen)) return chosen;
+  const configured = settings?.scripts;
+  if (configured && running.includes(configured)) return configured;
   const [only, ...others] = running;
-  if (!chosen && only !== undefined && others.length === 0) return only;
-  const fault = chosen
-    ? `\`x-covey.scripts\` names service ${chosen}, which ${chosen in services ? 'runs only with a profile' : 'is not in the compose file'}.`
+  if (!configured && only !== undefined && others.length === 0) return only;
+  const message = configured
+    ? `\`x-covey.scripts\` names service ${configured}, which ${configured in services ? 'runs only with a profile' : 'is not in the compose file'}.`
     : `Cannot choose a container for the scripts, because the app has several services: ${running.join(', ')}.`;
-  throw new CoveyError('invalid', fault, {
+  throw new CoveyError('invalid', message, {
     hint: 'Set `x-covey: { scripts: SERVICE }` at the top level of the compose file.',
   });
 }
 
-/** All of it is read first: else a command that reads its input would take the rest of the text. */
-const WHOLE = 'script=$(cat); exec </dev/null; eval "$script"';
+/** Reads the entire script first. Otherwise a command that reads stdin would consume the rest. */
+const EVAL_STDIN = 'script=$(cat); exec </dev/null; eval "$script"';
 
 /**
- * Runs a script in a container, by the container's own `sh`, user, folder and environment, without
- * anything of the node. An abort ends the waiting: what goes on there ends with the container.
- * Errors: `failed` with what it said last, `timeout`, `cancelled`.
+ * Runs a script in a container, with the container's own `sh`, user, working directory and
+ * environment, and with no access to the node. An abort only stops waiting: the script keeps
+ * running until the container stops.
+ * Errors: `failed` with the script's last output, `timeout`, `cancelled`.
  */
 export async function runInside(
   container: string,
-  about: { script: string; text: string; args: readonly string[]; timeoutMs: number },
+  call: { script: string; text: string; args: readonly string[]; timeoutMs: number },
   options: { signal: AbortSignal; onLine?: (line: string) => void },
 ): Promise<void> {
-  const { script, text, args, timeoutMs } = about;
-  const argv = ['exec', '--interactive', container, 'sh', '-c', WHOLE, script, ...args];
+  const { script, text, args, timeoutMs } = call;
+  const argv = ['exec', '--interactive', container, 'sh', '-c', EVAL_STDIN, script, ...args];
   await run('docker', argv, { ...options, input: text, timeoutMs, label: script });
 }

@@ -4,28 +4,28 @@ import { CoveyError } from '../../lib/errors.ts';
 import { gitConfigEnv, TRUST_ANY_OWNER } from '../../lib/git-config.ts';
 import { dockerEnvironment } from './compose.ts';
 
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 
-/** How long a script may take, in milliseconds: an update may dump and load a database. */
-export const SCRIPT_WITHIN = 6 * 60 * MINUTE;
+/** The timeout is long because an update script may dump and load a database. */
+export const SCRIPT_WITHIN = 6 * 60 * MINUTE_MS;
 
 export interface ScriptCall {
   folder: string;
-  /** Its name, directly in that folder. */
+  /** The name of a file directly in the release directory. */
   script: string;
   args: readonly string[];
   project: string;
   dockerConfig?: string;
   signal?: AbortSignal | undefined;
   onLine?: ((line: string) => void) | undefined;
-  /** Default: `SCRIPT_WITHIN`. */
+  /** Default: `SCRIPT_TIMEOUT_MS`. */
   timeoutMs?: number;
 }
 
 /**
- * Runs `sh <script> <args>` in the release's folder, where docker and compose mean its project. An
- * abort ends it with its children. Errors: `invalid` (the name), `failed` with what it said last,
- * `timeout`, `cancelled`.
+ * Runs `sh <script> <args>` in the release directory, with docker and compose set to the release's
+ * project. An abort terminates the script and its children.
+ * Errors: `invalid` (the name), `failed` with the script's last output, `timeout`, `cancelled`.
  */
 export async function runScript({
   folder,

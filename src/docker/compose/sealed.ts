@@ -7,15 +7,18 @@ import { unescapeDollars } from './model.ts';
 import { declaredBefore, type Tenancy, withoutTenancy, withTenancy } from './tenancy.ts';
 
 /**
- * The file that says how a release is started: the repository's compose files as compose reads
- * them, with each image by its identity. Covey and `docker compose` by hand read it alone.
+ * The pinned compose file, which defines how a release starts. It contains the repository's compose
+ * files as compose resolves them, with each image referenced by its ID. Both covey and a manual
+ * `docker compose` read only this file.
  */
 export const SEALED_FILE = 'covey.compose.yml';
 
-/** In the file: service -> what the repository declares where something else stands now. */
+/**
+ * The key in the pinned file that records, by service, the declared values that pinning replaced.
+ */
 const SOURCE = 'x-covey-source';
 
-/** Label of its containers: the image's name in the repository's files. */
+/** Container label with the image name that the repository declares. */
 export const IMAGE_LABEL = 'covey.image';
 
 /**
@@ -24,37 +27,37 @@ export const IMAGE_LABEL = 'covey.image';
  */
 export const PRE_STOP_LABEL = 'covey.pre-stop';
 
-/** Of a container's log; both are options of Docker's driver `json-file`. */
+/** Size limits of a container's log. Both are options of Docker's `json-file` driver. */
 export interface LogBounds {
-  /** `10m`, say: then it goes on in a new file. */
+  /** The size at which the log is rotated, such as `10m`. */
   maxSize: string;
   maxFile: number;
 }
 
 export interface Seal {
-  /** Service -> the name that its image has on every node. Other services stay as they are. */
+  /** Service -> the tag that its image has on every node. Other services keep their image. */
   images: Readonly<Record<string, string>>;
-  /** For services that set no `logging`; undefined: as Docker keeps them. */
+  /** Applies to services that set no `logging`. If undefined, Docker's defaults apply. */
   logBounds: LogBounds | undefined;
-  /** Absent: it is an app of the operators, and runs as its compose file says. */
+  /** Absent for an operator's app, which runs as its compose file specifies. */
   tenant?: Tenancy | undefined;
-  /** Absent: it has no services whose members have to reach each other. */
+  /** Absent if the app has no services whose members must reach each other. */
   members?: Members | undefined;
-  /** It is there to be tried, so the node's apps come first. */
+  /** A preview gets the lowest priority, so that it does not slow down the node's apps. */
   isTrial?: boolean;
 }
 
-/** Of a service, where processors or memory are short: all others come first. */
+/** Service settings that give all other containers priority if CPU or memory is short. */
 export const LAST = { cpu_shares: 64, oom_score_adj: 1_000 };
 
 const replaced = z.object({
   image: z.string().optional(),
   pull_policy: z.string().optional(),
-  /** It has a `build`, which nobody needs any more. */
+  /** Whether the service had a `build` section, which the pinned file omits. */
   built: z.boolean().optional(),
 });
 
-// Compose prints null for what is empty.
+// Compose prints null for an empty list.
 const names = z
   .array(z.string())
   .nullish()
@@ -94,7 +97,7 @@ const config = z.looseObject({
         .transform((all) => all ?? {}),
       logging: names,
       empty: names,
-      /** Services that reach their other members by name. */
+      /** The services that reach their other members by name. */
       members: names,
       tenant: declaredBefore.optional(),
       trial: z.literal(true).optional(),
@@ -103,76 +106,85 @@ const config = z.looseObject({
 });
 
 /**
- * What is started, of what compose reads: nothing of it is pulled or built any more. Errors: as
- * `withTenancy`.
+ * Converts a compose model into the pinned model, which starts without a pull or a build.
+ * Errors: as `withTenancy`.
  */
 export function sealed(
-  read: unknown,
-  { images, logBounds, tenant, members, isTrial = false }: Seal,
+  model: unknown,
+  { images, logBounds: logLimits, tenant, members, isTrial: isPreview = false }: Seal,
 ): unknown {
-  // It would have told whoever judged the release of another one.
-  if (tenant && SOURCE in Object(read))
+  // With this key, the release would have been validated as a different model than the one that
+  // runs.
+  if (tenant && SOURCE in Object(model))
     throw new CoveyError('refused', `The compose file contains \`${SOURCE}\`, which is reserved for covey.`, {
       hint: 'Remove the key.',
     });
-  const own = tenant && withTenancy(read, tenant);
-  const { services, ...rest } = config.parse(own ? own.config : read);
-  const logging = logBounds && {
+  const confined = tenant && withTenancy(model, tenant);
+  const { services, ...rest } = config.parse(confined ? confined.config : model);
+  const logging = logLimits && {
     driver: 'json-file',
-    options: { 'max-size': logBounds.maxSize, 'max-file': String(logBounds.maxFile) },
+    options: { 'max-size': logLimits.maxSize, 'max-file': String(logLimits.maxFile) },
   };
-  const unbounded = logging ? Object.keys(services).filter((name) => !services[name]?.logging) : [];
-  const before: Record<string, z.output<typeof replaced>> = {};
-  const after = Object.entries(services).map(([name, declared]) => {
+  const withoutLogging = logging ? Object.keys(services).filter((name) => !services[name]?.logging) : [];
+  const replacedImages: Record<string, z.output<typeof replaced>> = {};
+  const pinnedServices = Object.entries(services).map(([name, declared]) => {
     const hooked = withPreStopLabel(declared, tenant !== undefined);
     const placed = members?.services.includes(name) ? withMembers(hooked, members) : hooked;
-    const bounded = { ...placed, ...(unbounded.includes(name) && { logging }), ...(isTrial && LAST) };
+    const limited = { ...placed, ...(withoutLogging.includes(name) && { logging }), ...(isPreview && LAST) };
     const image = images[name];
-    if (image === undefined) return [name, bounded];
-    const { build, image: named, pull_policy: policy, labels, ...others } = bounded;
-    const label = { [IMAGE_LABEL]: named ?? builtName(`${rest.name}`, name) };
-    before[name] = {
-      ...(named && { image: named }),
+    if (image === undefined) return [name, limited];
+    const { build, image: declaredImage, pull_policy: policy, labels, ...others } = limited;
+    const label = { [IMAGE_LABEL]: declaredImage ?? builtName(`${rest.name}`, name) };
+    replacedImages[name] = {
+      ...(declaredImage && { image: declaredImage }),
       ...(policy && { pull_policy: policy }),
       ...(build !== undefined && { built: true }),
     };
     return [name, { ...others, image, pull_policy: 'never', labels: { ...labels, ...label } }];
   });
-  const off = Object.keys(services).filter((name) => services[name]?.profiles?.length && !(name in images));
+  const inactive = Object.keys(services).filter(
+    (name) => services[name]?.profiles?.length && !(name in images),
+  );
   return {
     ...rest,
-    services: withOwnNames(Object.fromEntries(after), `${rest.name}`, off),
+    services: withOwnNames(Object.fromEntries(pinnedServices), `${rest.name}`, inactive),
     [SOURCE]: {
-      images: before,
-      logging: unbounded,
+      images: replacedImages,
+      logging: withoutLogging,
       empty: emptyJoins(services),
       ...(members && { members: members.services }),
-      ...(own && { tenant: own.before }),
-      ...(isTrial && { trial: true }),
+      ...(confined && { tenant: confined.before }),
+      ...(isPreview && { trial: true }),
     },
   };
 }
 
-/** What the repository declares, but for how images are built. Unsealed ones stay as they are. */
-export function opened(read: unknown): unknown {
-  const { data } = config.safeParse(read);
-  if (data?.[SOURCE] === undefined) return read;
-  const { services, [SOURCE]: before, ...rest } = data;
-  const after = Object.entries(services).map(([name, service]) => {
-    const about = { project: `${rest.name}`, empty: before.empty };
-    const { logging, ...kept } = withoutOwnNames(name, withoutPreStopLabel(service), about);
-    const alone = before.members.includes(name) ? withoutMembers(kept) : kept;
-    const each = before.trial ? withoutLast(alone) : alone;
-    const own = { ...each, ...(logging !== undefined && !before.logging.includes(name) && { logging }) };
-    const was = before.images[name];
-    if (was === undefined) return [name, own];
-    const { image: _, pull_policy: __, labels: { [IMAGE_LABEL]: ___, ...labels } = {}, ...others } = own;
-    const { built, ...named } = was;
+/**
+ * Reverses `pinModel`, and returns the model that the repository declares, except that `build`
+ * sections are empty. A model that is not pinned is returned unchanged.
+ */
+export function opened(model: unknown): unknown {
+  const { data } = config.safeParse(model);
+  if (data?.[SOURCE] === undefined) return model;
+  const { services, [SOURCE]: source, ...rest } = data;
+  const declaredServices = Object.entries(services).map(([name, service]) => {
+    const nameOptions = { project: `${rest.name}`, empty: source.empty };
+    const { logging, ...withoutNames } = withoutOwnNames(name, withoutPreStopLabel(service), nameOptions);
+    const withoutPlacement = source.members.includes(name) ? withoutMembers(withoutNames) : withoutNames;
+    const withoutPriority = source.trial ? withoutLowestPriority(withoutPlacement) : withoutPlacement;
+    const restored = {
+      ...withoutPriority,
+      ...(logging !== undefined && !source.logging.includes(name) && { logging }),
+    };
+    const original = source.images[name];
+    if (original === undefined) return [name, restored];
+    const { image: _, pull_policy: __, labels: { [IMAGE_LABEL]: ___, ...labels } = {}, ...others } = restored;
+    const { built, ...declaredKeys } = original;
     const labelled = Object.keys(labels).length > 0 && { labels };
-    return [name, { ...others, ...named, ...labelled, ...(built && { build: {} }) }];
+    return [name, { ...others, ...declaredKeys, ...labelled, ...(built && { build: {} }) }];
   });
-  const declared = { ...rest, services: Object.fromEntries(after) };
-  return before.tenant ? withoutTenancy(declared, before.tenant) : declared;
+  const declared = { ...rest, services: Object.fromEntries(declaredServices) };
+  return source.tenant ? withoutTenancy(declared, source.tenant) : declared;
 }
 
 type Service = z.output<typeof config>['services'][string];
@@ -193,41 +205,49 @@ function withoutPreStopLabel(service: Service): Service {
   return Object.keys(labels).length > 0 ? { ...rest, labels } : rest;
 }
 
-const withoutLast = <T extends object>(service: T): T =>
+const withoutLowestPriority = <T extends object>(service: T): T =>
   Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LAST))) as T;
 
-/** The tenant whose app a sealed release is; undefined for those of operators. */
-export function tenantOf(read: unknown): string | undefined {
-  return config.safeParse(read).data?.[SOURCE]?.tenant?.name;
+/** Returns the tenant who owns a pinned release, or undefined for an operator's app. */
+export function tenantOf(model: unknown): string | undefined {
+  return config.safeParse(model).data?.[SOURCE]?.tenant?.name;
 }
 
 export interface DeclaredImage {
-  /** In the compose files; where these give none, what compose calls what it builds. */
+  /**
+   * The name in the compose files or, if they specify none, the name that compose gives the build.
+   */
   name: string;
-  /** The repository gives that name. */
+  /** Whether the repository specifies the name. */
   isNamed: boolean;
   isBuilt: boolean;
-  /** The name that it has where the release is sealed. */
+  /** The image's tag in the pinned file. Undefined if the image is not pinned. */
   sealed: string | undefined;
   /** The service's `platform`, such as `linux/amd64`. */
   platform?: string | undefined;
 }
 
-export function imagesIn(read: unknown, project: string): Record<string, DeclaredImage> {
-  const { services, [SOURCE]: before } = config.parse(read);
-  const declared = Object.entries(config.parse(opened(read)).services);
+export function imagesIn(model: unknown, project: string): Record<string, DeclaredImage> {
+  const { services, [SOURCE]: source } = config.parse(model);
+  const declared = Object.entries(config.parse(opened(model)).services);
   return Object.fromEntries(
     declared.map(([service, { image, build, platform }]) => {
-      const sealed = before && service in before.images ? services[service]?.image : undefined;
+      const pinned = source && service in source.images ? services[service]?.image : undefined;
       const name = image ?? builtName(project, service);
-      return [service, { name, isNamed: image !== undefined, isBuilt: Boolean(build), sealed, platform }];
+      return [
+        service,
+        { name, isNamed: image !== undefined, isBuilt: Boolean(build), sealed: pinned, platform },
+      ];
     }),
   );
 }
 
-/** Names of a sealed release's images; undefined if a service that always runs is not sealed. */
-export function imagesOfAll(read: unknown): string[] | undefined {
-  const { data } = config.safeParse(read);
+/**
+ * Returns the image tags of a pinned release. Returns undefined if the model is not pinned, or if a
+ * service without a profile has no pinned image.
+ */
+export function imagesOfAll(model: unknown): string[] | undefined {
+  const { data } = config.safeParse(model);
   const images = data?.[SOURCE]?.images;
   if (data === undefined || images === undefined) return undefined;
   const entries = Object.entries(data.services);
@@ -235,16 +255,16 @@ export function imagesOfAll(read: unknown): string[] | undefined {
   return entries.flatMap(([name, { image }]) => (name in images && image !== undefined ? [image] : []));
 }
 
-/** The services that run whichever profiles are on; none where the release is not sealed. */
-export function unconditional(read: unknown): string[] {
-  const { data } = config.safeParse(read);
+/** Returns the services without a profile, or an empty list if the release is not pinned. */
+export function unconditional(model: unknown): string[] {
+  const { data } = config.safeParse(model);
   if (data?.[SOURCE] === undefined) return [];
   return Object.entries(data.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));
 }
 
-/** The host's paths that a sealed release can write to; undefined for an unsealed one. */
-export function writableMounts(read: unknown): string[] | undefined {
-  const { data } = config.safeParse(read);
+/** Returns the host paths that a pinned release can write to, or undefined if it is not pinned. */
+export function writableMounts(model: unknown): string[] | undefined {
+  const { data } = config.safeParse(model);
   if (data?.[SOURCE] === undefined) return undefined;
   const mounts = Object.values(data.services).flatMap(({ volumes }) => volumes ?? []);
   return mounts.flatMap(({ type, source, read_only: readOnly }) =>

@@ -1,39 +1,41 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** In a sealed file: the secrets that are there as files, and what the repository declares. */
-const KEPT = 'x-covey-secrets';
+/** The key in a pinned file that lists the secret files and the declarations that they replace. */
+const SECRETS_KEY = 'x-covey-secrets';
 
-/** A secret as some services ask for it: a file of that owner and mode. */
+/** A secret as a file, with the owner and mode that one or more services request. */
 export const secretFile = z.object({
   path: z.string(),
-  /** As `covey secret` calls it. */
+  /** The name that `covey secret` uses. */
   name: z.string(),
   uid: z.int(),
   gid: z.int(),
   mode: z.int(),
-  /** Only services behind a profile ask for it: the others start without it. */
+  /**
+   * Whether only services with a profile use the secret, so that the others can start without it.
+   */
   optional: z.boolean(),
-  /** It has a line for compose, which gives the value to containers as a variable. */
+  /** Whether the file is a one-line env file, from which compose sets a container variable. */
   isVariable: z.boolean().optional(),
 });
 export type SecretFile = z.output<typeof secretFile>;
 
-/** A release that may ask for secrets. */
+/** A release that may use secrets. */
 export interface AskingRelease {
   dir: string;
   project: string;
-  /** The tenant whose app it is; undefined: the operators'. */
+  /** The tenant who owns the app, or undefined for an operator's app. */
   owner: string | undefined;
 }
 
-/** Where they are: in memory, never on a disk. */
+/** Provides secrets as files, which are stored in memory and never on disk. */
 export interface SecretFiles {
-  /** The same path on the host and in the peer's container. */
+  /** The directory of the files. It has the same path on the host and in the peer's container. */
   folder: string;
-  /** Those of the names that are kept for the app. Errors: where one of them can't be read. */
+  /** Returns those of `names` that the app has a stored secret for. Throws if one is unreadable. */
   kept(release: AskingRelease, names: readonly string[], signal: AbortSignal | undefined): Promise<string[]>;
-  /** Has them in place while `work` starts containers of the release in `dir`. */
+  /** Provides the files while `work` starts containers of the release in `dir`. */
   during<T>(
     release: AskingRelease & { files: readonly SecretFile[] },
     work: () => Promise<T>,
@@ -42,22 +44,22 @@ export interface SecretFiles {
 }
 
 const number = z.union([z.string(), z.number()]).nullish();
-const asked = z.looseObject({
+const secretReference = z.looseObject({
   source: z.string(),
   target: z.string().nullish(),
   uid: number,
   gid: number,
-  /** A number, or octal digits, as compose's versions print it. */
+  /** A number or a string of octal digits, depending on the compose version. */
   mode: number,
 });
-type Asked = z.output<typeof asked>;
+type SecretReference = z.output<typeof secretReference>;
 
 const declared = z.looseObject({ external: z.boolean().nullish(), name: z.string().nullish() });
 
 const mount = z.looseObject({ source: z.string().nullish() });
 
 const service = z.looseObject({
-  secrets: z.array(asked).nullish(),
+  secrets: z.array(secretReference).nullish(),
   volumes: z.array(mount).nullish(),
   profiles: z.array(z.string()).nullish(),
 });
@@ -65,112 +67,128 @@ const service = z.looseObject({
 const config = z.looseObject({
   services: z.record(z.string(), service).default({}),
   secrets: z.record(z.string(), declared).nullish(),
-  [KEPT]: z
+  [SECRETS_KEY]: z
     .object({
       files: z.array(secretFile),
-      /** As the repository has them: the external ones, and all that services ask for. */
+      /**
+       * The original declarations: the external secrets, and the `secrets` list of each service.
+       */
       secrets: z.record(z.string(), declared),
-      services: z.record(z.string(), z.array(asked)),
+      services: z.record(z.string(), z.array(secretReference)),
     })
     .optional(),
 });
 
 /**
- * Mounts external secrets, which compose refuses, as files below `folder`. As mounts, not as
- * compose's own `file:`, which ignores owner and mode. Docker refuses to start a container whose
- * file is missing, and makes no folder in its place.
+ * Replaces external secrets, which compose rejects, with files in `dir`. They are bind mounts,
+ * because compose's own `file:` ignores the owner and mode. If a file is missing, Docker fails to
+ * start the container instead of creating a directory in its place.
  */
-export function withSecretFiles(read: unknown, { folder, project }: { folder: string; project: string }) {
-  const { services, secrets, ...rest } = config.parse(read);
+export function withSecretFiles(
+  model: unknown,
+  { folder: dir, project }: { folder: string; project: string },
+) {
+  const { services, secrets, ...rest } = config.parse(model);
   const external = Object.entries(secrets ?? {}).filter(([, each]) => each.external);
-  if (external.length === 0) return read;
+  if (external.length === 0) return model;
   const names = new Map(external.map(([key, { name }]) => [key, name ?? key]));
   const files = new Map<string, SecretFile>();
-  const before: Record<string, Asked[]> = {};
-  const after = Object.entries(services).map(([key, each]) => {
-    const all = each.secrets ?? [];
-    const own = all.filter(({ source }) => names.has(source));
-    if (own.length === 0) return [key, each];
-    before[key] = all;
-    const mounts = own.map((one) => {
-      const made = fileOf(one, names.get(one.source) ?? one.source, `${folder}/${project}`);
-      const isOptional = Boolean(each.profiles?.length) && (files.get(made.path)?.optional ?? true);
-      files.set(made.path, { ...made, optional: isOptional });
+  const originalReferences: Record<string, SecretReference[]> = {};
+  const changedServices = Object.entries(services).map(([key, each]) => {
+    const references = each.secrets ?? [];
+    const externalReferences = references.filter(({ source }) => names.has(source));
+    if (externalReferences.length === 0) return [key, each];
+    originalReferences[key] = references;
+    const mounts = externalReferences.map((reference) => {
+      const file = fileOf(reference, names.get(reference.source) ?? reference.source, `${dir}/${project}`);
+      const isOptional = Boolean(each.profiles?.length) && (files.get(file.path)?.optional ?? true);
+      files.set(file.path, { ...file, optional: isOptional });
       return {
         type: 'bind',
-        source: made.path,
-        target: targetOf(one),
+        source: file.path,
+        target: targetOf(reference),
         read_only: true,
         bind: { create_host_path: false },
       };
     });
     const { secrets: _, ...others } = each;
-    const left = all.filter((one) => !own.includes(one));
+    const remaining = references.filter((reference) => !externalReferences.includes(reference));
     const volumes = [...(each.volumes ?? []), ...mounts];
-    return [key, { ...others, ...(left.length > 0 && { secrets: left }), volumes }];
+    return [key, { ...others, ...(remaining.length > 0 && { secrets: remaining }), volumes }];
   });
-  const left = Object.entries(secrets ?? {}).filter(([key]) => !names.has(key));
+  const remaining = Object.entries(secrets ?? {}).filter(([key]) => !names.has(key));
   return {
     ...rest,
-    services: Object.fromEntries(after),
-    ...(left.length > 0 && { secrets: Object.fromEntries(left) }),
-    [KEPT]: { files: [...files.values()], secrets: Object.fromEntries(external), services: before },
+    services: Object.fromEntries(changedServices),
+    ...(remaining.length > 0 && { secrets: Object.fromEntries(remaining) }),
+    [SECRETS_KEY]: {
+      files: [...files.values()],
+      secrets: Object.fromEntries(external),
+      services: originalReferences,
+    },
   };
 }
 
-/** What the repository declares, of what `withSecretFiles` made; all else stays as it is. */
-export function withoutSecretFiles(read: unknown): unknown {
-  const { data } = config.safeParse(read);
-  if (data?.[KEPT] === undefined) return read;
-  const { services, secrets, [KEPT]: kept, ...rest } = data;
-  const paths = kept.files.map(({ path }) => path);
-  const after = Object.entries(services).map(([key, each]) => {
-    const before = kept.services[key];
-    if (before === undefined) return [key, each];
+/** Reverses `withSecretFiles`. Any other model is returned unchanged. */
+export function withoutSecretFiles(model: unknown): unknown {
+  const { data } = config.safeParse(model);
+  if (data?.[SECRETS_KEY] === undefined) return model;
+  const { services, secrets, [SECRETS_KEY]: recorded, ...rest } = data;
+  const paths = recorded.files.map(({ path }) => path);
+  const changedServices = Object.entries(services).map(([key, each]) => {
+    const originalReferences = recorded.services[key];
+    if (originalReferences === undefined) return [key, each];
     const { volumes, secrets: _, ...others } = each;
-    const left = (volumes ?? []).filter(({ source }) => !paths.includes(source ?? ''));
-    return [key, { ...others, secrets: before, ...(left.length > 0 && { volumes: left }) }];
+    const remaining = (volumes ?? []).filter(({ source }) => !paths.includes(source ?? ''));
+    return [
+      key,
+      { ...others, secrets: originalReferences, ...(remaining.length > 0 && { volumes: remaining }) },
+    ];
   });
-  // Compose prints those alone that a service asks for, which may be behind a profile.
-  const used = Object.keys(services).flatMap((key) => kept.services[key] ?? []);
-  const external = Object.entries(kept.secrets).filter(([key]) => used.some(({ source }) => source === key));
-  const all = { ...secrets, ...Object.fromEntries(external) };
+  // Compose prints only the secrets that an active service uses, so omit those of inactive
+  // profiles.
+  const used = Object.keys(services).flatMap((key) => recorded.services[key] ?? []);
+  const external = Object.entries(recorded.secrets).filter(([key]) =>
+    used.some(({ source }) => source === key),
+  );
+  const restoredSecrets = { ...secrets, ...Object.fromEntries(external) };
   return {
     ...rest,
-    services: Object.fromEntries(after),
-    ...(Object.keys(all).length > 0 && { secrets: all }),
+    services: Object.fromEntries(changedServices),
+    ...(Object.keys(restoredSecrets).length > 0 && { secrets: restoredSecrets }),
   };
 }
 
-/** The files that a sealed release needs before its containers start. */
-export function secretFilesOf(read: unknown): SecretFile[] {
-  return config.safeParse(read).data?.[KEPT]?.files ?? [];
+/** Returns the secret files that must exist before the containers of a pinned release start. */
+export function secretFilesOf(model: unknown): SecretFile[] {
+  return config.safeParse(model).data?.[SECRETS_KEY]?.files ?? [];
 }
 
 function fileOf(
-  { source, uid, gid, mode }: Asked,
+  { source, uid, gid, mode }: SecretReference,
   name: string,
-  folder: string,
+  dir: string,
 ): Omit<SecretFile, 'optional'> {
-  // It is the name of a file; `covey secret` takes no other either.
+  // The name becomes a file name. `covey secret` applies the same rule.
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name))
     throw new CoveyError('invalid', `${JSON.stringify(name)} is not a valid secret name.`, {
       hint: 'Use at most 64 letters, digits, ".", "_" and "-", and start with a letter or digit.',
     });
-  const id = (value: z.output<typeof number>, what: string) => {
+  const id = (value: z.output<typeof number>, key: string) => {
     if (/^\d{1,9}$/.test(`${value ?? 0}`)) return Number(value ?? 0);
-    throw new CoveyError('invalid', `The \`${what}\` of secret ${source} must be a number, not "${value}".`);
+    throw new CoveyError('invalid', `The \`${key}\` of secret ${source} must be a number, not "${value}".`);
   };
   const owner = { uid: id(uid, 'uid'), gid: id(gid, 'gid') };
-  // Without an owner everybody in the container may read it, as compose's standard has it.
-  const usual = uid === undefined || uid === null ? 0o444 : 0o400;
-  const bits = typeof mode === 'string' ? Number.parseInt(mode, 8) : (mode ?? usual);
-  const place = `${owner.uid}-${owner.gid}-${bits.toString(8)}`;
-  return { path: `${folder}/${place}/${name}`, name, ...owner, mode: bits };
+  // Without an owner, every user in the container may read the file, as the Compose specification
+  // defines.
+  const defaultMode = uid === undefined || uid === null ? 0o444 : 0o400;
+  const bits = typeof mode === 'string' ? Number.parseInt(mode, 8) : (mode ?? defaultMode);
+  const subdirectory = `${owner.uid}-${owner.gid}-${bits.toString(8)}`;
+  return { path: `${dir}/${subdirectory}/${name}`, name, ...owner, mode: bits };
 }
 
-/** A name means a file in `/run/secrets`. */
-function targetOf({ source, target }: Asked): string {
-  const named = target || source;
-  return named.startsWith('/') ? named : `/run/secrets/${named}`;
+/** Returns the path in the container. A relative target is a file in `/run/secrets`. */
+function targetOf({ source, target }: SecretReference): string {
+  const path = target || source;
+  return path.startsWith('/') ? path : `/run/secrets/${path}`;
 }

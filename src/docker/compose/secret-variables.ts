@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { type SecretFile, secretFile } from './secret-files.ts';
 
-/** In a sealed file: the variables that are secrets, by service, and their files. */
-const KEPT = 'x-covey-variables';
+/** The key in a pinned file that lists the secret variables of each service, and their files. */
+const VARIABLES_KEY = 'x-covey-variables';
 
 const config = z.looseObject({
   services: z
@@ -15,77 +15,80 @@ const config = z.looseObject({
       }),
     )
     .default({}),
-  [KEPT]: z
+  [VARIABLES_KEY]: z
     .object({ files: z.array(secretFile), services: z.record(z.string(), z.array(z.string())) })
     .optional(),
 });
 
-/** The variables that services leave to whoever starts them: `NAME:` without a value. */
-export function openVariables(read: unknown): string[] {
-  const all = Object.values(config.parse(read).services).flatMap(({ environment }) => openIn(environment));
+/** Returns the variables that services declare without a value (`NAME:`). */
+export function openVariables(model: unknown): string[] {
+  const all = Object.values(config.parse(model).services).flatMap(({ environment }) =>
+    valuelessIn(environment),
+  );
   return [...new Set(all)];
 }
 
-const openIn = (environment: Record<string, unknown> | null | undefined): string[] =>
+const valuelessIn = (environment: Record<string, unknown> | null | undefined): string[] =>
   Object.entries(environment ?? {}).flatMap(([name, value]) => (value === null ? [name] : []));
 
 /**
- * Has compose take the open variables in `names` from files in memory, whoever calls it: so the
- * sealed file has none of the values. Docker keeps them with the container and shows them.
+ * Makes compose read the variables in `names` from in-memory env files, also if it is run manually.
+ * The pinned file therefore contains none of the values. Docker still stores them with the
+ * container and shows them.
  */
 export function withVariableFiles(
-  read: unknown,
-  { folder, project, names }: { folder: string; project: string; names: readonly string[] },
+  model: unknown,
+  { folder: dir, project, names }: { folder: string; project: string; names: readonly string[] },
 ): unknown {
-  if (names.length === 0) return read;
-  const { services, ...rest } = config.parse(read);
+  if (names.length === 0) return model;
+  const { services, ...rest } = config.parse(model);
   const files = new Map<string, SecretFile>();
-  const taken: Record<string, string[]> = {};
-  const after = Object.entries(services).map(([key, each]) => {
+  const namesByService: Record<string, string[]> = {};
+  const changedServices = Object.entries(services).map(([key, each]) => {
     const { environment, ...others } = each;
-    const own = openIn(environment).filter((name) => names.includes(name));
-    if (own.length === 0) return [key, each];
-    taken[key] = own;
-    const paths = own.map((name) => {
-      const path = `${folder}/${project}/variables/${name}`;
+    const secretNames = valuelessIn(environment).filter((name) => names.includes(name));
+    if (secretNames.length === 0) return [key, each];
+    namesByService[key] = secretNames;
+    const paths = secretNames.map((name) => {
+      const path = `${dir}/${project}/variables/${name}`;
       const optional = Boolean(each.profiles?.length) && (files.get(path)?.optional ?? true);
       files.set(path, { path, name, uid: 0, gid: 0, mode: 0o400, optional, isVariable: true });
-      // Not there on a node that only reads the file, a slave say.
+      // The file does not exist on a node that only loads the model, such as a slave.
       return { path, required: false };
     });
-    const left = Object.entries(environment ?? {}).filter(([name]) => !own.includes(name));
-    return [key, { ...others, environment: Object.fromEntries(left), env_file: paths }];
+    const remaining = Object.entries(environment ?? {}).filter(([name]) => !secretNames.includes(name));
+    return [key, { ...others, environment: Object.fromEntries(remaining), env_file: paths }];
   });
   return {
     ...rest,
-    services: Object.fromEntries(after),
-    [KEPT]: { files: [...files.values()], services: taken },
+    services: Object.fromEntries(changedServices),
+    [VARIABLES_KEY]: { files: [...files.values()], services: namesByService },
   };
 }
 
-/** What the repository declares, without any value that compose has read from the files. */
-export function withoutVariableFiles(read: unknown): unknown {
-  const { data } = config.safeParse(read);
-  if (data?.[KEPT] === undefined) return read;
-  const { services, [KEPT]: kept, ...rest } = data;
-  const after = Object.entries(services).map(([key, each]) => {
-    const own = kept.services[key];
-    if (own === undefined) return [key, each];
+/** Reverses `withVariableFiles`, and removes the values that compose has read from the files. */
+export function withoutVariableFiles(model: unknown): unknown {
+  const { data } = config.safeParse(model);
+  if (data?.[VARIABLES_KEY] === undefined) return model;
+  const { services, [VARIABLES_KEY]: recorded, ...rest } = data;
+  const changedServices = Object.entries(services).map(([key, each]) => {
+    const secretNames = recorded.services[key];
+    if (secretNames === undefined) return [key, each];
     const { env_file: _, environment, ...others } = each;
-    const open = Object.fromEntries(own.map((name) => [name, null]));
-    return [key, { ...others, environment: { ...environment, ...open } }];
+    const valueless = Object.fromEntries(secretNames.map((name) => [name, null]));
+    return [key, { ...others, environment: { ...environment, ...valueless } }];
   });
-  return { ...rest, services: Object.fromEntries(after) };
+  return { ...rest, services: Object.fromEntries(changedServices) };
 }
 
-export function variableFilesOf(read: unknown): SecretFile[] {
-  return config.safeParse(read).data?.[KEPT]?.files ?? [];
+export function variableFilesOf(model: unknown): SecretFile[] {
+  return config.safeParse(model).data?.[VARIABLES_KEY]?.files ?? [];
 }
 
-/** A line that compose reads as just this value. */
+/** Returns an env file line that compose parses as exactly this value. */
 export function variableLine(name: string, value: string): string {
   const escaped = value
-    .replace(/[\\"$]/g, (found) => `\\${found}`)
+    .replace(/[\\"$]/g, (character) => `\\${character}`)
     .replaceAll('\n', '\\n')
     .replaceAll('\r', '\\r');
   return `${name}="${escaped}"\n`;

@@ -6,35 +6,35 @@ import { type RunOptions, run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
- * What a Dockerfile loads by `ADD URL`, BuildKit fetches from the node itself, which reaches more
- * than any container: Consul's API, for one. A base image may say so too, by ONBUILD.
+ * Denies remote sources. BuildKit fetches the URL of an `ADD` from the node itself, which can reach
+ * more than any container, including Consul's API. A base image can trigger an `ADD` with ONBUILD.
  */
-const POLICY = {
+const SOURCE_POLICY = {
   rules: ['http://*', 'https://*', 'git://*', 'ssh://*'].map((identifier) => ({
     action: 'DENY',
     selector: { identifier },
   })),
 };
 
-const word = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-const words = z.record(z.string(), word.nullable()).nullish();
+const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
+const scalarMap = z.record(z.string(), scalar.nullable()).nullish();
 
-/** As `docker compose config` prints what a tenant may say of a build. */
+/** The `build` keys that a tenant may use, as `docker compose config` prints them. */
 const build = z.looseObject({
   context: z.string(),
   dockerfile: z.string().nullish(),
   dockerfile_inline: z.string().nullish(),
-  args: words,
-  labels: words,
-  additional_contexts: words,
+  args: scalarMap,
+  labels: scalarMap,
+  additional_contexts: scalarMap,
   extra_hosts: z.array(z.string()).nullish(),
   network: z.string().nullish(),
   no_cache: z.boolean().nullish(),
   platforms: z.array(z.string()).nullish(),
-  provenance: word.nullish(),
-  sbom: word.nullish(),
+  provenance: scalar.nullish(),
+  sbom: scalar.nullish(),
   secrets: z.array(z.looseObject({ source: z.string(), target: z.string().nullish() })).nullish(),
-  shm_size: word.nullish(),
+  shm_size: scalar.nullish(),
   target: z.string().nullish(),
   ulimits: z
     .record(z.string(), z.union([z.number(), z.looseObject({ soft: z.number(), hard: z.number() })]))
@@ -45,10 +45,13 @@ const config = z.looseObject({
   secrets: z.record(z.string(), z.looseObject({ file: z.string().nullish() }).nullable()).nullish(),
 });
 
-/** A comma in a value is no end of it. */
+/** Quotes each field, so that a comma in a value does not end the field. */
 const csv = (...fields: string[]) => fields.map((field) => `"${field.replaceAll('"', '""')}"`).join(',');
 
-/** Buildx would take the file or the variable that is called as the secret is, of the node. */
+/**
+ * Returns the file of a build secret. Without one, buildx would read the node's file or variable
+ * that has the secret's name.
+ */
 function fileOf(secret: string, declared: { file?: string | null | undefined } | null | undefined): string {
   if (declared?.file) return declared.file;
   throw new CoveyError('refused', `The build secret ${secret} is not a file in the repository.`, {
@@ -59,82 +62,85 @@ function fileOf(secret: string, declared: { file?: string | null | undefined } |
 export interface StrictBuild {
   project: string;
   service: string;
-  /** Of the image. */
+  /** The tag of the image. */
   name: string;
-  /** Below it BuildKit puts what RUN starts: its limits are those of the build. */
+  /** The parent cgroup of the processes that RUN starts. Its limits apply to the build. */
   cgroup?: string | undefined;
 }
 
 /**
- * How `buildx build` makes a tenant's service, as `docker compose build` would, which can't say in
- * which cgroup. It takes nothing of other apps: images from registries, and its own caches.
- * `read`: the file as compose prints it, `$` not doubled.
+ * Returns the `buildx build` arguments and input for a tenant's service. They are equivalent to
+ * `docker compose build`, which cannot set a cgroup. The build uses nothing from other apps: it
+ * pulls images from registries and has its own caches.
+ * @param model the compose model, with `$` not doubled
  */
-export function strictBuild(read: unknown, { project, service, name, cgroup }: StrictBuild) {
-  const { services, secrets } = config.parse(read);
-  const asked = build.parse((services as Record<string, { build: unknown }>)[service]?.build);
+export function strictBuild(model: unknown, { project, service, name, cgroup }: StrictBuild) {
+  const { services, secrets } = config.parse(model);
+  const declared = build.parse((services as Record<string, { build: unknown }>)[service]?.build);
   const option = (flag: string, value: string | null | undefined) => (value ? [`--${flag}=${value}`] : []);
-  const pairs = (flag: string, values: z.output<typeof words>) =>
+  const pairs = (flag: string, values: z.output<typeof scalarMap>) =>
     Object.entries(values ?? {}).map(
       ([key, value]) => `--${flag}=${value === null ? key : `${key}=${value}`}`,
     );
-  const file = path.resolve(asked.context, asked.dockerfile ?? 'Dockerfile');
+  const file = path.resolve(declared.context, declared.dockerfile ?? 'Dockerfile');
   const labels = {
-    ...asked.labels,
+    ...declared.labels,
     'com.docker.compose.project': project,
     'com.docker.compose.service': service,
   };
   const args = [
     ...['build', '--progress=plain', '--load', '--pull', `--tag=${name}`],
     ...option('cgroup-parent', cgroup),
-    ...(asked.dockerfile_inline ? ['--file=-'] : [`--file=${file}`]),
-    // Else a cache mount (RUN --mount=type=cache) is that of all apps which call theirs so.
-    ...pairs('build-arg', { ...asked.args, BUILDKIT_CACHE_MOUNT_NS: project }),
+    ...(declared.dockerfile_inline ? ['--file=-'] : [`--file=${file}`]),
+    // Without a namespace, all apps that use the same ID would share a cache mount (RUN
+    // --mount=type=cache).
+    ...pairs('build-arg', { ...declared.args, BUILDKIT_CACHE_MOUNT_NS: project }),
     ...pairs('label', labels),
-    ...pairs('build-context', asked.additional_contexts),
+    ...pairs('build-context', declared.additional_contexts),
     // Compose prints NAME=ADDRESS.
-    ...(asked.extra_hosts ?? []).map((host) => `--add-host=${host.replace('=', ':')}`),
-    ...(asked.secrets ?? []).map(
+    ...(declared.extra_hosts ?? []).map((host) => `--add-host=${host.replace('=', ':')}`),
+    ...(declared.secrets ?? []).map(
       ({ source, target }) =>
         `--secret=${csv('type=file', `id=${target || source}`, `src=${fileOf(source, secrets?.[source])}`)}`,
     ),
-    ...Object.entries(asked.ulimits ?? {}).map(([key, limit]) =>
+    ...Object.entries(declared.ulimits ?? {}).map(([key, limit]) =>
       typeof limit === 'number' ? `--ulimit=${key}=${limit}` : `--ulimit=${key}=${limit.soft}:${limit.hard}`,
     ),
-    ...option('network', asked.network),
-    ...option('platform', asked.platforms?.join(',')),
-    ...option('provenance', asked.provenance),
-    ...option('sbom', asked.sbom),
-    ...option('shm-size', asked.shm_size),
-    ...option('target', asked.target),
-    ...(asked.no_cache ? ['--no-cache'] : []),
-    asked.context,
+    ...option('network', declared.network),
+    ...option('platform', declared.platforms?.join(',')),
+    ...option('provenance', declared.provenance),
+    ...option('sbom', declared.sbom),
+    ...option('shm-size', declared.shm_size),
+    ...option('target', declared.target),
+    ...(declared.no_cache ? ['--no-cache'] : []),
+    declared.context,
   ];
-  return { args, ...(asked.dockerfile_inline ? { input: asked.dockerfile_inline } : {}) };
+  return { args, ...(declared.dockerfile_inline ? { input: declared.dockerfile_inline } : {}) };
 }
 
 /**
- * Builds them one after the other, by a program that stands for `buildx`. They load nothing but
- * images and their own folders.
+ * Builds the services one after another with the `buildx` program. A build can load only images and
+ * its own directories.
  */
 export async function buildStrictly(
-  read: unknown,
-  wanted: readonly StrictBuild[],
+  model: unknown,
+  builds: readonly StrictBuild[],
   options: RunOptions,
   buildx = 'docker-buildx',
 ): Promise<void> {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-build-'));
+  const dir = await mkdtemp(path.join(tmpdir(), 'covey-build-'));
   try {
-    const file = path.join(folder, 'policy.json');
-    await writeFile(file, JSON.stringify(POLICY));
-    // Else it runs git in the context, by the settings of a repository that may lie there.
+    const file = path.join(dir, 'policy.json');
+    await writeFile(file, JSON.stringify(SOURCE_POLICY));
+    // With BUILDX_GIT_INFO, buildx would run git in the build context, using the configuration of
+    // any repository there.
     const settings = { EXPERIMENTAL_BUILDKIT_SOURCE_POLICY: file, BUILDX_GIT_INFO: 'false' };
     const env = { ...options.env, ...settings };
-    for (const each of wanted) {
-      const { args, ...input } = strictBuild(read, each);
+    for (const each of builds) {
+      const { args, ...input } = strictBuild(model, each);
       await run(buildx, args, { ...options, ...input, env, label: `docker buildx build (${each.service})` });
     }
   } finally {
-    await rm(folder, { recursive: true });
+    await rm(dir, { recursive: true });
   }
 }

@@ -4,34 +4,39 @@ import { boundsOf } from '../../access/bounds.ts';
 import { CLUSTER_NETWORK, networkOf } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** Whose app a release is, and how the cluster has its containers run. */
+/** The tenant who owns a release, and the cluster's settings for that tenant's containers. */
 export interface Tenancy {
   name: string;
-  /** Of Docker's runtimes; absent: the node's default, or what the compose file says. */
+  /** A Docker runtime. If absent, the compose file or the node's default selects the runtime. */
   runtime?: string | undefined;
 }
 
 /**
- * `MKNOD`: device nodes in a volume would lead whoever reaches that on the host to its disks.
- * `NET_RAW`: by frames of its own making a container could send through Caddy's, which is on all
- * networks and forwards. All else that Docker gives is what entrypoints go by: they take over
- * folders, become another user and end their workers.
+ * - `MKNOD`: a device node in a volume would expose the host's disks to anyone who can access that
+ *   volume on the host.
+ * - `NET_RAW`: with forged frames, a container could route traffic through Caddy's container, which
+ *   is on all networks and forwards packets.
+ *
+ * Entrypoints rely on Docker's other default capabilities to change the owner of directories,
+ * switch users and signal their workers.
  */
-const DROPPED = ['MKNOD', 'NET_RAW'];
+const DROPPED_CAPABILITIES = ['MKNOD', 'NET_RAW'];
 
 const NO_NEW_PRIVILEGES = 'no-new-privileges';
 
-const BRIDGE = 'com.docker.network.bridge.name';
+const BRIDGE_NAME_OPTION = 'com.docker.network.bridge.name';
 
-/** The interface of a tenant's network: a firewall can name all of them by `cvt-+`. */
+/**
+ * Returns the interface name of a tenant's network. A firewall matches all of them with `cvt-+`.
+ */
 export const bridgeOf = (network: string): string =>
   `cvt-${createHash('sha256').update(network).digest('hex').slice(0, 8)}`;
 
 const amount = z.union([z.string(), z.number()]).nullish();
 const texts = z.array(z.string()).nullish();
 
-/** Of a service, what stands otherwise in the sealed file. */
-const replaced = {
+/** The service keys that `withTenancy` replaces in the pinned file. */
+const replacedShape = {
   cpus: amount,
   mem_limit: amount,
   mem_reservation: amount,
@@ -52,10 +57,10 @@ const replaced = {
   logging: z.unknown().optional(),
   runtime: z.string().nullish(),
 };
-const REPLACED: readonly string[] = Object.keys(replaced);
+const REPLACED_KEYS: readonly string[] = Object.keys(replacedShape);
 
 const service = z.looseObject({
-  ...replaced,
+  ...replacedShape,
   container_name: z.string().nullish(),
   hostname: z.string().nullish(),
   network_mode: z.string().nullish(),
@@ -76,31 +81,32 @@ const config = z.looseObject({
   networks: z.record(z.string(), network.nullable()).nullish(),
 });
 
-/** What the repository declares in the place of that; compose prints null for what is empty. */
+/** The declared values that `withTenancy` replaced. Compose prints null for an empty value. */
 export const declaredBefore = z.object({
   name: z.string(),
   services: z.record(z.string(), z.looseObject({}).nullable()).nullish(),
-  /** Short names of the networks that are the tenant's now. */
+  /** The keys of the networks that were replaced with the tenant's network. */
   networks: texts,
 });
 
 /**
- * The compose file of a tenant's release: each service within bounds, and on the tenant's own
- * network where it declares the common one. Errors: `refused` for other networks than its own, and
- * for names by which others might find it in the place of another app.
+ * Returns the compose model of a tenant's release. Each service gets resource limits, and the
+ * tenant's network replaces the shared one.
+ * Errors: `refused` for networks that are not the app's own, and for names by which the app could
+ * impersonate another app or host.
  */
 export function withTenancy(
-  read: unknown,
+  model: unknown,
   { name: tenant, runtime }: Tenancy,
 ): { config: unknown; before: z.input<typeof declaredBefore> } {
-  const { services, networks, ...rest } = config.parse(read);
-  const common = Object.entries(networks ?? {}).flatMap(([key, each]) =>
+  const { services, networks, ...rest } = config.parse(model);
+  const sharedKeys = Object.entries(networks ?? {}).flatMap(([key, each]) =>
     (each?.name ?? key) === CLUSTER_NETWORK ? [key] : [],
   );
   const entries = Object.entries(services);
-  refuseOthersNetworks([
+  rejectForeignNetworks([
     ...Object.entries(networks ?? {}).flatMap(([key, each]) =>
-      common.includes(key) || isItsOwn(rest.name, each) ? [] : [key],
+      sharedKeys.includes(key) || isPrivateNetwork(rest.name, each) ? [] : [key],
     ),
     ...entries.flatMap(([name, { network_mode: mode }]) =>
       typeof mode !== 'string' || mode === 'none' || mode.startsWith('service:')
@@ -108,53 +114,54 @@ export function withTenancy(
         : [`${mode} (service ${name})`],
     ),
   ]);
-  refuseOthersNames(entries.flatMap(([name, each]) => othersNames(rest.name, name, each, common)));
-  const joined = Object.entries(networks ?? {}).map(([key, each]) => {
-    if (common.includes(key)) return [key, { ...each, name: networkOf(tenant) }];
+  rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(rest.name, name, each, sharedKeys)));
+  const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
+    if (sharedKeys.includes(key)) return [key, { ...each, name: networkOf(tenant) }];
     const bridge = bridgeOf(each?.name ?? `${rest.name}_${key}`);
-    return [key, { ...each, driver_opts: { [BRIDGE]: bridge } }];
+    return [key, { ...each, driver_opts: { [BRIDGE_NAME_OPTION]: bridge } }];
   });
   return {
     config: {
       ...rest,
-      services: Object.fromEntries(entries.map(([name, each]) => [name, withBounds(each, runtime)])),
-      ...(networks && { networks: Object.fromEntries(joined) }),
+      services: Object.fromEntries(entries.map(([name, each]) => [name, withLimits(each, runtime)])),
+      ...(networks && { networks: Object.fromEntries(changedNetworks) }),
     },
     before: {
       name: tenant,
-      services: Object.fromEntries(entries.map(([name, each]) => [name, replacedOf(each)])),
-      networks: common,
+      services: Object.fromEntries(entries.map(([name, each]) => [name, replacedValuesOf(each)])),
+      networks: sharedKeys,
     },
   };
 }
 
-/** The opposite of `withTenancy`: what the repository declares. */
-export function withoutTenancy<T extends object>(read: T, before: z.output<typeof declaredBefore>): T {
-  const { services, networks } = config.parse(read);
+/** Reverses `withTenancy`, and returns the model that the repository declares. */
+export function withoutTenancy<T extends object>(model: T, source: z.output<typeof declaredBefore>): T {
+  const { services, networks } = config.parse(model);
   const declared = Object.entries(services).map(([name, each]) => {
-    const others = Object.entries(each).filter(([key]) => !REPLACED.includes(key));
-    return [name, { ...Object.fromEntries(others), ...before.services?.[name] }];
+    const others = Object.entries(each).filter(([key]) => !REPLACED_KEYS.includes(key));
+    return [name, { ...Object.fromEntries(others), ...source.services?.[name] }];
   });
-  const joined = Object.entries(networks ?? {}).map(([key, each]) => {
-    if (before.networks?.includes(key)) return [key, { ...each, name: CLUSTER_NETWORK }];
-    const { driver_opts: _, ...own } = each ?? {};
-    return [key, own];
+  const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
+    if (source.networks?.includes(key)) return [key, { ...each, name: CLUSTER_NETWORK }];
+    const { driver_opts: _, ...declaredNetwork } = each ?? {};
+    return [key, declaredNetwork];
   });
   return {
-    ...read,
+    ...model,
     services: Object.fromEntries(declared),
-    ...(networks && { networks: Object.fromEntries(joined) }),
+    ...(networks && { networks: Object.fromEntries(changedNetworks) }),
   };
 }
 
-function replacedOf(service: Service): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(service).filter(([key]) => REPLACED.includes(key)));
+function replacedValuesOf(service: Service): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(service).filter(([key]) => REPLACED_KEYS.includes(key)));
 }
 
 /**
- * What it reserves does not count: Docker would refuse more than the limit, and only at the start.
+ * Applies a tenant's limits to a service. Drops memory reservations, because Docker rejects one
+ * that exceeds the limit, and does so only when the container starts.
  */
-function withBounds(declared: Service, runtime: string | undefined): object {
+function withLimits(declared: Service, runtime: string | undefined): object {
   const { logging: _, mem_reservation: __, ...service } = declared;
   const { deploy, security_opt: security, cap_drop: dropped } = service;
   const { limits: _limits, reservations, ...others } = deploy?.resources ?? {};
@@ -163,62 +170,70 @@ function withBounds(declared: Service, runtime: string | undefined): object {
   const { cpus, memory, pids } = boundsOf(service);
   return {
     ...service,
-    // Compose refuses a file in which one limit stands in two places.
+    // Compose rejects a file that sets the same limit in two places.
     ...(deploy && { deploy: { ...deploy, resources } }),
     cpus,
     mem_limit: `${memory}`,
-    // Of memory and swap together.
+    // This limit applies to the sum of memory and swap.
     memswap_limit: `${memory}`,
     pids_limit: pids,
     security_opt: [
       ...(security ?? []).filter((each) => !each.startsWith(NO_NEW_PRIVILEGES)),
       `${NO_NEW_PRIVILEGES}:true`,
     ],
-    cap_drop: [...new Set([...(dropped ?? []), ...DROPPED])],
+    cap_drop: [...new Set([...(dropped ?? []), ...DROPPED_CAPABILITIES])],
     ...(runtime && { runtime }),
   };
 }
 
 /**
- * Whether compose makes it for the app alone. It takes one that is there by that name, whoever has
- * made it; and by its driver or their options it may be a way to the host's own networks.
+ * Whether compose creates the network for this app only. Compose reuses any existing network of the
+ * same name, and a driver or its options could give access to the host's networks.
  */
-function isItsOwn(project: string, declared: z.output<typeof network> | null): boolean {
-  const { name: chosen, external, driver, driver_opts: options } = declared ?? {};
+function isPrivateNetwork(project: string, declared: z.output<typeof network> | null): boolean {
+  const { name: customName, external, driver, driver_opts: options } = declared ?? {};
   const isPlain = (driver ?? 'bridge') === 'bridge' && Object.keys(options ?? {}).length === 0;
   return (
-    !external && isPlain && (!chosen || [`${project}_`, `${project}-`].some((own) => chosen.startsWith(own)))
+    !external &&
+    isPlain &&
+    (!customName || [`${project}_`, `${project}-`].some((prefix) => customName.startsWith(prefix)))
   );
 }
 
-function refuseOthersNetworks(names: readonly string[]): void {
+function rejectForeignNetworks(names: readonly string[]): void {
   if (names.length === 0) return;
   const message = `A tenant's app is not allowed to use these networks: ${names.join(', ')}.`;
   const hint = `Use ${CLUSTER_NETWORK} (external), or declare networks without \`external\`, \`name\`, \`driver\` and \`driver_opts\`.`;
   throw new CoveyError('refused', message, { hint });
 }
 
-/** As compose calls containers: `PROJECT-SERVICE-1`. An app's project ends in five hex digits. */
-const CONTAINER = /^([a-z\d]*[\da-f]{5})[-_].+[-_]\d+$/;
+/** Matches compose's container names: `PROJECT-SERVICE-1`. A project ends in five hex digits. */
+const CONTAINER_NAME = /^([a-z\d]*[\da-f]{5})[-_].+[-_]\d+$/;
 
 /**
- * Caddy is on the networks of all tenants, and Docker gives it a name from whichever has it. So on
- * them nothing is called like a host elsewhere, or like a container of another app.
+ * Returns the names of a service that resemble an external host or a container of another app.
+ * Caddy is on the networks of all tenants, and Docker resolves a name on whichever network has it,
+ * so such a name could divert Caddy's requests.
  */
-function othersNames(project: string, name: string, service: Service, common: readonly string[]): string[] {
+function shadowingNames(
+  project: string,
+  name: string,
+  service: Service,
+  sharedKeys: readonly string[],
+): string[] {
   const { networks, hostname, container_name: container } = service;
-  const joined = common.filter((key) => key in (networks ?? {}));
+  const joined = sharedKeys.filter((key) => key in (networks ?? {}));
   if (joined.length === 0) return [];
   const aliases = joined.flatMap((key) => networks?.[key]?.aliases ?? []);
-  const given = [name, ...(hostname ? [hostname] : []), ...aliases];
-  const others = given.filter((each) => {
-    const [, owner] = CONTAINER.exec(each.toLowerCase()) ?? [];
+  const names = [name, ...(hostname ? [hostname] : []), ...aliases];
+  const shadowing = names.filter((each) => {
+    const [, owner] = CONTAINER_NAME.exec(each.toLowerCase()) ?? [];
     return each.includes('.') || (owner !== undefined && owner !== project);
   });
-  return [...others, ...(container ? [container] : [])].map((each) => `${each} (service ${name})`);
+  return [...shadowing, ...(container ? [container] : [])].map((each) => `${each} (service ${name})`);
 }
 
-function refuseOthersNames(names: readonly string[]): void {
+function rejectShadowingNames(names: readonly string[]): void {
   if (names.length === 0) return;
   const message = `These names could shadow an external host or another app on ${CLUSTER_NETWORK}: ${names.join(', ')}.`;
   const hint =

@@ -16,19 +16,19 @@ import {
 } from '../preview/rules.ts';
 import { previewServiceRule, readablePath } from '../preview/service-rules.ts';
 
-/** Each host of an app -> what a copy of it has in its place. */
+/** Host name of the app -> the host name that replaces it in the preview. */
 export type Hosts = Readonly<Record<string, string>>;
 
-/** Where no commit can put anything. */
-const MARK = '.git/covey-trial.json';
+/** The marker is inside `.git`, where no commit can create a file. */
+const MARKER_FILE = '.git/covey-trial.json';
 
-/** Has a release's folder read as one of a try-out from now on. */
+/** Marks a release directory, so that its compose model is loaded as a preview from now on. */
 export const markTrial = (dir: string, hosts: Hosts): Promise<unknown> =>
-  writeIfChanged(posix.join(dir, MARK), `${JSON.stringify(hosts)}\n`, { sync: true });
+  writeIfChanged(posix.join(dir, MARKER_FILE), `${JSON.stringify(hosts)}\n`, { sync: true });
 
-/** Undefined: it is none. */
+/** Returns the host names of a preview, or undefined if the release is not a preview. */
 export async function readTrial(dir: string): Promise<Hosts | undefined> {
-  const text = await readIfThere(posix.join(dir, MARK));
+  const text = await readIfThere(posix.join(dir, MARKER_FILE));
   return text === undefined ? undefined : z.record(z.string(), z.string()).parse(JSON.parse(text));
 }
 
@@ -38,10 +38,10 @@ export async function readTrial(dir: string): Promise<Hosts | undefined> {
  * isolated is left out and reported under `PREVIEW_NOTES`, where `checkPreview` finds it.
  */
 export function asTrial(
-  read: unknown,
+  appModel: unknown,
   { hosts, project, dir }: { hosts: Hosts; project: string; dir: string },
 ): unknown {
-  const declared = previewModelSchema.parse(read);
+  const declared = previewModelSchema.parse(appModel);
   const { model, names } = withoutLiveNames(declared);
   const replaceHosts = hostReplacer(hosts);
   const rename: KeyRule = (value) => mapStrings(value, replaceHosts);
@@ -66,11 +66,11 @@ export function asTrial(
     const resources = isolated[kind] ?? {};
     for (const [key, resource] of Object.entries(resources)) {
       const name = `${project}_${key}`;
-      const before = declared[kind]?.[key]?.name ?? name;
+      const liveName = declared[kind]?.[key]?.name ?? name;
       const isShared = kind === 'networks' && isClusterNetwork(declared, key);
-      // Sealing replaces the shared network: see `withPreviewNetwork`.
+      // Pinning replaces the shared network: see `withPreviewNetwork`.
       resources[key] = isShared ? { name: CLUSTER_NETWORK, external: true } : { ...resource, name };
-      if (!isShared && before !== name) liveNames.push(before);
+      if (!isShared && liveName !== name) liveNames.push(liveName);
     }
   }
   const notes: PreviewNotes = {

@@ -6,67 +6,73 @@ import { CoveyError } from '../../lib/errors.ts';
 export interface LayerFile {
   digest: string;
   type: string;
-  /** 0 where the graph driver's store has it, which does not ask. */
+  /**
+   * The size, or 0 for a layer that the graph driver's store already has. That store ignores it.
+   */
   bytes: number;
 }
 
 export interface LoadedImage {
   name: string;
   config: Buffer;
-  /** From the lowest on. */
+  /** Ordered from the base layer up. */
   layers: readonly LayerFile[];
 }
 
-/** A `docker load` under way, which gets its layers piece by piece. */
+/** A `docker load` in progress, which receives its layers in chunks. */
 export interface Loading {
-  /** Bytes of layers that it still wants. */
+  /** Returns the number of layer bytes that are still expected. */
   missing(): number;
-  /** Gives it at most `missing()` bytes, and resolves when there is room for more. */
+  /** Writes at most `missing()` bytes, and resolves when more can be written. */
   write(bytes: Buffer): Promise<void>;
-  /** Resolves when Docker has the images. Errors: those of `load`. */
+  /** Resolves when Docker has loaded the images. Errors: those of `load`. */
   finish(): Promise<void>;
-  /** Ends it; Docker keeps nothing of it. */
+  /** Aborts the load. Docker retains nothing from it. */
   abort(): void;
 }
 
-/** Loads images of which Docker lacks `files` alone. @param load resolves when Docker has all */
+/**
+ * Starts loading images. `files` are the only layers that Docker does not have yet.
+ * @param load passes the archive to Docker, and resolves when Docker has loaded all of it
+ */
 export function startLoading(
   images: readonly LoadedImage[],
   files: readonly LayerFile[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
 ): Loading {
   const archive = pack();
-  // Of two equal names containerd waits for the first, which may be a broken transfer's.
-  const folder = randomUUID();
-  const layerOf = (digest: string) => `${folder}/${digest.replace('sha256:', '')}`;
+  // Use unique file names: containerd waits for an earlier file of the same name, which may belong
+  // to an interrupted transfer.
+  const dir = randomUUID();
+  const layerPath = (digest: string) => `${dir}/${digest.replace('sha256:', '')}`;
   const stop = new AbortController();
-  for (const { name, content } of describeImages(images, layerOf)) archive.entry({ name }, content);
+  for (const { name, content } of describeImages(images, layerPath)) archive.entry({ name }, content);
 
   let missing = files.reduce((sum, { bytes }) => sum + bytes, 0);
-  const left = [...files];
+  const remainingFiles = [...files];
   let entry: { stream: NodeJS.WritableStream; wants: number; ended: Promise<void> } | undefined;
-  // Nothing takes what is written once Docker has answered: then whoever waits for room is told.
-  const answered = new AbortController();
+  // Nothing reads the archive once Docker has responded, so a pending write must fail then.
+  const responded = new AbortController();
   const done = load(archive, stop.signal);
-  const early = new CoveyError(
+  const prematureEnd = new CoveyError(
     'failed',
     'Docker stopped loading an image before it had received all layers.',
   );
   done.then(
-    () => answered.abort(early),
-    (error: unknown) => answered.abort(error),
+    () => responded.abort(prematureEnd),
+    (error: unknown) => responded.abort(error),
   );
 
-  async function taken(begin: (callback: (error?: Error | null) => void) => void): Promise<void> {
-    answered.signal.throwIfAborted();
+  async function awaitWrite(write: (callback: (error?: Error | null) => void) => void): Promise<void> {
+    responded.signal.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const onAnswer = () => reject(answered.signal.reason);
-    answered.signal.addEventListener('abort', onAnswer, { once: true });
-    begin((error) => (error ? reject(error) : resolve()));
+    const onResponse = () => reject(responded.signal.reason);
+    responded.signal.addEventListener('abort', onResponse, { once: true });
+    write((error) => (error ? reject(error) : resolve()));
     try {
       await promise;
     } finally {
-      answered.signal.removeEventListener('abort', onAnswer);
+      responded.signal.removeEventListener('abort', onResponse);
     }
   }
 
@@ -77,9 +83,9 @@ export function startLoading(
       let rest = bytes;
       while (rest.length > 0) {
         if (entry === undefined) {
-          const { digest, bytes: size } = left.shift() as LayerFile;
+          const { digest, bytes: size } = remainingFiles.shift() as LayerFile;
           const ended = Promise.withResolvers<void>();
-          const stream = archive.entry({ name: layerOf(digest), size }, () => ended.resolve());
+          const stream = archive.entry({ name: layerPath(digest), size }, () => ended.resolve());
           entry = { stream, wants: size, ended: ended.promise };
         }
         const { stream, ended } = entry;
@@ -87,7 +93,7 @@ export function startLoading(
         rest = rest.subarray(part.length);
         entry.wants -= part.length;
         missing -= part.length;
-        await taken((callback) => stream.write(part, callback));
+        await awaitWrite((callback) => stream.write(part, callback));
         if (entry.wants > 0) return;
         stream.end();
         await ended;
@@ -105,40 +111,43 @@ export function startLoading(
 }
 
 const digestOf = (bytes: Buffer) => `sha256:${createHash('sha256').update(bytes).digest('hex')}`;
-const fileOf = (digest: string) => `blobs/${digest.replace(':', '/')}`;
+const blobPath = (digest: string) => `blobs/${digest.replace(':', '/')}`;
 
-/** An archive's metadata: `manifest.json` for the graph driver's store, else containerd's. */
+/**
+ * Returns an archive's metadata files: `manifest.json` for the graph driver's store, and the OCI
+ * layout for containerd's.
+ */
 function describeImages(
   images: readonly LoadedImage[],
-  layerOf: (digest: string) => string,
+  layerPath: (digest: string) => string,
 ): { name: string; content: Buffer }[] {
   const files: { name: string; content: Buffer }[] = [];
   const json = (value: unknown) => Buffer.from(JSON.stringify(value));
-  const put = (content: Buffer) => {
+  const addBlob = (content: Buffer) => {
     const digest = digestOf(content);
-    files.push({ name: fileOf(digest), content });
+    files.push({ name: blobPath(digest), content });
     return { digest, size: content.length };
   };
   const manifests: object[] = [];
   const items: object[] = [];
   for (const { name, config, layers } of images) {
-    const about = put(config);
+    const configDescriptor = addBlob(config);
     const mediaType = 'application/vnd.oci.image.manifest.v1+json';
     const manifest = {
       schemaVersion: 2,
       mediaType,
-      config: { mediaType: 'application/vnd.oci.image.config.v1+json', ...about },
+      config: { mediaType: 'application/vnd.oci.image.config.v1+json', ...configDescriptor },
       layers: layers.map(({ type, digest, bytes }) => ({ mediaType: type, digest, size: bytes })),
     };
     manifests.push({
       mediaType,
-      ...put(json(manifest)),
+      ...addBlob(json(manifest)),
       annotations: { 'io.containerd.image.name': `docker.io/${name}` },
     });
     items.push({
-      Config: fileOf(about.digest),
+      Config: blobPath(configDescriptor.digest),
       RepoTags: [name],
-      Layers: layers.map(({ digest }) => layerOf(digest)),
+      Layers: layers.map(({ digest }) => layerPath(digest)),
     });
   }
   return [

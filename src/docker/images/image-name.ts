@@ -10,30 +10,33 @@ export function splitImageName(name: string): { repo: string; tag: string } {
   return { repo: name.slice(0, colon), tag: name.slice(colon + 1) };
 }
 
-/** What compose calls what it builds for a service, where the repository gives it no name. */
+/** Returns the name that compose gives a service's built image if the repository specifies none. */
 export function builtName(project: string, service: string): string {
   return `${project}-${service}`;
 }
 
-/** Names by which nodes keep images begin so. No registry has any. */
+/** The prefix of the tags by which nodes retain the images of releases. No registry has them. */
 export const KEPT = 'covey-kept/';
 
 export function keptRepository(project: string): string {
   return `${KEPT}${project}`;
 }
 
-/** By which releases start an image: with its id where it was made, the same on every node. */
+/**
+ * Returns the tag by which a release refers to an image. The tag contains the image's ID on the
+ * node that created it, and is the same on every node.
+ */
 export function keptName(project: string, id: string): string {
   return `${keptRepository(project)}:${id.replace(/^sha256:/, '')}`;
 }
 
-/** The id that such a name stands for; undefined for any other name. */
+/** Returns the image ID in a tag from `retainedImageName`, or undefined for any other name. */
 export function keptId(name: string): string | undefined {
   const id = /^covey-kept\/[^/:]+:([0-9a-f]{64})$/.exec(name)?.[1];
   return id && `sha256:${id}`;
 }
 
-/** Accepts names by which nodes keep images of releases. Errors: `invalid` for any other. */
+/** Accepts only tags by which nodes retain the images of releases. Errors: `invalid`. */
 export function assertKeptName(name: string): void {
   if (/^covey-kept\/[a-z0-9]+([._-]+[a-z0-9]+)*:[0-9a-f]{64}$/.test(name)) return;
   throw new CoveyError(
@@ -45,17 +48,20 @@ export function assertKeptName(name: string): void {
   );
 }
 
-/** As people write it: `node:24` for `docker.io/library/node:24`. */
+/** Returns the usual short form of a name: `node:24` for `docker.io/library/node:24`. */
 export const shortName = (name: string): string => name.replace(/^(index\.)?docker\.io\/(library\/)?/, '');
 
-/** Whether it names one very image, whatever its tag comes to mean. */
+/** Whether the name contains a digest, and so refers to the same image even if its tag moves. */
 export const isPinned = (name: string): boolean => name.includes('@');
 
-/** What an image has in the repository of `name`, of `REPOSITORY@DIGEST` as Docker lists them. */
-export function digestsIn(name: string, known: readonly string[] = []): string[] {
+/**
+ * Returns the digests in `repoDigests` that belong to the repository of `name`.
+ * @param repoDigests an image's `REPOSITORY@DIGEST` entries, as Docker lists them
+ */
+export function digestsIn(name: string, repoDigests: readonly string[] = []): string[] {
   const { repo } = splitImageName(shortName(name).replace(/@.*$/, ''));
-  return known.flatMap((each) => {
-    const [of = '', digest = ''] = shortName(each).split('@');
-    return of === repo ? [digest] : [];
+  return repoDigests.flatMap((each) => {
+    const [repository = '', digest = ''] = shortName(each).split('@');
+    return repository === repo ? [digest] : [];
   });
 }

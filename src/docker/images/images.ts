@@ -6,29 +6,33 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { type Call, type CallOptions, infoOf } from '../docker-call.ts';
 import { builtName, KEPT, splitImageName } from './image-name.ts';
 
-/** What Docker's API does with images. Errors: as of the engine that this is a part of. */
+/** Docker API calls on images. Errors: as `Engine`. */
 export interface Images {
-  /** Gives an image (again) a name such as `app_web:latest`. */
+  /** Tags an image with a name such as `app_web:latest`. An existing tag is moved. */
   tagImage(id: string, name: string, options?: CallOptions): Promise<void>;
   imageId(name: string, options?: CallOptions): Promise<string | undefined>;
   hasImage(id: string, options?: CallOptions): Promise<boolean>;
-  /** The tagged names in a repository such as `app_web`, or in all of `kept/*`. */
+  /** Returns the tags in a repository such as `app_web`, or in all that match `kept/*`. */
   imageNames(repository: string, options?: CallOptions): Promise<string[]>;
-  /** Image -> its bytes, of those with a name in a repository: layers that they share in each. */
+  /** Returns image ID -> size in bytes for a repository. Each size includes shared layers. */
   imageSizes(repository: string, options?: CallOptions): Promise<Map<string, number>>;
-  /** The names that compose gave by itself to what it has built for a project, by service. */
+  /** Returns, by service, the default names that compose gave to a project's built images. */
   builtNames(project: string, options?: CallOptions): Promise<Record<string, string>>;
-  /** Takes a name from an image, and removes it with its last. False: a container needs it. */
+  /**
+   * Removes a tag, and the image with its last tag. Returns false if a container needs the image.
+   */
   untagImage(name: string, options?: CallOptions): Promise<boolean>;
   image(name: string, options?: CallOptions): Promise<ImageLayers | undefined>;
-  /** The same of all images, those without a name too. */
+  /** Returns the layers of all images, including untagged ones. */
   images(options?: CallOptions): Promise<ImageLayers[]>;
   /**
-   * By which name and digest it was pulled, such as `postgres@sha256:…`; undefined where it was
-   * built, or came from another node.
+   * Returns the reference by which an image was pulled, such as `postgres@sha256:…`. Returns
+   * undefined if the image was built or came from another node.
    */
   pulledAs(name: string, options?: CallOptions): Promise<string | undefined>;
-  /** Loads an archive as `docker save` makes it. Errors: also `refused` where the disk is full. */
+  /**
+   * Loads an archive in the format of `docker save`. Errors: also `refused` if the disk is full.
+   */
   loadImages(archive: Readable, options?: CallOptions): Promise<void>;
   storage(options?: CallOptions): Promise<Storage>;
 }
@@ -36,29 +40,31 @@ export interface Images {
 export interface Storage {
   root: string;
   driver: string;
-  /** By containerd; else by the graph driver. */
+  /** Whether Docker uses containerd's image store instead of the graph driver's. */
   isContainerd: boolean;
 }
 
-/** An image as it runs here: of several platforms in one it is the one that Docker takes. */
+/**
+ * An image as it runs on this node. For a multi-platform image, the variant that Docker selects.
+ */
 export interface ImageLayers {
   id: string;
-  /** Diff ids from the lowest on. */
+  /** Diff IDs, ordered from the base layer up. */
   layers: string[];
   architecture: string;
-  /** `REPOSITORY@DIGEST` in the registries that it came from; none where a node gave it. */
+  /** `REPOSITORY@DIGEST` for each registry that it came from. Empty if another node sent it. */
   digests?: readonly string[];
 }
 
-/** Removing the layers of a big image takes its time, in milliseconds. */
-const REMOVE = 120_000;
+/** Removing the layers of a large image is slow. */
+const REMOVE_TIMEOUT_MS = 120_000;
 
-/** An archive may come from another node over a slow line, in milliseconds. */
-const LOAD = 24 * 60 * 60_000;
+/** An archive may come from another node over a slow connection. */
+const LOAD_TIMEOUT_MS = 24 * 60 * 60_000;
 
 export function imageCalls(docker: Docker, call: Call): Images {
   const image: Images['image'] = async (name, options) => {
-    // The library's types know no signal here; it takes one.
+    // The library's types have no signal here, but it accepts one.
     const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
     try {
       const found = await call(`inspect image ${name}`, options, inspect);
@@ -84,7 +90,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
     async pulledAs(name, options) {
       const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
       const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
-      // With containerd's store what was built here has a digest for each of its names too.
+      // In containerd's store, a locally built image also has a digest for each of its tags.
       if (Config?.Labels?.['com.docker.compose.project'] !== undefined) return undefined;
       return (RepoDigests ?? []).find((each) => !each.startsWith(KEPT));
     },
@@ -93,8 +99,8 @@ export function imageCalls(docker: Docker, call: Call): Images {
       const list = (abortSignal: AbortSignal) => docker.listImages({ all: true, abortSignal });
       const found: ImageLayers[] = [];
       for (const { Id } of await call('list images', options, list)) {
-        const one = await image(Id, options);
-        if (one) found.push(one); // else it was removed meanwhile
+        const inspected = await image(Id, options);
+        if (inspected) found.push(inspected); // A missing image has been removed since the listing.
       }
       return found;
     },
@@ -108,20 +114,22 @@ export function imageCalls(docker: Docker, call: Call): Images {
 
     async loadImages(archive, options) {
       const load = async (abortSignal: AbortSignal) => {
-        // With `quiet` Docker says nothing before the end, and a failure by its status.
-        const answer = await docker.loadImage(archive, { quiet: true, abortSignal });
-        return text(answer);
+        // With `quiet`, Docker responds only at the end, and reports a failure in the HTTP status.
+        const response = await docker.loadImage(archive, { quiet: true, abortSignal });
+        return text(response);
       };
-      const said = await call('load images', options, load, LOAD).catch((thrown) => {
-        throw asFull(asCoveyError(thrown));
+      const output = await call('load images', options, load, LOAD_TIMEOUT_MS).catch((thrown) => {
+        throw explainFullDisk(asCoveyError(thrown));
       });
-      const lines = said.split('\n').filter((line) => line !== '');
-      // With containerd's store it is no error to Docker that an image can't be unpacked.
+      const lines = output.split('\n').filter((line) => line !== '');
+      // With containerd's store, Docker does not report a failure to unpack an image as an error.
       const failureOf = ({ error, stream }: { error?: string; stream?: string }) =>
         error ?? (stream?.startsWith('Error unpacking image') ? stream.trim() : undefined);
       const failure = lines.map((line) => failureOf(JSON.parse(line))).find((text) => text !== undefined);
       if (failure !== undefined)
-        throw asFull(new CoveyError('failed', joinSentences([`Docker could not load images: ${failure}`])));
+        throw explainFullDisk(
+          new CoveyError('failed', joinSentences([`Docker could not load images: ${failure}`])),
+        );
     },
 
     hasImage: async (id, options) => (await imageId(id, options)) !== undefined,
@@ -136,9 +144,9 @@ export function imageCalls(docker: Docker, call: Call): Images {
     imageNames: (repository, options) =>
       call('list images', options, async (abortSignal) => {
         const images = await docker.listImages({ filters: { reference: [repository] }, abortSignal });
-        const start = repository.endsWith('/*') ? repository.slice(0, -1) : `${repository}:`;
-        // An image comes with all of its names.
-        return images.flatMap(({ RepoTags }) => (RepoTags ?? []).filter((name) => name.startsWith(start)));
+        const prefix = repository.endsWith('/*') ? repository.slice(0, -1) : `${repository}:`;
+        // Docker lists all tags of a matching image, including those in other repositories.
+        return images.flatMap(({ RepoTags }) => (RepoTags ?? []).filter((name) => name.startsWith(prefix)));
       }),
 
     imageSizes: (repository, options) =>
@@ -154,7 +162,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
         const found = images.flatMap(({ Labels, RepoTags }) => {
           const service = Labels?.['com.docker.compose.service'] ?? '';
           const name = builtName(project, service);
-          // What is made of such an image has its labels, but not its name.
+          // A derived image inherits the labels, but not the name.
           return (RepoTags ?? []).includes(`${name}:latest`) ? [[service, name]] : [];
         });
         return Object.fromEntries(found);
@@ -163,7 +171,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
     async untagImage(name, options) {
       const remove = (abortSignal: AbortSignal) => docker.getImage(name).remove({ abortSignal });
       try {
-        await call(`remove image ${name}`, options, remove, REMOVE);
+        await call(`remove image ${name}`, options, remove, REMOVE_TIMEOUT_MS);
         return true;
       } catch (thrown) {
         const error = asCoveyError(thrown);
@@ -175,8 +183,10 @@ export function imageCalls(docker: Docker, call: Call): Images {
   };
 }
 
-/** Docker says only in words that its disk is full. */
-function asFull(error: CoveyError): CoveyError {
+/**
+ * Converts a disk-full error into `refused`. Docker reports that cause only in the message text.
+ */
+function explainFullDisk(error: CoveyError): CoveyError {
   if (!/no space left on device|disk quota exceeded/i.test(error.message)) return error;
   return new CoveyError('refused', `Docker's disk is full: ${error.message}`, {
     hint: 'Free disk space on the node, for example with `docker image prune`, which removes dangling images.',

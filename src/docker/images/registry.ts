@@ -7,23 +7,23 @@ import { parseModel } from '../compose/model.ts';
 import type { CallOptions } from '../docker-call.ts';
 import { hasManifest } from './registry-head.ts';
 
-/** What registries give. Docker asks, by its settings and the tenant's login or the node's. */
+/** Queries image registries, with Docker's settings and the tenant's or the node's login. */
 export interface Registry {
-  /** The digest of an image as its registry has it now. Errors: `failed`, `timeout`. */
+  /** Returns the current digest of an image in its registry. Errors: `failed`, `timeout`. */
   digest(image: string, tenant: string | undefined, options?: CallOptions): Promise<string>;
   /**
    * Whether a registry has the image `NAME@DIGEST` now. Returns false if it cannot be reached. This
    * does not count against a pull limit.
    */
   has(image: string, tenant: string | undefined, signal: AbortSignal): Promise<boolean>;
-  /** Has Docker take it. Errors: `failed`, `timeout`. */
+  /** Pulls an image. Errors: `failed`, `timeout`. */
   pull(image: string, tenant: string | undefined, signal: AbortSignal): Promise<void>;
 }
 
-/** In milliseconds. One that is there says a digest within a second. */
-const TIMES = { digest: 20_000, has: 60_000, pull: 6 * 3_600_000 };
+/** A reachable registry returns a digest within a second. */
+const TIMEOUTS_MS = { digest: 20_000, has: 60_000, pull: 6 * 3_600_000 };
 
-const resolved = z.looseObject({
+const resolvedSchema = z.looseObject({
   services: z.object({ image: z.looseObject({ image: z.string().regex(/@sha256:[0-9a-f]{64}$/) }) }),
 });
 
@@ -36,21 +36,26 @@ export function createRegistry(settings: ComposeSettings): Registry {
     async digest(image, tenant, options) {
       const input = JSON.stringify({ services: { image: { image } } });
       const file = ['--project-name', 'covey', '--project-directory', '/', '--file', '-'];
-      // Compose of Debian 13 resolves nothing where it interpolates too.
-      const how = ['--resolve-image-digests', '--no-interpolate', '--format', 'json'];
-      const about = { timeoutMs: TIMES.digest, ...options, input, label: `The registry query for ${image}` };
+      // The compose of Debian 13 does not resolve digests if it also interpolates.
+      const flags = ['--resolve-image-digests', '--no-interpolate', '--format', 'json'];
+      const runOptions = {
+        timeoutMs: TIMEOUTS_MS.digest,
+        ...options,
+        input,
+        label: `The registry query for ${image}`,
+      };
       try {
-        const { stdout } = await docker(['compose', ...file, 'config', ...how], tenant, about);
-        const found = resolved.safeParse(parseModel(stdout)).data?.services.image.image;
-        if (found) return found.slice(found.lastIndexOf('@') + 1);
+        const { stdout } = await docker(['compose', ...file, 'config', ...flags], tenant, runOptions);
+        const reference = resolvedSchema.safeParse(parseModel(stdout)).data?.services.image.image;
+        if (reference) return reference.slice(reference.lastIndexOf('@') + 1);
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
         if (code !== 'failed') throw thrown;
-        // What the registry or Docker says comes last.
-        const why = message.split(/Error response from daemon: /).at(-1);
+        // The error from the registry or from Docker is at the end of the message.
+        const reason = message.split(/Error response from daemon: /).at(-1);
         throw new CoveyError(
           'failed',
-          joinSentences([`Cannot resolve the digest of image ${image}: ${why}`]),
+          joinSentences([`Cannot resolve the digest of image ${image}: ${reason}`]),
           { cause: thrown },
         );
       }
@@ -61,14 +66,18 @@ export function createRegistry(settings: ComposeSettings): Registry {
     async has(image, tenant, signal) {
       try {
         const { DOCKER_CONFIG: config = settings.dockerConfig } = loginOf(settings, tenant);
-        return await hasManifest(image, config, AbortSignal.any([signal, AbortSignal.timeout(TIMES.has)]));
+        return await hasManifest(
+          image,
+          config,
+          AbortSignal.any([signal, AbortSignal.timeout(TIMEOUTS_MS.has)]),
+        );
       } catch {
         signal.throwIfAborted();
-        return false; // whatever the reason: who relies on it could not either
+        return false; // Whatever the cause, a pull that relied on the registry would fail too.
       }
     },
     async pull(image, tenant, signal) {
-      await docker(['pull', '--quiet', image], tenant, { signal, timeoutMs: TIMES.pull });
+      await docker(['pull', '--quiet', image], tenant, { signal, timeoutMs: TIMEOUTS_MS.pull });
     },
   };
 }

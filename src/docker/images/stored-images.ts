@@ -10,31 +10,37 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { LayerFile } from './image-archive.ts';
 import type { ImageLayers, Images, Storage } from './images.ts';
 
-const CONTENT = 'io.containerd.content.v1.content/blobs';
+const CONTAINERD_BLOBS = 'io.containerd.content.v1.content/blobs';
 
-/** Where images may be; containerd's are below Docker's folder where Docker has started it. */
-const foldersOf = ({ root, isContainerd }: Storage) =>
+/**
+ * Returns the directories that may contain images. containerd's directory is inside Docker's if
+ * Docker started containerd.
+ */
+const imageDirsOf = ({ root, isContainerd }: Storage) =>
   isContainerd
-    ? [join(root, 'containerd/daemon', CONTENT), join('/var/lib/containerd', CONTENT)]
+    ? [join(root, 'containerd/daemon', CONTAINERD_BLOBS), join('/var/lib/containerd', CONTAINERD_BLOBS)]
     : [join(root, 'image/overlay2')];
 
-/** A host may keep the peer's container out of Docker's folders, as SELinux does. */
-const isSeen = (path: string): Promise<boolean> =>
+/** A host may deny the peer's container access to Docker's directories, as SELinux does. */
+const isAccessible = (path: string): Promise<boolean> =>
   access(path).then(
     () => true,
-    () => false, // whatever the reason, nothing there can be read
+    () => false, // Whatever the cause, nothing in the directory can be read.
   );
 
 export const isVisible = async (storage: Storage): Promise<boolean> =>
-  (await Promise.all(foldersOf(storage).map(isSeen))).includes(true);
+  (await Promise.all(imageDirsOf(storage).map(isAccessible))).includes(true);
 
-/** An image on Docker's disk. Errors: `not-found` where this process can't read all of it. */
-export async function readStoredImage(storage: Storage, wanted: ImageLayers): Promise<StoredImage> {
-  const { id } = wanted;
+/**
+ * Reads an image directly from Docker's storage.
+ * Errors: `not-found` if this process cannot read all of it.
+ */
+export async function readStoredImage(storage: Storage, target: ImageLayers): Promise<StoredImage> {
+  const { id } = target;
   const { root, driver, isContainerd } = storage;
-  for (const folder of foldersOf(storage)) {
-    if (!(await isSeen(isContainerd ? join(folder, id.replace(':', '/')) : folder))) continue;
-    const image = await (isContainerd ? readContainerdImage(folder, wanted) : readOverlayImage(root, id));
+  for (const dir of imageDirsOf(storage)) {
+    if (!(await isAccessible(isContainerd ? join(dir, id.replace(':', '/')) : dir))) continue;
+    const image = await (isContainerd ? readContainerdImage(dir, target) : readOverlayImage(root, id));
     if (image) return image;
   }
   const hint =
@@ -44,26 +50,30 @@ export async function readStoredImage(storage: Storage, wanted: ImageLayers): Pr
 }
 
 export interface KnownLayers {
-  /** How a store knows layers: the graph driver's by all below too, containerd's by themselves. */
+  /**
+   * Returns the keys by which the store identifies layers: chain IDs, which include all lower
+   * layers, for the graph driver, and diff IDs for containerd.
+   */
   keysOf(diffIds: readonly string[]): readonly string[];
   files: Map<string, LayerFile>;
 }
 
-/** Where containerd's store can't be read here, none is known of it. */
+/** Returns the layers that Docker already has. Finds none if containerd's store is unreadable. */
 export async function knownLayers(
   engine: Pick<Images, 'images' | 'storage'>,
   options: { signal: AbortSignal },
 ): Promise<KnownLayers> {
   const storage = await engine.storage(options);
   const files = new Map<string, LayerFile>();
-  for (const one of await engine.images(options)) {
+  for (const entry of await engine.images(options)) {
     if (!storage.isContainerd) {
-      for (const [index, chain] of chainIds(one.layers).entries()) {
-        files.set(chain, { digest: one.layers[index] as string, type: PLAIN_LAYER, bytes: 0 });
+      for (const [index, chain] of chainIds(entry.layers).entries()) {
+        files.set(chain, { digest: entry.layers[index] as string, type: PLAIN_LAYER, bytes: 0 });
       }
       continue;
     }
-    const image = await readStoredImage(storage, one).catch(() => undefined); // not all of it is there
+    // Skip an image that is incomplete or unreadable.
+    const image = await readStoredImage(storage, entry).catch(() => undefined);
     for (const { diffId, digest, type, open } of image?.layers ?? []) {
       files.set(diffId, { digest, type, bytes: (await open()).bytes });
     }
@@ -74,7 +84,7 @@ export async function knownLayers(
 const digest = z.string().regex(/^sha256:[0-9a-f]{64}$/);
 const descriptor = z.object({ mediaType: z.string(), digest, size: z.int().positive() });
 type Descriptor = z.infer<typeof descriptor>;
-/** An image for one platform, or a list of such images and of what else belongs to them. */
+/** Either the manifest of one platform, or an index of manifests and related artifacts. */
 const manifest = z.union([
   z.object({ config: descriptor, layers: z.array(descriptor) }),
   z.object({ manifests: z.array(descriptor) }),
@@ -85,54 +95,55 @@ const configuration = z.object({
 });
 
 /**
- * An image of containerd's store; undefined where a part lacks. Of several platforms it is the one
- * that Docker runs: `layers` tell it from attestations, which look like an image.
- * @param blobs the folder of the store's content, by digests
+ * Reads an image from containerd's store, or returns undefined if a part is missing. For a
+ * multi-platform image, it selects the variant that Docker runs: `layers` distinguish it from
+ * attestations, which have the same format as an image.
+ * @param blobs the store's content directory, in which files are named by digest
  */
 export async function readContainerdImage(
   blobs: string,
   { id, layers, architecture }: ImageLayers,
 ): Promise<StoredImage | undefined> {
-  const found: Found[] = [];
-  for await (const each of imagesOf(blobs, id)) {
-    if (isDeepStrictEqual(each.diffIds, layers)) found.push(each);
+  const matches: PlatformImage[] = [];
+  for await (const each of platformImagesOf(blobs, id)) {
+    if (isDeepStrictEqual(each.diffIds, layers)) matches.push(each);
   }
-  return (found.find((each) => each.architecture === architecture) ?? found[0])?.image;
+  return (matches.find((each) => each.architecture === architecture) ?? matches[0])?.image;
 }
 
-interface Found {
+interface PlatformImage {
   diffIds: string[];
   architecture: string | undefined;
   image: StoredImage;
 }
 
-/** What is whole of an image's platforms. */
-async function* imagesOf(blobs: string, id: string): AsyncGenerator<Found> {
-  const fileOf = (named: string) => join(blobs, named.replace(':', '/'));
-  const isHere = async ({ digest: named, size }: Descriptor) =>
-    (await stat(fileOf(named)).catch(() => undefined))?.size === size; // what is not there has no size
+/** Yields the platform variants of an image that are completely stored. */
+async function* platformImagesOf(blobs: string, id: string): AsyncGenerator<PlatformImage> {
+  const fileOf = (blobDigest: string) => join(blobs, blobDigest.replace(':', '/'));
+  const isStored = async ({ digest: blobDigest, size }: Descriptor) =>
+    (await stat(fileOf(blobDigest)).catch(() => undefined))?.size === size; // A missing file has no size.
   const { data } = manifest.safeParse(JSON.parse(await readFile(fileOf(id), 'utf8')));
   if (data === undefined) return;
   if ('manifests' in data) {
-    for (const each of data.manifests) if (await isHere(each)) yield* imagesOf(blobs, each.digest);
+    for (const each of data.manifests) if (await isStored(each)) yield* platformImagesOf(blobs, each.digest);
     return;
   }
-  for (const each of [data.config, ...data.layers]) if (!(await isHere(each))) return;
+  for (const each of [data.config, ...data.layers]) if (!(await isStored(each))) return;
   const config = await readFile(fileOf(data.config.digest));
-  const about = configuration.safeParse(JSON.parse(config.toString('utf8'))).data;
-  const diffIds = about?.rootfs.diff_ids;
-  // Signatures and the like look like images, but their layers are none.
+  const parsedConfig = configuration.safeParse(JSON.parse(config.toString('utf8'))).data;
+  const diffIds = parsedConfig?.rootfs.diff_ids;
+  // Signatures and similar artifacts have the format of an image, but no file system layers.
   if (diffIds?.length !== data.layers.length) return;
-  const layers = data.layers.map(({ mediaType, digest: named, size }, index) => ({
+  const layers = data.layers.map(({ mediaType, digest: blobDigest, size }, index) => ({
     diffId: diffIds[index] as string,
-    digest: named,
+    digest: blobDigest,
     type: mediaType,
     open: async () => ({
       bytes: size,
-      read: (start: number, signal: AbortSignal) => read(fileOf(named), start, signal),
+      read: (start: number, signal: AbortSignal) => read(fileOf(blobDigest), start, signal),
     }),
   }));
-  yield { diffIds, architecture: about?.architecture, image: { config, layers } };
+  yield { diffIds, architecture: parsedConfig?.architecture, image: { config, layers } };
 }
 
 async function* read(file: string, start: number, signal: AbortSignal): AsyncGenerator<Buffer> {
@@ -141,28 +152,27 @@ async function* read(file: string, start: number, signal: AbortSignal): AsyncGen
 
 export interface LayerArchive {
   bytes: number;
-  /** Reads from a place on. Errors: `failed` where files have changed, and the signal's reason. */
+  /** Reads from a byte offset. Errors: `failed` if files have changed, and the signal's reason. */
   read(from: number, signal: AbortSignal): AsyncGenerator<Buffer>;
 }
 
-/** Read at once, at most, in bytes. */
-const PIECE = 512 * 1024;
-/** Pieces that are read ahead: most files are small, and take longer to open than to read. */
-const AHEAD = 16;
-/** What is smaller is put together before it is given on, in bytes. */
-const CHUNK = 128 * 1024;
+const MAX_READ_BYTES = 512 * 1024;
+/** Most files are small and take longer to open than to read, so several reads run at once. */
+const READ_AHEAD_COUNT = 16;
+/** Smaller pieces are concatenated before they are yielded. */
+const MIN_CHUNK_BYTES = 128 * 1024;
 
 export interface StoredImage {
-  /** The bytes of its configuration, which is JSON. */
+  /** The raw bytes of the image's JSON configuration. */
   config: Buffer;
-  /** From the lowest on. */
+  /** Ordered from the base layer up. */
   layers: StoredLayer[];
 }
 
 export interface StoredLayer {
-  /** Digest of the layer unpacked. */
+  /** The digest of the uncompressed layer. */
   diffId: string;
-  /** Digest of its archive as it is kept, which may be compressed, and the archive's media type. */
+  /** The digest of the stored archive, which may be compressed, and the archive's media type. */
   digest: string;
   type: string;
   open(): Promise<LayerArchive>;
@@ -170,7 +180,10 @@ export interface StoredLayer {
 
 export const PLAIN_LAYER = 'application/vnd.oci.image.layer.v1.tar';
 
-/** An image of the graph driver's store. @param root Docker's folder */
+/**
+ * Reads an image from the graph driver's store.
+ * @param root Docker's data directory
+ */
 export async function readOverlayImage(root: string, id: string): Promise<StoredImage> {
   const config = await readFile(
     join(root, 'image/overlay2/imagedb/content/sha256', id.replace('sha256:', '')),
@@ -186,41 +199,44 @@ export async function readOverlayImage(root: string, id: string): Promise<Stored
   return { config, layers };
 }
 
-/** What the graph driver's store calls each layer with all below it. */
+/**
+ * Returns the IDs by which the graph driver's store identifies each layer with all lower layers.
+ */
 export function chainIds(diffIds: readonly string[]): string[] {
   const chains: string[] = [];
   for (const diffId of diffIds) {
-    const below = chains.at(-1);
-    const both = createHash('sha256').update(`${below} ${diffId}`).digest('hex');
-    chains.push(below === undefined ? diffId : `sha256:${both}`);
+    const parentId = chains.at(-1);
+    const hash = createHash('sha256').update(`${parentId} ${diffId}`).digest('hex');
+    chains.push(parentId === undefined ? diffId : `sha256:${hash}`);
   }
   return chains;
 }
 
 /**
- * Reads a layer of the graph driver's store as `docker save` gives it, which would first write all
- * layers to its disk. Docker keeps the files unpacked, and the rest of the archive in
- * `tar-split.json.gz`: a line for each part, with bytes or the name of a file.
- * @param root Docker's folder
+ * Rebuilds the archive of a layer in the graph driver's store. The result equals that of `docker
+ * save`, which would first write all layers to disk. Docker stores the files unpacked, and the rest
+ * of the archive in `tar-split.json.gz`. That file has one line per part, with either bytes or a
+ * file name.
+ * @param root Docker's data directory
  */
 async function openOverlayLayer(root: string, chain: string): Promise<LayerArchive> {
-  const about = join(root, 'image/overlay2/layerdb/sha256', chain.replace('sha256:', ''));
-  const cache = (await readFile(join(about, 'cache-id'), 'utf8')).trim();
-  const folder = await realpath(join(root, 'overlay2', cache, 'diff'));
-  const index = join(about, 'tar-split.json.gz');
+  const metadataDir = join(root, 'image/overlay2/layerdb/sha256', chain.replace('sha256:', ''));
+  const cache = (await readFile(join(metadataDir, 'cache-id'), 'utf8')).trim();
+  const dir = await realpath(join(root, 'overlay2', cache, 'diff'));
+  const index = join(metadataDir, 'tar-split.json.gz');
   let bytes = 0;
-  for await (const part of parts(index)) bytes += part.size;
-  return { bytes, read: (from, signal) => gathered(readAhead(index, folder, from, signal)) };
+  for await (const part of readParts(index)) bytes += part.size;
+  return { bytes, read: (from, signal) => coalesce(readAhead(index, dir, from, signal)) };
 }
 
-/** Bytes in base64, or the path of a file as latin1, since a name may be any bytes. */
+/** Either bytes in base64, or a file path. The path is latin1, because it may contain any bytes. */
 type Part = { size: number; payload: string } | { size: number; path: string };
 
-async function* parts(index: string): AsyncGenerator<Part> {
+async function* readParts(index: string): AsyncGenerator<Part> {
   const text = pipeline(createReadStream(index), createGunzip(), () => undefined).setEncoding('utf8');
   let rest = '';
-  for await (const more of text) {
-    const lines = `${rest}${more}`.split('\n');
+  for await (const chunk of text) {
+    const lines = `${rest}${chunk}`.split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
       const { type, payload, name, name_raw: raw, size = 0 } = JSON.parse(line);
@@ -234,34 +250,37 @@ async function* parts(index: string): AsyncGenerator<Part> {
 
 async function* readAhead(
   index: string,
-  folder: string,
+  dir: string,
   from: number,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
-  const reading: Promise<Buffer>[] = [];
-  const read = filesOf(folder);
-  let place = 0;
-  for await (const part of parts(index)) {
+  const pendingReads: Promise<Buffer>[] = [];
+  const read = createFileReader(dir);
+  let position = 0;
+  for await (const part of readParts(index)) {
     signal.throwIfAborted();
-    const skipped = Math.min(part.size, Math.max(0, from - place));
-    place += part.size;
+    const skipped = Math.min(part.size, Math.max(0, from - position));
+    position += part.size;
     if ('payload' in part) {
-      reading.push(Promise.resolve(Buffer.from(part.payload, 'base64').subarray(skipped)));
+      pendingReads.push(Promise.resolve(Buffer.from(part.payload, 'base64').subarray(skipped)));
       continue;
     }
-    for (let at = skipped; at < part.size; at += PIECE) {
-      const piece = read(part.path, at, Math.min(PIECE, part.size - at));
-      piece.catch(() => undefined); // thrown below, unless nobody wants it any more
-      reading.push(piece);
-      while (reading.length > AHEAD) yield (await reading.shift()) as Buffer;
+    for (let offset = skipped; offset < part.size; offset += MAX_READ_BYTES) {
+      const piece = read(part.path, offset, Math.min(MAX_READ_BYTES, part.size - offset));
+      piece.catch(() => undefined); // The error is thrown below, unless the consumer stops reading first.
+      pendingReads.push(piece);
+      while (pendingReads.length > READ_AHEAD_COUNT) yield (await pendingReads.shift()) as Buffer;
     }
   }
-  for (const piece of reading) yield await piece;
+  for (const piece of pendingReads) yield await piece;
 }
 
-/** Reads parts of a layer's files. A link in the layer leads nowhere else. */
-function filesOf(folder: string): (name: string, at: number, length: number) => Promise<Buffer> {
-  const root = Buffer.from(folder).toString('latin1');
+/**
+ * Returns a function that reads a range of a layer's file. It never follows a link out of the
+ * layer.
+ */
+function createFileReader(dir: string): (name: string, offset: number, length: number) => Promise<Buffer> {
+  const root = Buffer.from(dir).toString('latin1');
   let last = { parent: '', inside: Promise.resolve() };
 
   async function checkInside(parent: string): Promise<void> {
@@ -269,20 +288,20 @@ function filesOf(folder: string): (name: string, at: number, length: number) => 
     if (`${real}/`.startsWith(`${root}/`)) return;
     throw new CoveyError(
       'failed',
-      `The image layer in ${folder} has files behind a symbolic link that points outside the layer.`,
+      `The image layer in ${dir} has files behind a symbolic link that points outside the layer.`,
     );
   }
 
-  return async (name, at, length) => {
-    // Nothing leads above the slash.
+  return async (name, offset, length) => {
+    // Normalizing against "/" keeps ".." from leaving the layer.
     const path = `${root}${posix.normalize(`/${name}`)}`;
     const parent = posix.dirname(path);
-    // An archive has the files of a folder one after the other.
+    // The files of a directory are consecutive in an archive, so caching one check is enough.
     if (parent !== last.parent) last = { parent, inside: checkInside(parent) };
     await last.inside;
     const file = await open(Buffer.from(path, 'latin1'), constants.O_RDONLY | constants.O_NOFOLLOW);
     try {
-      const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, at);
+      const { bytesRead, buffer } = await file.read(Buffer.allocUnsafe(length), 0, length, offset);
       if (bytesRead === length) return buffer;
       throw new CoveyError(
         'failed',
@@ -294,16 +313,16 @@ function filesOf(folder: string): (name: string, at: number, length: number) => 
   };
 }
 
-async function* gathered(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let waiting: Buffer[] = [];
+async function* coalesce(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let buffered: Buffer[] = [];
   let bytes = 0;
   for await (const piece of pieces) {
-    waiting.push(piece);
+    buffered.push(piece);
     bytes += piece.length;
-    if (bytes < CHUNK) continue;
-    yield waiting.length === 1 ? piece : Buffer.concat(waiting);
-    waiting = [];
+    if (bytes < MIN_CHUNK_BYTES) continue;
+    yield buffered.length === 1 ? piece : Buffer.concat(buffered);
+    buffered = [];
     bytes = 0;
   }
-  if (bytes > 0) yield Buffer.concat(waiting);
+  if (bytes > 0) yield Buffer.concat(buffered);
 }

@@ -33,7 +33,7 @@ const resource = z
   })
   .nullable();
 
-/** The key under which `asTrial` passes its results to the release check and to sealing. */
+/** The key under which `toPreviewModel` passes its results to the release check and to pinning. */
 export const PREVIEW_NOTES = 'x-preview';
 
 export const previewNotesSchema = z.object({

@@ -21,9 +21,9 @@ const UPSTREAM_LINE =
   /^([ \t]*(?:reverse_proxy|php_fastcgi|forward_auth|to|proxy|fastcgi|upstream)[ \t])(.*)$/gm;
 
 /**
- * Takes away the names by which Caddy may reach the live app. Caddy is on the preview's network
- * too, so it would otherwise send live requests to the preview. Upstreams in the preview's own
- * CADDYFILE get the service name instead.
+ * Removes the names by which Caddy may reach the live app. Caddy is on the preview's network too,
+ * so it would otherwise send live requests to the preview. Upstreams in the preview's own CADDYFILE
+ * get the service name instead.
  * @returns the changed model, and each removed name with its service
  */
 export function withoutLiveNames(model: PreviewModel): {

@@ -3,8 +3,8 @@ import { networkOf } from '../../access/people.ts';
 import { ownName } from '../own-names.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from './model.ts';
 
-/** In a sealed file: the names that the preview's external networks had before sealing. */
-const SEALED_KEY = 'x-covey-preview';
+/** The key in a pinned file with the original names of the preview's external networks. */
+const PINNED_KEY = 'x-covey-preview';
 
 /**
  * Compose does not recreate a stopped container if only the name of its network has changed. This
@@ -12,9 +12,9 @@ const SEALED_KEY = 'x-covey-preview';
  */
 const NETWORK_LABEL = 'covey.preview-network';
 
-const sealedSchema = previewModelSchema.extend({
+const pinnedSchema = previewModelSchema.extend({
   name: z.string(),
-  [SEALED_KEY]: z.object({ networks: z.record(z.string(), z.string()) }).optional(),
+  [PINNED_KEY]: z.object({ networks: z.record(z.string(), z.string()) }).optional(),
 });
 
 /**
@@ -26,16 +26,16 @@ const networkOwner = (project: string): string => `_preview-${project}`;
 export const isPreviewNetwork = (network: string): boolean => network.startsWith(networkOf(networkOwner('')));
 
 /**
- * Moves a sealed preview from the network that all apps share to a network of its own, where no
+ * Moves a pinned preview from the network that all apps share to a network of its own, where no
  * name or address leads to another app. Links the live app's names to the preview's own services.
  */
-export function withPreviewNetwork(sealed: unknown): unknown {
-  const { [PREVIEW_NOTES]: notes, ...model } = sealedSchema.parse(sealed);
+export function withPreviewNetwork(pinned: unknown): unknown {
+  const { [PREVIEW_NOTES]: notes, ...model } = pinnedSchema.parse(pinned);
   const { names } = previewNotesSchema.parse(notes ?? {});
-  const before: Record<string, string> = {};
+  const original: Record<string, string> = {};
   for (const [key, network] of Object.entries(model.networks ?? {})) {
     if (!network?.external) continue;
-    before[key] = network.name ?? key;
+    original[key] = network.name ?? key;
     network.name = networkOf(networkOwner(model.name));
   }
   for (const service of Object.values(model.services)) {
@@ -51,16 +51,16 @@ export function withPreviewNetwork(sealed: unknown): unknown {
     );
     service.external_links = [...new Set([...existing, ...links])];
   }
-  return { ...model, [SEALED_KEY]: { networks: before } };
+  return { ...model, [PINNED_KEY]: { networks: original } };
 }
 
 /** Restores the network names that `withPreviewNetwork` replaced. Other models are unchanged. */
-export function withoutPreviewNetwork(sealed: unknown): unknown {
-  const { data } = sealedSchema.safeParse(sealed);
-  if (data?.[SEALED_KEY] === undefined) return sealed;
-  const { [SEALED_KEY]: before, ...model } = data;
+export function withoutPreviewNetwork(pinned: unknown): unknown {
+  const { data } = pinnedSchema.safeParse(pinned);
+  if (data?.[PINNED_KEY] === undefined) return pinned;
+  const { [PINNED_KEY]: original, ...model } = data;
   for (const [key, network] of Object.entries(model.networks ?? {}))
-    if (network) network.name = before.networks[key] ?? network.name;
+    if (network) network.name = original.networks[key] ?? network.name;
   for (const service of Object.values(model.services)) {
     delete service.labels?.[NETWORK_LABEL];
     if (Object.keys(service.labels ?? {}).length === 0) delete service.labels;
@@ -68,10 +68,10 @@ export function withoutPreviewNetwork(sealed: unknown): unknown {
   return model;
 }
 
-/** Returns the name under which to join a sealed preview's network, or undefined if it has none. */
-export function previewNetworkOwner(sealed: unknown): string | undefined {
-  const { data } = sealedSchema.safeParse(sealed);
-  return data && Object.keys(data[SEALED_KEY]?.networks ?? {}).length > 0
+/** Returns the name under which to join a pinned preview's network, or undefined if it has none. */
+export function previewNetworkOwner(pinned: unknown): string | undefined {
+  const { data } = pinnedSchema.safeParse(pinned);
+  return data && Object.keys(data[PINNED_KEY]?.networks ?? {}).length > 0
     ? networkOwner(data.name)
     : undefined;
 }

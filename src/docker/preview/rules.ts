@@ -1,7 +1,7 @@
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 
-/** What isolating a preview has changed, and what makes it unsafe to deploy. One sentence each. */
+/** The changes made to isolate a preview, and the reasons to reject it. One sentence each. */
 interface IsolationReport {
   warnings: Problem[];
   refusals: string[];
@@ -42,7 +42,7 @@ export const refuse =
     if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
   };
 
-/** Allows a string, or a list of strings, if each one passes the test. Refuses it otherwise. */
+/** Allows a string, or a list of strings, if each one passes the test. Rejects it otherwise. */
 export const allowIf =
   (isSafe: (value: string) => boolean, reason: string): KeyRule =>
   (value, { path, refusals }) => {
@@ -63,7 +63,7 @@ export const valuesOf =
   (value, context) =>
     mapEntries(value, context, () => rule);
 
-/** Applies the rules to a map. A key without a rule is refused; `x-` extensions are allowed. */
+/** Applies the rules to a map. A key without a rule is rejected; `x-` extensions are allowed. */
 export const allowList =
   (rules: KeyRules): KeyRule =>
   (value, context) =>

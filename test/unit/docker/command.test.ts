@@ -3,14 +3,14 @@ import { describe, expect, it } from 'vitest';
 import { feed, run } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-/** True until the process is gone (a zombie counts as gone). */
-async function lives(pid: number): Promise<boolean> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => null); // the process is gone
+/** Whether the process is running. A zombie is treated as exited. */
+async function isRunning(pid: number): Promise<boolean> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => null); // The process has exited.
   return stat !== null && stat.slice(stat.lastIndexOf(')') + 2)[0] !== 'Z';
 }
 
 describe('run', () => {
-  it('gives output and exit code', async () => {
+  it('returns the output and the exit code', async () => {
     expect(await run('sh', ['-c', 'echo out; echo err >&2'])).toEqual({
       exitCode: 0,
       stdout: 'out',
@@ -20,7 +20,7 @@ describe('run', () => {
     expect((await run('cat', [], { input: 'fed' })).stdout).toBe('fed');
   });
 
-  it('passes nothing of its own environment on', async () => {
+  it('does not pass its own environment to the command', async () => {
     const { stdout } = await run('env', [], { env: { ONLY: 'this' } });
     expect(
       stdout
@@ -30,31 +30,34 @@ describe('run', () => {
     ).toEqual(['HOME', 'LANG', 'ONLY', 'PATH']);
   });
 
-  it('passes lines on as they come, those ended by a carriage return too', async () => {
+  it('streams output lines, including those that end in a carriage return', async () => {
     const lines: string[] = [];
     await run('printf', ['10%%\\r20%%\\rdone\\n\\nend'], { onLine: (line) => lines.push(line) });
     expect(lines).toEqual(['10%', '20%', 'done', 'end']);
   });
 
-  it.each([[undefined], [() => undefined]])('says what a failing command said', async (onLine) => {
-    const failing = run('sh', ['-c', 'echo secret: no such thing >&2; exit 4'], {
-      onLine,
-      redact: (text) => text.replace('secret', '***'),
-    });
-    await expect(failing).rejects.toMatchObject({
-      code: 'failed',
-      message: 'sh -c exited with 4.\n    ***: no such thing',
-    });
-  });
+  it.each([[undefined], [() => undefined]])(
+    'includes the redacted output of a failing command in the error',
+    async (onLine) => {
+      const failing = run('sh', ['-c', 'echo secret: no such thing >&2; exit 4'], {
+        onLine,
+        redact: (text) => text.replace('secret', '***'),
+      });
+      await expect(failing).rejects.toMatchObject({
+        code: 'failed',
+        message: 'sh -c exited with 4.\n    ***: no such thing',
+      });
+    },
+  );
 
-  it('says what ended a command', async () => {
+  it('reports the signal that killed a command', async () => {
     await expect(run('sh', ['-c', 'kill -9 $$'])).rejects.toMatchObject({
       code: 'failed',
       message: 'sh -c was ended by SIGKILL. There was no output.',
     });
   });
 
-  it('tells a missing program from a failing one', async () => {
+  it('reports a missing program as unavailable, and names a missing directory', async () => {
     await expect(run('no-such-program', [])).rejects.toMatchObject({
       code: 'unavailable',
       message: 'no-such-program is not installed on this node.',
@@ -67,7 +70,7 @@ describe('run', () => {
     });
   });
 
-  it('ends the children too when it is aborted', async () => {
+  it('terminates the child processes on an abort', async () => {
     const controller = new AbortController();
     const pids: number[] = [];
     const running = run('sh', ['-c', 'sleep 60 & echo $!; echo $$; wait'], {
@@ -79,10 +82,10 @@ describe('run', () => {
     });
     await expect(running).rejects.toMatchObject({ code: 'locked', message: 'the lock is gone' });
     expect(pids.length).toBe(2);
-    for (const pid of pids) await expect.poll(() => lives(pid)).toBe(false);
+    for (const pid of pids) await expect.poll(() => isRunning(pid)).toBe(false);
   });
 
-  it('has a deadline, and does not start under a signal that is aborted', async () => {
+  it('times out, and does not start if the signal is already aborted', async () => {
     await expect(run('sleep', ['60'], { timeoutMs: 50 })).rejects.toMatchObject({
       code: 'timeout',
       message: 'sleep 60 timed out after 0.05 s.',
@@ -102,12 +105,12 @@ describe('feed', () => {
   async function* endless() {
     for (;;) yield Buffer.alloc(100_000, 'a');
   }
-  const about = { signal: AbortSignal.timeout(20_000), label: 'head' };
+  const options = { signal: AbortSignal.timeout(20_000), label: 'head' };
 
-  it('fails where the command has not taken all, unless that knows the end itself', async () => {
-    await expect(feed('head', ['-c', '3'], endless(), about)).rejects.toThrow();
-    await feed('head', ['-c', '3'], endless(), { ...about, knowsEnd: true });
-    const failing = feed('sh', ['-c', 'echo why >&2; exit 3'], endless(), { ...about, knowsEnd: true });
+  it('fails if the command exits before the end of its input, unless the input is self-delimiting', async () => {
+    await expect(feed('head', ['-c', '3'], endless(), options)).rejects.toThrow();
+    await feed('head', ['-c', '3'], endless(), { ...options, knowsEnd: true });
+    const failing = feed('sh', ['-c', 'echo why >&2; exit 3'], endless(), { ...options, knowsEnd: true });
     await expect(failing).rejects.toThrow('head exited with 3.\n    why');
   });
 });

@@ -8,18 +8,18 @@ const line = (remote: string, state: string) =>
 const IPV6 = '0000000000000000FFFF0000030012AC:1F90';
 
 it.each<[string, string[], number]>([
-  ['nothing', [], 0],
-  ['one that is established', [line('030012AC:1F90', '01')], 1],
-  ['one by an IPv6 socket', [line(IPV6, '01')], 1],
-  ['one to each of two containers', [line('030012AC:1F90', '01'), line('0A0012AC:0050', '01')], 2],
-  ['those that end or begin', [line('030012AC:1F90', '06'), line('030012AC:1F90', '02')], 0],
-  ['those of others', [line('040012AC:1F90', '01'), line('00000000:0000', '0A')], 0],
-])('%s', (_, lines, count) => {
+  ['an empty table', [], 0],
+  ['an established connection', [line('030012AC:1F90', '01')], 1],
+  ['a connection from an IPv6 socket', [line(IPV6, '01')], 1],
+  ['a connection to each of two containers', [line('030012AC:1F90', '01'), line('0A0012AC:0050', '01')], 2],
+  ['closing and opening connections', [line('030012AC:1F90', '06'), line('030012AC:1F90', '02')], 0],
+  ['connections to other addresses', [line('040012AC:1F90', '01'), line('00000000:0000', '0A')], 0],
+])('counts only established connections to the addresses: %s', (_, lines, count) => {
   const table = [HEADER, ...lines, ''].join('\n');
   expect(connectionsTo(table, ['172.18.0.3', '172.18.0.10'])).toBe(count);
 });
 
-it('tells who listens, and at which addresses', () => {
+it('parses listening sockets, and detects the bind addresses that they block', () => {
   const table = (state: string) => `${HEADER}
    0: 00000000:0050 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000     0        0 7885291 1 0000 100 0
    1: 0100007F:1E14 0100007F:A2B4 01 00000000:00000000 00:00000000 00000000     0        0 7885300 1 0000 100 0
@@ -38,7 +38,7 @@ it('tells who listens, and at which addresses', () => {
     [],
     [],
   ]);
-  const isTaken = (wanted: string) => isInTheWay(loopback ?? { address: '' }, wanted);
-  expect(['', '127.0.0.1', '10.0.0.1'].map(isTaken)).toEqual([true, true, false]);
+  const isBlocked = (address: string) => isInTheWay(loopback ?? { address: '' }, address);
+  expect(['', '127.0.0.1', '10.0.0.1'].map(isBlocked)).toEqual([true, true, false]);
   expect(isInTheWay(all ?? { address: 'x' }, '10.0.0.1')).toBe(true);
 });

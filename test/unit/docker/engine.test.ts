@@ -11,15 +11,15 @@ import { makeEngine } from '../../../src/docker/engine.ts';
 import { splitImageName } from '../../../src/docker/images/image-name.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-let folder: string;
+let dir: string;
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-engine-'));
+  dir = await mkdtemp(path.join(tmpdir(), 'covey-engine-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(dir, { recursive: true }));
 
-describe('an engine that is not there', () => {
-  it('is unavailable, in every call', async () => {
-    const engine = makeEngine({ socket: path.join(folder, 'none.sock') });
+describe('a Docker Engine whose socket does not exist', () => {
+  it('fails every call as unavailable', async () => {
+    const engine = makeEngine({ socket: path.join(dir, 'none.sock') });
     const unavailable = { code: 'unavailable', message: expect.stringContaining('none.sock') };
     await expect(engine.containers()).rejects.toMatchObject(unavailable);
     await expect(engine.stopContainer('x')).rejects.toMatchObject(unavailable);
@@ -28,8 +28,8 @@ describe('an engine that is not there', () => {
     await expect(engine.networks()).rejects.toMatchObject(unavailable);
   });
 
-  it('is watched for until the signal', async () => {
-    const engine = makeEngine({ socket: path.join(folder, 'none.sock') });
+  it('retries watching containers until the signal aborts', async () => {
+    const engine = makeEngine({ socket: path.join(dir, 'none.sock') });
     const controller = new AbortController();
     const errors: CoveyError[] = [];
     const onError = (error: CoveyError) => {
@@ -42,28 +42,28 @@ describe('an engine that is not there', () => {
   });
 });
 
-it('gives up an engine that hangs', async () => {
-  const socket = path.join(folder, 'silent.sock');
-  const silent = createServer((client) => client.resume());
-  await new Promise<void>((resolve) => silent.listen(socket, resolve));
+it("aborts a request to an unresponsive engine with the signal's reason", async () => {
+  const socket = path.join(dir, 'silent.sock');
+  const unresponsive = createServer((client) => client.resume());
+  await new Promise<void>((resolve) => unresponsive.listen(socket, resolve));
   const engine = makeEngine({ socket });
   await expect(engine.containers({ signal: AbortSignal.timeout(50) })).rejects.toMatchObject({
     code: 'timeout',
   });
   const controller = new AbortController();
-  const asking = engine.containers({ signal: controller.signal });
+  const pending = engine.containers({ signal: controller.signal });
   controller.abort(new CoveyError('locked', 'the lock is gone'));
-  await expect(asking).rejects.toMatchObject({ code: 'locked' });
-  await new Promise((resolve) => silent.close(resolve));
+  await expect(pending).rejects.toMatchObject({ code: 'locked' });
+  await new Promise((resolve) => unresponsive.close(resolve));
 });
 
-/** A Docker Engine that answers each path in its own way; unknown ones get 404. */
-async function fakeEngine(answers: Record<string, (answer: ServerResponse) => void>) {
-  const socket = path.join(folder, 'fake.sock');
-  const server = createHttpServer((request, answer) => {
-    const [, way] = Object.entries(answers).find(([part]) => request.url?.includes(part)) ?? [];
-    if (way) return way(answer);
-    answer.writeHead(404).end('{}');
+/** A fake Docker Engine with a handler for each path. Other paths get 404. */
+async function fakeEngine(handlers: Record<string, (response: ServerResponse) => void>) {
+  const socket = path.join(dir, 'fake.sock');
+  const server = createHttpServer((request, response) => {
+    const [, handler] = Object.entries(handlers).find(([part]) => request.url?.includes(part)) ?? [];
+    if (handler) return handler(response);
+    response.writeHead(404).end('{}');
   });
   server.on('upgrade', (_request, stream: Socket) => {
     stream.end('HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n');
@@ -73,11 +73,11 @@ async function fakeEngine(answers: Record<string, (answer: ServerResponse) => vo
   return { socket, engine: makeEngine({ socket }) };
 }
 
-const json = (value: unknown) => (answer: ServerResponse) => {
-  answer.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(value));
+const json = (value: unknown) => (response: ServerResponse) => {
+  response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(value));
 };
 
-it('tells a command whose connection was lost', async () => {
+it('reports a lost connection to a command', async () => {
   const { engine } = await fakeEngine({
     '/containers/c1/exec': json({ Id: 'e1' }),
     '/exec/e1/json': json({ ExitCode: null }),
@@ -88,24 +88,24 @@ it('tells a command whose connection was lost', async () => {
   });
 });
 
-it('takes no container for another one whose id begins with its name', async () => {
-  const asked: string[] = [];
+it('does not mistake a container name for the ID prefix of another container', async () => {
+  const requests: string[] = [];
   const { engine } = await fakeEngine({
-    '/containers/json': (answer) => {
-      asked.push(decodeURIComponent(answer.req.url ?? ''));
-      json([])(answer);
+    '/containers/json': (response) => {
+      requests.push(decodeURIComponent(response.req.url ?? ''));
+      json([])(response);
     },
-    // So Docker answers for a name that nobody has.
+    // Docker treats an unknown name as an ID prefix.
     '/containers/db/json': json({ Id: 'db17', Name: '/other' }),
   });
   expect(await engine.container('db')).toBe(undefined);
   expect(await engine.container('shop.db')).toBe(undefined);
-  expect(asked).toEqual([expect.stringContaining('"^db$"'), expect.stringContaining('"^shop[.]db$"')]);
+  expect(requests).toEqual([expect.stringContaining('"^db$"'), expect.stringContaining('"^shop[.]db$"')]);
 });
 
-it('tells a stream of events that has ended, and asks for another', async () => {
+it('reports a closed event stream and subscribes again', async () => {
   const { engine, socket } = await fakeEngine({
-    '/events': (answer) => answer.writeHead(200).end(),
+    '/events': (response) => response.writeHead(200).end(),
     '/containers/json': json([]),
   });
   const controller = new AbortController();
@@ -116,29 +116,30 @@ it('tells a stream of events that has ended, and asks for another', async () => 
   };
   for await (const list of engine.watchContainers({ signal: controller.signal, onError }))
     expect(list).toEqual([]);
-  const ended = `Docker on ${socket} closed its event stream.`;
-  expect(errors.map(({ message }) => message)).toEqual([ended, ended]);
+  const closedMessage = `Docker on ${socket} closed its event stream.`;
+  expect(errors.map(({ message }) => message)).toEqual([closedMessage, closedMessage]);
 });
 
-it('stops a container whose grace is longer than timers take', async () => {
+it('stops a container whose grace period would overflow a timer', async () => {
   const { engine } = await fakeEngine({
     '/containers/c1/json': json({ Config: { StopTimeout: 3_600_000 } }),
-    '/containers/c1/stop': (answer) => setTimeout(() => answer.writeHead(204).end(), 50), // a timer that overflows ends before
+    // An overflowed timer would fire before this response.
+    '/containers/c1/stop': (response) => setTimeout(() => response.writeHead(204).end(), 50),
   });
   await engine.stopContainer('c1');
 });
 
-it('gives up what Docker takes too long for', async () => {
+it('times out a Docker request that exceeds its deadline', async () => {
   const never = (signal: AbortSignal) =>
     new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
-  const asking = callDocker('list containers', { socket: '/none', signal: undefined, timeoutMs: 10 }, never);
-  await expect(asking).rejects.toMatchObject({
+  const pending = callDocker('list containers', { socket: '/none', signal: undefined, timeoutMs: 10 }, never);
+  await expect(pending).rejects.toMatchObject({
     code: 'timeout',
     message: 'Docker did not list containers within 0.01 s.',
   });
 });
 
-describe('readContainer', () => {
+describe('parseContainer', () => {
   const info = {
     Id: 'abc',
     Name: '/foo-web-1',
@@ -183,7 +184,7 @@ describe('readContainer', () => {
     ['a leader', 0, undefined],
     ['leader', 1, undefined],
   ])(
-    'knows what a member does whose healthcheck printed %j and ended with %i',
+    'parses the member role from the health check output %j with exit code %i',
     (Output, ExitCode, member) => {
       const health = {
         Status: 'healthy',
@@ -192,8 +193,8 @@ describe('readContainer', () => {
           { ExitCode, Output },
         ],
       };
-      const said = { ...info, State: { ...info.State, Health: health } } as Docker.ContainerInspectInfo;
-      expect(readContainer(said).member).toEqual(member);
+      const inspected = { ...info, State: { ...info.State, Health: health } } as Docker.ContainerInspectInfo;
+      expect(readContainer(inspected).member).toEqual(member);
     },
   );
 
@@ -202,13 +203,16 @@ describe('readContainer', () => {
     ['unhealthy', 7, '', undefined],
     ['starting', 0, 'well', undefined],
     ['healthy', 1, 'once', undefined],
-  ])('knows what a check said of one that is %s, and ended with %i: %j', (Status, ExitCode, Output, why) => {
-    const Health = { Status, Log: [{ ExitCode, Output }] };
-    const said = { ...info, State: { ...info.State, Health } } as Docker.ContainerInspectInfo;
-    expect(readContainer(said).complaint).toBe(why);
-  });
+  ])(
+    'parses the health error of a %s container from exit code %i and output %j',
+    (Status, ExitCode, Output, expected) => {
+      const Health = { Status, Log: [{ ExitCode, Output }] };
+      const inspected = { ...info, State: { ...info.State, Health } } as Docker.ContainerInspectInfo;
+      expect(readContainer(inspected).complaint).toBe(expected);
+    },
+  );
 
-  it('tells what the cluster needs', () => {
+  it('returns the fields that the cluster uses', () => {
     expect(readContainer(info)).toEqual({
       id: 'abc',
       name: 'foo-web-1',
@@ -246,7 +250,7 @@ describe('readContainer', () => {
     ['on-failure', true, false],
     ['unless-stopped', true, true],
     ['always', true, true],
-  ])('knows what Docker does when it has ended, by the policy "%s"', (Name, restartable, alwaysRestarted) => {
+  ])('derives the restart behavior from the policy "%s"', (Name, restartable, alwaysRestarted) => {
     const HostConfig = { RestartPolicy: { Name } };
     expect(readContainer({ ...info, HostConfig } as Docker.ContainerInspectInfo)).toMatchObject({
       restartable,
@@ -254,7 +258,7 @@ describe('readContainer', () => {
     });
   });
 
-  it('takes one that was never started, and that compose did not make', () => {
+  it('parses a container that was never started and not created by compose', () => {
     const bare = {
       ...info,
       State: { Status: 'created', StartedAt: '0001-01-01T00:00:00Z', ExitCode: 0 },
@@ -283,8 +287,10 @@ describe('splitImageName', () => {
     ['a:1', 'a', '1'],
     ['host:5000/a/b', 'host:5000/a/b', 'latest'],
     ['host:5000/a/b:1.2', 'host:5000/a/b', '1.2'],
-  ])('%s', (name, repo, tag) => expect(splitImageName(name)).toEqual({ repo, tag }));
-  it('refuses a digest', () => {
+  ])('splits %s into repository and tag', (name, repo, tag) =>
+    expect(splitImageName(name)).toEqual({ repo, tag }),
+  );
+  it('rejects a name with a digest', () => {
     expect(() => splitImageName(`a@sha256:${'0'.repeat(64)}`)).toThrow(
       expect.objectContaining({
         code: 'invalid',
@@ -294,7 +300,7 @@ describe('splitImageName', () => {
   });
 });
 
-it('takes the frames of a log apart', async () => {
+it('demultiplexes the frames of a log', async () => {
   const frame = (stream: number, text: string) => {
     const header = Buffer.alloc(8);
     header.writeUInt8(stream, 0);
@@ -303,9 +309,9 @@ it('takes the frames of a log apart', async () => {
   };
   const log = Buffer.concat([frame(1, 'out\n'), frame(2, 'errö\n')]);
   const { engine } = await fakeEngine({
-    '/containers/c1/logs': (answer) => answer.writeHead(200).end(log),
+    '/containers/c1/logs': (response) => response.writeHead(200).end(log),
     '/containers/c1/json': json({ Config: { Tty: false } }),
-    '/containers/c2/logs': (answer) => answer.writeHead(200).end(),
+    '/containers/c2/logs': (response) => response.writeHead(200).end(),
     '/containers/c2/json': json({ Config: { Tty: false } }),
   });
   expect(await engine.logs('c1', { lines: 5 })).toBe('out\nerrö\n');
@@ -323,7 +329,7 @@ describe('dockerError', () => {
     [{ statusCode: 500, message: 'boom' }, 'failed', 'boom'],
     [{ code: 'ECONNREFUSED' }, 'unavailable', 'Cannot connect to Docker'],
     [{ message: 'odd' }, 'failed', 'odd'],
-  ])('%j is %s', (thrown, code, message) => {
+  ])('translates %j to %s', (thrown, code, message) => {
     expect(dockerError('do it', '/s', thrown)).toMatchObject({
       code,
       message: expect.stringContaining(message),

@@ -4,7 +4,7 @@ import type { Call } from '../../../src/docker/docker-call.ts';
 import { networkCalls } from '../../../src/docker/networks.ts';
 
 const MTU = 'com.docker.network.driver.mtu';
-const call: Call = (_what, _options, run) => run(new AbortController().signal);
+const call: Call = (_action, _options, run) => run(new AbortController().signal);
 
 it.each([
   ['gets the MTU of cluster_default', { [MTU]: '1450' }, '1450'],

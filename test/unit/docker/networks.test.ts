@@ -4,38 +4,39 @@ import type { Call } from '../../../src/docker/docker-call.ts';
 import { networkCalls } from '../../../src/docker/networks.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-const call: Call = (_what, _options, work) => work(new AbortController().signal);
+const call: Call = (_action, _options, work) => work(new AbortController().signal);
 
 /**
- * A Docker with address pools for so many further networks; what was made and removed, in order.
+ * A fake Docker with free address pools for `pools` networks. `did` logs creations and removals.
+ * @param leftovers the age in seconds of each existing probe network
  */
-function docker(pools: number, left: Record<string, number> = {}) {
+function docker(pools: number, leftovers: Record<string, number> = {}) {
   const did: string[] = [];
-  let made = 0;
+  let created = 0;
   const fake = {
     listNetworks: async () =>
-      Object.entries(left).map(([Id, seconds]) => ({
+      Object.entries(leftovers).map(([Id, seconds]) => ({
         Id,
         Name: Id,
         Created: new Date(Date.now() - seconds * 1_000).toISOString(),
       })),
     createNetwork: async ({ IPAM }: { IPAM?: { Config: unknown } }) => {
-      if (made === pools) throw new CoveyError('failed', 'no pool is left');
-      made += 1;
-      did.push(`make ${made}${IPAM ? ` ${JSON.stringify(IPAM.Config)}` : ''}`);
-      return { id: String(made) };
+      if (created === pools) throw new CoveyError('failed', 'no pool is left');
+      created += 1;
+      did.push(`make ${created}${IPAM ? ` ${JSON.stringify(IPAM.Config)}` : ''}`);
+      return { id: String(created) };
     },
     getNetwork: (id: string) => ({ remove: async () => void did.push(`remove ${id}`) }),
   };
   return { did, ...networkCalls(fake as unknown as Docker, call) };
 }
 
-it('tries all networks at a time, and leaves none, also where one cannot be made', async () => {
-  const roomy = docker(2);
+it('probes all networks together and removes them, even if one cannot be created', async () => {
+  const withFreePools = docker(2);
   expect(
-    await roomy.networkProblem([{}, { subnets: [{ subnet: '10.9.0.0/24', gateway: '10.9.0.1' }] }]),
+    await withFreePools.networkProblem([{}, { subnets: [{ subnet: '10.9.0.0/24', gateway: '10.9.0.1' }] }]),
   ).toBe(undefined);
-  expect(roomy.did).toEqual([
+  expect(withFreePools.did).toEqual([
     ...['make 1', 'make 2 [{"Subnet":"10.9.0.0/24","Gateway":"10.9.0.1"}]'],
     ...['remove 1', 'remove 2'],
   ]);
@@ -44,13 +45,13 @@ it('tries all networks at a time, and leaves none, also where one cannot be made
   expect(full.did).toEqual(['make 1', 'remove 1']);
 });
 
-it('removes what a peer left that died in the middle, and not what another one is trying', async () => {
+it('removes the probe networks of a crashed peer, but not those of a running probe', async () => {
   const { did, networkProblem } = docker(9, { old: 3_600, young: 1 });
   await networkProblem([{}]);
   expect(did).toEqual(['remove old', 'make 1', 'remove 1']);
 });
 
-it('leaves a network of a project where others are on it, and removes the next', async () => {
+it("skips a project's network that is in use, and removes the others", async () => {
   const removed: string[] = [];
   const failing = (statusCode: number) => {
     const fake = {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { opened, sealed } from '../../../src/docker/compose/sealed.ts';
+import { opened, type Seal, sealed } from '../../../src/docker/compose/sealed.ts';
 import { withLinksOf } from '../../../src/docker/own-names.ts';
 
-const read = {
+const model = {
   name: 'shop',
   services: {
     web: {
@@ -14,11 +14,11 @@ const read = {
     host: { network_mode: 'host' },
   },
 };
-const seal = { images: {}, logBounds: undefined };
+const pinOptions: Seal = { images: {}, logBounds: undefined };
 
-it('gives each service names of its own, and links to these from what the app calls it', () => {
-  const found = sealed(read, seal) as typeof read;
-  expect(found.services).toEqual({
+it("adds scoped aliases to each service, and links the app's service names to them", () => {
+  const pinned = sealed(model, pinOptions) as typeof model;
+  expect(pinned.services).toEqual({
     web: {
       networks: {
         default: { aliases: ['web.shop'] },
@@ -26,7 +26,7 @@ it('gives each service names of its own, and links to these from what the app ca
         third: { aliases: ['web.shop'] },
       },
       links: ['db:data'],
-      // What the app says itself of `api` counts.
+      // The app's own link for `api` takes precedence.
       external_links: [
         'somebody:api',
         'front.shop:Front',
@@ -48,10 +48,10 @@ it('gives each service names of its own, and links to these from what the app ca
     },
     host: { network_mode: 'host' },
   });
-  expect(opened(found)).toEqual(read);
+  expect(opened(pinned)).toEqual(model);
 });
 
-it('leads names of services that the release does not start to whoever else has them', () => {
+it('does not link the names of services that the release does not start', () => {
   const networks = { cluster: null };
   const services = {
     web: { networks },
@@ -60,21 +60,21 @@ it('leads names of services that the release does not start to whoever else has 
     cache: { networks, scale: 0 },
     search: { networks, deploy: { replicas: 0 } },
   };
-  // Only what is started has an image of the release.
+  // Only the services that are started have a pinned image.
   const images = { web: 'kept:1', mail: 'kept:2', cache: 'kept:3', search: 'kept:4' };
-  const found = sealed({ name: 'shop', services }, { ...seal, images }) as typeof read;
+  const pinned = sealed({ name: 'shop', services }, { ...pinOptions, images }) as typeof model;
   const links = ['mail.shop:mail', 'web.shop:web'];
-  expect(found.services.web.external_links).toEqual(links);
-  // A script may run it by hand.
-  expect(found.services).toMatchObject({
+  expect(pinned.services.web.external_links).toEqual(links);
+  // The inactive service gets the links too, because a script may run it.
+  expect(pinned.services).toMatchObject({
     db: { external_links: links, networks: { cluster: { aliases: ['db.shop'] } } },
   });
 });
 
-it('has each name once, in whatever letters the app writes it, as compose wants it', () => {
+it('adds each alias only once, even if the names differ in case, as compose requires', () => {
   const api = { container_name: 'API', networks: { cluster: { aliases: ['Api', 'api'] } } };
-  const found = sealed({ name: 'shop', services: { api } }, seal);
-  expect(found).toMatchObject({
+  const pinned = sealed({ name: 'shop', services: { api } }, pinOptions);
+  expect(pinned).toMatchObject({
     services: {
       api: {
         networks: { cluster: { aliases: ['Api', 'api', 'api.shop'] } },
@@ -84,9 +84,11 @@ it('has each name once, in whatever letters the app writes it, as compose wants 
   });
 });
 
-it('leaves a service the links that its container has, and what the app has given it', () => {
+it('keeps the scoped links of a running container and the links that the app declares', () => {
   const links = ['shop-db-1:data', 'somebody:api', 'web.shop:web'];
-  const found = withLinksOf(sealed(read, seal), [{ service: 'web', links }]) as unknown as typeof read;
-  expect(found.services.web.external_links).toEqual(['somebody:api', 'web.shop:web']);
-  expect(found.services.api).toEqual((sealed(read, seal) as typeof read).services.api);
+  const pinned = withLinksOf(sealed(model, pinOptions), [
+    { service: 'web', links },
+  ]) as unknown as typeof model;
+  expect(pinned.services.web.external_links).toEqual(['somebody:api', 'web.shop:web']);
+  expect(pinned.services.api).toEqual((sealed(model, pinOptions) as typeof model).services.api);
 });

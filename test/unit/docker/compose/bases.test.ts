@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { hearBases } from '../../../../src/docker/compose/bases.ts';
 
-const digest = (of: string) => `sha256:${of.repeat(64)}`;
+const digest = (character: string) => `sha256:${character.repeat(64)}`;
 
-/** As `docker compose build` prints it of two services at once. */
+/** The output of `docker compose build` for two services that are built at once. */
 const output = [
   '#1 [web internal] load build definition from Dockerfile',
   '#2 [web internal] load metadata for docker.io/library/node:24',
@@ -18,9 +18,9 @@ const output = [
 ];
 
 function basesOf(dockerfile: string, args: Record<string, string | null> = {}) {
-  const heard = hearBases();
-  for (const line of output) heard.line(line);
-  return heard.of({ dockerfile, args });
+  const collector = hearBases();
+  for (const line of output) collector.line(line);
+  return collector.of({ dockerfile, args });
 }
 
 it.each<[string, object, Record<string, string | null>?]>([
@@ -36,16 +36,16 @@ it.each<[string, object, Record<string, string | null>?]>([
   ['FROM scratch\nCOPY --from=tools/wait:1 /wait /', { 'tools/wait:1': 'd' }],
   ['FROM scratch\nRUN --mount=type=bind,from=tools/wait:1,target=/x true', { 'tools/wait:1': 'd' }],
   ['FROM forged:1\nFROM nod', {}],
-])('tells what Docker took for %j', (dockerfile, expected, args = {}) => {
-  const wanted = Object.entries(expected).map(([name, of]) => [name, digest(of)]);
-  expect(basesOf(dockerfile, args)).toEqual(Object.fromEntries(wanted));
+])('finds the base images that Docker used for %j', (dockerfile, expected, args = {}) => {
+  const bases = Object.entries(expected).map(([name, character]) => [name, digest(character)]);
+  expect(basesOf(dockerfile, args)).toEqual(Object.fromEntries(bases));
 });
 
-it('keeps the digest in the name of what is pinned by it', () => {
+it('keeps the digest in the name of a base image that is referenced by digest', () => {
   const pinned = `node:24@${digest('a')}`;
   expect(basesOf(`FROM ${pinned}`)).toEqual({ [pinned]: digest('a') });
 });
 
-it('names what was here before, whose digest the build does not say', () => {
+it('reports a local base image with an empty digest', () => {
   expect(basesOf('FROM local:1')).toEqual({ 'local:1': '' });
 });

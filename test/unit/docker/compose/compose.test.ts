@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { type ComposeSettings, makeCompose } from '../../../../src/docker/compose/compose.ts';
 
-/** Compose in a folder with a compose file; `docker` and `docker-buildx` are this script. */
-async function composeBy(script: string, settings: ComposeSettings = {}) {
+/**
+ * Creates a `Compose` and a project directory. The script replaces `docker` and `docker-buildx`.
+ */
+async function composeWithFakeDocker(script: string, settings: ComposeSettings = {}) {
   const dir = await mkdtemp(join(tmpdir(), 'covey-compose-'));
   onTestFinished(() => rm(dir, { recursive: true }));
   await writeFile(join(dir, 'compose.yaml'), 'services: {}\n');
@@ -16,26 +18,31 @@ async function composeBy(script: string, settings: ComposeSettings = {}) {
 
 it.each([
   [
-    'no plugin',
+    'a missing compose plugin',
     'echo "docker: \'compose\' is not a docker command." >&2; exit 1',
     'unavailable',
     'The Docker Compose plugin is not installed on this node.',
   ],
-  ['no JSON', 'echo services', 'internal', 'The output of `docker compose config` is not valid JSON.'],
   [
-    'a complaint',
+    'output that is not JSON',
+    'echo services',
+    'internal',
+    'The output of `docker compose config` is not valid JSON.',
+  ],
+  [
+    'an invalid compose file',
     'echo "services.web: wrong" >&2; exit 15',
     'invalid',
     'compose.yaml is not a valid compose file: docker compose config (project shop) exited with 15.\n    services.web: wrong',
   ],
-])('tells %s', async (_, script, code, message) => {
-  const { dir, compose } = await composeBy(script);
+])('config reports %s', async (_, script, code, message) => {
+  const { dir, compose } = await composeWithFakeDocker(script);
   await expect(compose.config(dir, 'shop')).rejects.toMatchObject({ code, message });
 });
 
-it('builds an image again as it is: nothing that has the time in it becomes a part of it', async () => {
+it('builds without attestations, whose timestamp would change the image ID', async () => {
   const services = JSON.stringify({ services: { web: { build: { context: '.' } } } });
-  const { dir, compose } = await composeBy(
+  const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${services}' ;; *) echo "$BUILDX_NO_DEFAULT_ATTESTATIONS" ;; esac`,
   );
   const lines: string[] = [];
@@ -43,21 +50,21 @@ it('builds an image again as it is: nothing that has the time in it becomes a pa
   expect(lines).toEqual(['1']);
 });
 
-it('has no image of other apps for a tenant: they come from registries alone', async () => {
+it('falls back to a local image if a pull fails, but not for a tenant', async () => {
   const services = JSON.stringify({
     services: { web: { build: { context: '.' } }, db: { image: 'shop:1' } },
   });
-  // The image of the service db is here, and no registry has it.
-  const { dir, compose } = await composeBy(
+  // The image of the db service exists locally, but in no registry.
+  const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${services}' ;; *pull*) exit 1 ;; esac`,
   );
   await compose.pull(dir, 'shop');
   await expect(compose.pull(dir, 'shop', { tenant: 'alice' })).rejects.toMatchObject({ code: 'failed' });
 });
 
-it('asks registries for a tenant, though the compose file would do with what is here', async () => {
+it("always pulls a tenant's images, even if the pull_policy would use a local one", async () => {
   const db = { image: 'shop:1', pull_policy: 'missing' };
-  const { dir, compose } = await composeBy(
+  const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${JSON.stringify({ services: { db } })}' ;; *--file*) read -r file; echo "$file" ;; esac`,
   );
   const lines: string[] = [];
@@ -67,9 +74,9 @@ it('asks registries for a tenant, though the compose file would do with what is 
   ]);
 });
 
-it("pulls and builds for a tenant by his own login, not by the node's", async () => {
+it("pulls and builds with the tenant's login instead of the node's", async () => {
   const services = { web: { build: { context: '.' } }, db: { image: 'shop:1' } };
-  const { dir, compose } = await composeBy(
+  const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${JSON.stringify({ services })}' ;; *) echo "$DOCKER_CONFIG" ;; esac`,
     { dockerConfig: '/etc/covey/docker' },
   );
@@ -79,14 +86,14 @@ it("pulls and builds for a tenant by his own login, not by the node's", async ()
     await compose.pull(dir, 'shop', options);
     await compose.build(dir, 'shop', options);
   }
-  const [node, own] = ['/etc/covey/docker', '/etc/covey/docker/tenants/alice'];
-  expect(logins).toEqual([node, node, own, own]);
+  const [nodeLogin, tenantLogin] = ['/etc/covey/docker', '/etc/covey/docker/tenants/alice'];
+  expect(logins).toEqual([nodeLogin, nodeLogin, tenantLogin, tenantLogin]);
 });
 
 it('does not pass on the notice that compose builds without Bake', async () => {
   const services = JSON.stringify({ services: { web: { build: { context: '.' } } } });
   const notice = 'level=warning msg=Docker Compose is configured to build using Bake, but buildx is missing';
-  const { dir, compose } = await composeBy(
+  const { dir, compose } = await composeWithFakeDocker(
     `case "$*" in *config*) echo '${services}' ;; *) echo '${notice}'; echo built ;; esac`,
   );
   const lines: string[] = [];

@@ -3,7 +3,7 @@ import { copyOf, type Places } from '../../../../src/docker/compose/copy.ts';
 import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts';
 
 const ID = 'a'.repeat(64);
-const places: Places = {
+const paths: Places = {
   project: 'shopmaster',
   release: { was: '/deploy/shop-1', is: '/store/proof/release/shop-1' },
   volumes: new Map([['shopmaster_data', '/store/proof/volumes/shopmaster_data']]),
@@ -11,21 +11,21 @@ const places: Places = {
   nothing: '/store/proof/nothing',
 };
 
-interface Read {
+interface Model {
   services: Record<string, Record<string, unknown>>;
   volumes: Record<string, unknown>;
   networks: Record<string, unknown>;
   configs: Record<string, unknown>;
 }
 
-/** What compose gets for a service, and for all the rest. */
+/** Returns the isolated copy of a model with the service `web` and the top-level keys in `rest`. */
 function copied(web: object, rest: object = {}) {
-  const copy = copyOf({ name: 'shopmaster', services: { web }, ...rest }, places, '26.1.5');
-  const config = copy.config as Read;
+  const copy = copyOf({ name: 'shopmaster', services: { web }, ...rest }, paths, '26.1.5');
+  const config = copy.config as Model;
   return { ...copy, config, web: config.services.web ?? {} };
 }
 
-it('is all of a service that runs, in a project and on a network of its own that leads nowhere', () => {
+it("keeps a service's runtime settings, in its own project and on an internal network", () => {
   const { web, config, images } = copied({
     image: `covey-kept/shopmaster:${ID}`,
     pull_policy: 'never',
@@ -50,7 +50,7 @@ it('is all of a service that runs, in a project and on a network of its own that
   expect(Object.keys(config.networks)).toEqual(['default']);
 });
 
-describe('reaches nothing of the node or of the app', () => {
+describe('isolation from the node and the live app', () => {
   it.each<[string, object]>([
     ['ports', { ports: [{ target: 80, published: '80' }] }],
     ['container_name', { container_name: 'shop' }],
@@ -62,13 +62,13 @@ describe('reaches nothing of the node or of the app', () => {
     ['external_links', { external_links: ['other-db-1:db'] }],
     ['extra_hosts', { extra_hosts: ['mail=host-gateway'] }],
     ['cgroup_parent', { cgroup_parent: '/' }],
-    ['what a later compose may bring', { whatever: true }],
-  ])('by %s', (_, declared) => {
+    ['an unknown key of a later compose version', { whatever: true }],
+  ])('omits %s', (_, declared) => {
     const [key = ''] = Object.keys(declared);
     expect(copied(declared).web).not.toHaveProperty(key);
   });
 
-  it('by rights, by the volumes of others, or by a log that goes elsewhere', () => {
+  it('drops unsafe capabilities, volumes of other containers and remote logging', () => {
     const { web } = copied({
       cap_add: ['NET_ADMIN', 'CHOWN'],
       volumes_from: ['container:other', 'db'],
@@ -78,7 +78,7 @@ describe('reaches nothing of the node or of the app', () => {
   });
 });
 
-it('has the data of the backup in volumes of its own, and other volumes empty', () => {
+it("mounts the backup's data in its own volumes, and leaves other volumes empty", () => {
   const { config } = copied(
     {},
     {
@@ -95,7 +95,7 @@ it('has the data of the backup in volumes of its own, and other volumes empty', 
   });
 });
 
-it('mounts what lies in the release or on each machine, and nothing else of the node', () => {
+it('mounts paths in the release and common system files, but no other host paths', () => {
   const mounts = [
     { type: 'volume', source: 'data', target: '/data' },
     { type: 'bind', source: '/deploy/shop-1/conf', target: '/conf' },
@@ -120,28 +120,28 @@ it('mounts what lies in the release or on each machine, and nothing else of the 
   expect(missing).toEqual(['/deploy/shop-1/../shop-2/conf', '/etc/b', '/var/run/docker.sock']);
 });
 
-it('has secrets of its own in memory', () => {
-  const read = {
+it('has its own secret files in memory', () => {
+  const model = {
     services: { web: { secrets: [{ source: 'key' }] } },
     secrets: { key: { external: true } },
   };
-  const sealed = withSecretFiles(read, { folder: '/run/covey-secrets', project: 'shopmaster' });
-  const copy = copyOf(sealed, places, '26.1.5');
+  const pinned = withSecretFiles(model, { folder: '/run/covey-secrets', project: 'shopmaster' });
+  const copy = copyOf(pinned, paths, '26.1.5');
   const path = '/run/covey-secrets/covey-proof/0-0-444/key';
   expect(copy.secrets).toMatchObject([{ path, name: 'key' }]);
-  expect((copy.config as Read).services.web?.volumes).toMatchObject([{ type: 'bind', source: path }]);
+  expect((copy.config as Model).services.web?.volumes).toMatchObject([{ type: 'bind', source: path }]);
   expect(JSON.stringify(copy.config)).not.toContain('x-covey-secrets');
 });
 
 it('does not follow a symbolic link out of the release', () => {
   const source = '/deploy/shop-1/uploads';
-  const read = { services: { web: { volumes: [{ type: 'bind', source, target: '/uploads' }] } } };
+  const model = { services: { web: { volumes: [{ type: 'bind', source, target: '/uploads' }] } } };
   const copy = copyOf(
-    read,
-    { ...places, leaving: new Set(['/store/proof/release/shop-1/uploads']) },
+    model,
+    { ...paths, leaving: new Set(['/store/proof/release/shop-1/uploads']) },
     '26.1.5',
   );
-  expect((copy.config as Read).services.web?.volumes).toEqual([{ type: 'volume', target: '/uploads' }]);
+  expect((copy.config as Model).services.web?.volumes).toEqual([{ type: 'volume', target: '/uploads' }]);
   expect(copy.missing).toEqual([source]);
 });
 
@@ -156,6 +156,6 @@ it.each([
   ['25.0.0', false],
   ['28.5.2', false],
 ])('on Docker %s the network of a copy has a dead-end gateway: %s', (version, expected) => {
-  const { config } = copyOf({ services: {} }, places, version);
+  const { config } = copyOf({ services: {} }, paths, version);
   expect(JSON.stringify(config).includes('DefaultGatewayIPv4')).toBe(expected);
 });

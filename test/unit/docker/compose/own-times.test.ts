@@ -7,11 +7,11 @@ const second = 1e9;
 const minute = 60_000;
 
 it.each<[string, object, number]>([
-  ['no healthcheck', {}, 0],
-  ['one that is turned off', { Healthcheck: { Test: ['NONE'], Interval: second } }, 0],
-  ["Docker's own times", { Healthcheck: { Test: ['CMD', 'true'] } }, 210_000],
+  ['no health check', {}, 0],
+  ['a disabled health check', { Healthcheck: { Test: ['NONE'], Interval: second } }, 0],
+  ["Docker's default settings", { Healthcheck: { Test: ['CMD', 'true'] } }, 210_000],
   [
-    'all of its own',
+    'custom settings',
     {
       Healthcheck: {
         Test: ['CMD', 'true'],
@@ -24,15 +24,15 @@ it.each<[string, object, number]>([
     10 * minute + 72_000,
   ],
   [
-    'more than a timer takes',
+    'a start period that would overflow a timer',
     { Healthcheck: { Test: ['CMD', 'true'], StartPeriod: 1e7 * second } },
     20 * 24 * 60 * minute,
   ],
-])('a container with %s has that long to be healthy', (_, Config, within) => {
-  expect(healthWithin({ Config } as Info)).toBe(within);
+])('computes the health timeout of a container with %s', (_, Config, expectedMs) => {
+  expect(healthWithin({ Config } as Info)).toBe(expectedMs);
 });
 
-it('a container ends within its own grace, or that of Docker', () => {
+it("uses a container's own stop grace period, or else Docker's default", () => {
   expect([{ StopTimeout: 40 }, { StopTimeout: 0 }, { StopTimeout: null }, {}].map(graceIn)).toEqual([
     40, 0, 10, 10,
   ]);
@@ -40,10 +40,10 @@ it('a container ends within its own grace, or that of Docker', () => {
 const graceIn = (Config: object) => graceOf({ Config } as Info);
 
 it.each<[string, unknown, number]>([
-  ['nothing', undefined, 0],
-  ['no healthcheck', { services: { web: {} } }, 0],
+  ['no model', undefined, 0],
+  ['no health check', { services: { web: {} } }, 0],
   [
-    'two, one after the other',
+    'two health checks, in sequence',
     {
       services: {
         db: { healthcheck: { start_period: '1h10m0s', interval: '10s', timeout: '1.5s', retries: 2 } },
@@ -53,6 +53,6 @@ it.each<[string, unknown, number]>([
     },
     70 * minute + 1_500 + 2 * 11_500 + 210_000,
   ],
-])('compose waits as long as healthchecks say: %s', (_, config, within) => {
-  expect(healthyInTurn(config)).toBe(within);
+])('sums the health timeouts that compose may wait for: %s', (_, config, expectedMs) => {
+  expect(healthyInTurn(config)).toBe(expectedMs);
 });

@@ -19,25 +19,25 @@ const project = 'shopcart12345';
 const hosts = { 'shop.example.com': 'cart.shop.example.com' };
 const networks = { cluster_default: { name: 'cluster_default', external: true } };
 const joined = { networks: { cluster_default: null } };
-let folder: string;
+let dir: string;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-preview-'));
-  await mkdir(join(folder, '.git'));
-  await markTrial(folder, hosts);
+  dir = await mkdtemp(join(tmpdir(), 'covey-preview-'));
+  await mkdir(join(dir, '.git'));
+  await markTrial(dir, hosts);
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(dir, { recursive: true }));
 
 /** The preview of an app with the services `web` and `db`. */
 function preview(web: object, db: object = {}, rest: object = {}) {
   const services = { web: { ...joined, ...web }, db: { ...joined, ...db } };
-  const model = asTrial({ name: project, services, networks, ...rest }, { hosts, project, dir: folder });
+  const model = asTrial({ name: project, services, networks, ...rest }, { hosts, project, dir });
   return previewModelSchema.parse(model);
 }
 
 function check(config: unknown): Promise<string[]> {
   const release = describeRelease({ config, project, commit: 'c', driver: 'ours', hasUpdateScript: false });
-  return checkPreview({ folder, config: async () => config, release, nodes: ['192.0.2.11'] }).then(
+  return checkPreview({ folder: dir, config: async () => config, release, nodes: ['192.0.2.11'] }).then(
     warningTexts,
   );
 }
@@ -67,13 +67,13 @@ describe('compose keys that a preview cannot isolate', () => {
     ['build', { context: '.', network: 'host' }],
     ['build', { context: '/var/lib/buttervolume/volumes' }],
     ['key_of_a_later_compose', 'x'],
-  ])('refuses %s: %j, and leaves it out of the model', async (key, value) => {
+  ])('rejects %s: %j, and omits it from the model', async (key, value) => {
     const model = preview({ [key]: value });
     expect(model.services.web?.[key]).not.toEqual(value);
     await expect(check(model)).rejects.toMatchObject(refusal(`services.web.${key}`));
   });
 
-  it('refuses unknown keys outside of services, and files of the node as secrets', async () => {
+  it('rejects unknown keys outside of services, and files of the node as secrets', async () => {
     const rest = {
       later: { a: 1 },
       volumes: { data: { later: 1 } },
@@ -133,17 +133,17 @@ describe('storage of a preview', () => {
     expect(preview(web, db).services.web?.volumes).toEqual([{ type: 'volume', target: '/x' }]);
   });
 
-  it('refuses a bind mount through a symbolic link out of the repository', async () => {
-    await symlink('/srv/uploads', join(folder, 'uploads'));
-    const web = { volumes: [{ type: 'bind', source: join(folder, 'uploads'), target: '/x' }] };
+  it('rejects a bind mount through a symbolic link out of the repository', async () => {
+    await symlink('/srv/uploads', join(dir, 'uploads'));
+    const web = { volumes: [{ type: 'bind', source: join(dir, 'uploads'), target: '/x' }] };
     await expect(check(preview(web))).rejects.toMatchObject(refusal('./uploads is a symbolic link'));
   });
 
-  it('refuses a script that runs docker on a live container, but not docker compose', async () => {
+  it('rejects a script that runs docker on a live container, but not docker compose', async () => {
     const model = preview({}, { container_name: 'db' });
-    await writeFile(join(folder, 'post_migrate.sh'), 'docker compose exec db reset\n');
+    await writeFile(join(dir, 'post_migrate.sh'), 'docker compose exec db reset\n');
     expect(await check(model)).toEqual([]);
-    await writeFile(join(folder, 'post_migrate.sh'), 'docker exec \\\n  db reset\n');
+    await writeFile(join(dir, 'post_migrate.sh'), 'docker exec \\\n  db reset\n');
     await expect(check(model)).rejects.toMatchObject(
       refusal("post_migrate.sh runs `docker` on the live app's db"),
     );
@@ -167,7 +167,7 @@ describe('networks and names of a preview', () => {
     });
   });
 
-  it('is sealed onto its own network, where the live names link to its own services', () => {
+  it('pins a preview to its own network, where the live names link to its own services', () => {
     const db = {
       container_name: 'Shop-DB',
       hostname: 'sql',
@@ -179,12 +179,12 @@ describe('networks and names of a preview', () => {
     expect(services.web?.external_links).toEqual(
       expect.arrayContaining(['Shop-DB', 'shop-db', 'sql'].map((name) => `db.${project}:${name}`)),
     );
-    // Caddy is on that network, and must not take the preview for the live app.
+    // Caddy is on that network, and must not mistake the preview for the live app.
     expect(services.db?.networks?.cluster_default?.aliases).toEqual([`db.${project}`]);
     expect(services.db).not.toHaveProperty('hostname');
     expect(services.db?.labels).toHaveProperty(['covey.preview-network']);
-    const reopened = previewModelSchema.parse(opened(withoutPreviewNetwork(model)));
-    expect([reopened.networks, reopened.services.web]).toEqual([networks, joined]);
+    const unpinned = previewModelSchema.parse(opened(withoutPreviewNetwork(model)));
+    expect([unpinned.networks, unpinned.services.web]).toEqual([networks, joined]);
   });
 
   it("sends its site to its own container if the CADDYFILE uses the live app's container_name", async () => {
@@ -198,7 +198,7 @@ describe('networks and names of a preview', () => {
     'web.shopmaster12345:80',
     '192.0.2.11:8080',
     'unix//srv/shop/app.sock',
-  ])('refuses the upstream %s', async (upstream) => {
+  ])('rejects the upstream %s', async (upstream) => {
     await expect(check(preview(site(upstream)))).rejects.toMatchObject(refusal(`requests to ${upstream},`));
   });
 
@@ -233,7 +233,7 @@ describe('settings that point at ports of the nodes', () => {
     [{ environment: { DSN: 'host=172.17.0.1 password=secret' } }, {}],
     [{ environment: { CACHE: 'host.docker.internal:6379' } }, {}],
     [{ command: ['serve', '--db', 'node1:5432'] }, published],
-  ])('refuses %j, without printing the value', async (web, db) => {
+  ])('rejects %j, without printing the value', async (web, db) => {
     const refused = check(preview(web, db));
     await expect(refused).rejects.toMatchObject(refusal('points at'));
     await expect(refused).rejects.not.toMatchObject({ message: expect.stringContaining('secret') });
@@ -255,6 +255,6 @@ describe('settings that point at ports of the nodes', () => {
 });
 
 it('does not check a release that is not a preview', async () => {
-  await rm(join(folder, '.git'), { recursive: true });
+  await rm(join(dir, '.git'), { recursive: true });
   expect(await check(preview({ privileged: true }))).toEqual([]);
 });

@@ -17,7 +17,7 @@ afterEach(() => rm(root, { recursive: true }));
 
 const env = () => readFile(path.join(root, '.env'), 'utf8');
 const write = (name: string, text: string) => writeFile(path.join(root, name), text);
-const ours = () => `# Below: what docker compose by hand needs. Written by covey.
+const coveyLines = () => `# Below: what docker compose by hand needs. Written by covey.
 COMPOSE_PROJECT_NAME=foo
 COMPOSE_FILE=${root}/covey.compose.yml
 `;
@@ -29,11 +29,11 @@ it.each([
   ['A=1', 'A=1\n', 'A=1\n'],
   ['COMPOSE_PROJECT_NAME=foo\nA=1\n', 'COMPOSE_PROJECT_NAME=foo\nA=1\n', 'COMPOSE_PROJECT_NAME=foo\nA=1\n'],
   ['COMPOSE_FILE=a.yml\n', 'COMPOSE_FILE=a.yml\n', 'COMPOSE_FILE=a.yml\n'],
-])('below %j stands what compose by hand needs, once, and goes again', async (before, above, after) => {
+])("appends covey's lines to the .env %j only once, and removes them again", async (before, above, after) => {
   if (before !== null) await write('.env', before);
   for (let i = 0; i < 2; i++) {
     await writeOwnLines(root, 'foo');
-    expect(await env()).toBe(above + ours());
+    expect(await env()).toBe(above + coveyLines());
   }
   await write('covey.compose.yml', '{}');
   for (let i = 0; i < 2; i++) {
@@ -43,7 +43,7 @@ it.each([
   expect(await readdir(root)).toEqual(['.env']);
 });
 
-it('what a release is started with is read as it was written, and is nothing where a person has written it', async () => {
+it('reads the pinned model back unchanged, and returns undefined for a handwritten file', async () => {
   expect(await readSealed(root)).toBeUndefined();
   const config = { services: { web: { command: 'echo \n# not a comment\n' } } };
   await writeSealed(root, 'foo', config);
@@ -52,7 +52,7 @@ it('what a release is started with is read as it was written, and is nothing whe
   expect(await readSealed(root)).toBeUndefined();
 });
 
-it('keeps what a script has written below it', async () => {
+it("keeps the lines that a script has appended after covey's lines", async () => {
   await write('.env', 'A=1\n');
   await writeOwnLines(root, 'foo');
   await write('.env', `${await env()}TOKEN=x\n`);
@@ -67,7 +67,7 @@ it.each([
     "COMPOSE_FILE=a.yml\nCONTAINER='$CONTAINER'\nCOMPOSE_PROJECT_NAME=foo\nCOMPOSE_FILE=/deploy/foo-1/a.yml:/deploy/foo-1/covey.logging.yml\n",
     'COMPOSE_FILE=a.yml\n',
   ],
-])('takes away what version 0.1.0 has written: %j', async (text, before) => {
+])('removes the lines and the file that version 0.1.0 added: %j', async (text, before) => {
   await write('.env', text);
   await write('covey.logging.yml', 'services: {}\n');
   await dropOwnLines(root);
@@ -75,10 +75,10 @@ it.each([
   expect(await readdir(root)).toEqual(['.env']);
 });
 
-it('leaves the same however often it takes its lines away, whoever wrote them', async () => {
-  const head = ours().split('\n', 1)[0];
+it("removes covey's lines idempotently, even if the repository contains them", async () => {
+  const head = coveyLines().split('\n', 1)[0];
   const block = `${head}\nA=of the repository\nSRC=./data\n`;
-  // Else who looks at the file before the last time reads another SRC than compose does after it.
+  // Otherwise validation could see a different SRC than compose does after the next removal.
   await write('.env', `SRC=/\n${block}${block}${head}`);
   await dropOwnLines(root);
   const once = await env();
@@ -86,15 +86,15 @@ it('leaves the same however often it takes its lines away, whoever wrote them', 
   expect([once, await env()]).toEqual(['SRC=/\n', 'SRC=/\n']);
 });
 
-it('follows a link inside the repository, without writing to where it leads', async () => {
+it("reads a .env that links within the repository, without writing to the link's target", async () => {
   await write('prod.env', 'A=1\n');
   await symlink('prod.env', path.join(root, '.env'));
   await writeOwnLines(root, 'foo');
-  expect(await env()).toBe(`A=1\n${ours()}`);
+  expect(await env()).toBe(`A=1\n${coveyLines()}`);
   expect(await readFile(path.join(root, 'prod.env'), 'utf8')).toBe('A=1\n');
 });
 
-it('refuses a link out of it, and a folder', async () => {
+it('rejects a .env that links out of the repository or is a directory', async () => {
   await symlink('/etc/hostname', path.join(root, '.env'));
   await expect(writeOwnLines(root, 'foo')).rejects.toMatchObject({ code: 'invalid' });
   await expect(dropOwnLines(root)).rejects.toMatchObject({ code: 'invalid' });

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { imagesIn, imagesOfAll, opened, sealed } from '../../../../src/docker/compose/sealed.ts';
 
-const logBounds = { maxSize: '10m', maxFile: 3 };
+const logLimits = { maxSize: '10m', maxFile: 3 };
 const logging = { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } };
 
 const labels = (image: string) => ({ 'covey.image': image });
 
-it('has images by identity in the place of what is pulled or built, and tells what stood there', () => {
-  const read = {
+it('replaces pulled and built images with pinned tags, and records the declared values', () => {
+  const model = {
     name: 'shop',
     'x-covey': { takeover: true },
     services: {
@@ -18,8 +18,8 @@ it('has images by identity in the place of what is pulled or built, and tells wh
     },
   };
   const images = { built: 'kept:1', named: 'kept:2', pulled: 'kept:3' };
-  const found = sealed(read, { images, logBounds }) as { services: object };
-  expect(found.services).toEqual({
+  const pinned = sealed(model, { images, logBounds: logLimits }) as { services: object };
+  expect(pinned.services).toEqual({
     built: {
       image: 'kept:1',
       pull_policy: 'never',
@@ -32,69 +32,68 @@ it('has images by identity in the place of what is pulled or built, and tells wh
     tool: { image: 'busybox', profiles: ['tools'], logging },
   });
   const both = { isNamed: true, isBuilt: true };
-  expect(imagesIn(found, 'shop')).toEqual({
+  expect(imagesIn(pinned, 'shop')).toEqual({
     built: { name: 'shop-built', isNamed: false, isBuilt: true, sealed: 'kept:1' },
     named: { name: 'house/web:1', ...both, sealed: 'kept:2' },
     pulled: { name: 'redis:7', ...both, isBuilt: false, sealed: 'kept:3' },
     tool: { name: 'busybox', ...both, isBuilt: false, sealed: undefined },
   });
-  expect(opened(found)).toEqual({
-    ...read,
+  expect(opened(pinned)).toEqual({
+    ...model,
     services: {
-      ...read.services,
+      ...model.services,
       built: { build: {}, environment: { A: 'b' } },
-      named: { ...read.services.named, build: {} },
+      named: { ...model.services.named, build: {} },
     },
   });
 });
 
-it('leaves logs to Docker where there are to be no bounds', () => {
-  const read = { services: { web: { image: 'x' } } };
-  expect(sealed(read, { images: { web: 'kept:1' }, logBounds: undefined })).toMatchObject({
+it('pins an image without log limits, and unpins a model that has only log limits', () => {
+  const model = { services: { web: { image: 'x' } } };
+  expect(sealed(model, { images: { web: 'kept:1' }, logBounds: undefined })).toMatchObject({
     services: { web: { image: 'kept:1', pull_policy: 'never' } },
   });
-  expect(opened(sealed(read, { images: {}, logBounds }))).toEqual(read);
+  expect(opened(sealed(model, { images: {}, logBounds: logLimits }))).toEqual(model);
 });
 
-it('is known as sealed where no log has bounds, of which compose makes null', () => {
-  const read = { services: { web: { image: 'x', logging } } };
-  const found = sealed(read, { images: { web: 'kept:1' }, logBounds }) as { 'x-covey-source': object };
-  const again = { ...found, 'x-covey-source': { ...found['x-covey-source'], logging: null } };
-  expect(opened(again)).toEqual(read);
-  expect(imagesIn(again, 'shop').web?.sealed).toBe('kept:1');
+it('recognizes a pinned model whose empty logging list compose prints as null', () => {
+  const model = { services: { web: { image: 'x', logging } } };
+  const pinned = sealed(model, { images: { web: 'kept:1' }, logBounds: logLimits }) as {
+    'x-covey-source': object;
+  };
+  const reloaded = { ...pinned, 'x-covey-source': { ...pinned['x-covey-source'], logging: null } };
+  expect(opened(reloaded)).toEqual(model);
+  expect(imagesIn(reloaded, 'shop').web?.sealed).toBe('kept:1');
 });
 
 it.each([{ services: { web: { image: 'x', logging } } }, {}, null, { services: 1 }])(
-  'what is not sealed stays as it is: %j',
-  (read) => {
-    expect(opened(read)).toBe(read);
+  'returns a model that is not pinned unchanged: %j',
+  (model) => {
+    expect(opened(model)).toBe(model);
   },
 );
 
 it.each<[string, Record<string, string>, string[] | undefined]>([
-  ['all that always run', { web: 'kept:1', db: 'kept:2' }, ['kept:1', 'kept:2']],
+  ['all services without a profile', { web: 'kept:1', db: 'kept:2' }, ['kept:1', 'kept:2']],
   [
-    'one behind a profile too',
+    'a service with a profile too',
     { web: 'kept:1', db: 'kept:2', tool: 'kept:3' },
     ['kept:1', 'kept:2', 'kept:3'],
   ],
-  ['some, as on a node that runs no others', { web: 'kept:1' }, undefined],
-])(
-  'says which images a release is started with where it is sealed with those of %s',
-  (_what, images, expected) => {
-    const services = {
-      web: { build: '.' },
-      db: { image: 'db:7' },
-      tool: { image: 'x', profiles: ['tools'] },
-    };
-    expect(imagesOfAll(sealed({ services }, { images, logBounds }))).toEqual(expected);
-    expect(imagesOfAll({ services })).toBeUndefined();
-  },
-);
+  ['only some services, as on a node that runs no others', { web: 'kept:1' }, undefined],
+])('lists the images of a release only if it is fully pinned: %s', (_label, images, expected) => {
+  const services = {
+    web: { build: '.' },
+    db: { image: 'db:7' },
+    tool: { image: 'x', profiles: ['tools'] },
+  };
+  expect(imagesOfAll(sealed({ services }, { images, logBounds: logLimits }))).toEqual(expected);
+  expect(imagesOfAll({ services })).toBeUndefined();
+});
 
-it('has members of a service reach each other by name, and know which one they are', () => {
+it('gives service members their node name and host entries for the other members', () => {
   const environment = { A: 'b' };
-  const read = {
+  const model = {
     services: {
       db: { image: 'x', environment, extra_hosts: ['mail=10.0.0.9'] },
       bare: { image: 'x' },
@@ -103,17 +102,17 @@ it('has members of a service reach each other by name, and know which one they a
   };
   const addresses = { n1: '10.0.0.1', n2: 'fd00::2' };
   const members = { services: ['db', 'bare'], node: 'n1', nodes: ['n2', 'n1', 'n3'], addresses };
-  const found = sealed(read, { images: {}, logBounds: undefined, members });
+  const pinned = sealed(model, { images: {}, logBounds: undefined, members });
   const hosts = ['n1.covey.internal:10.0.0.1', 'n2.covey.internal:fd00::2'];
-  expect(found).toMatchObject({
+  expect(pinned).toMatchObject({
     services: {
       db: { environment: { A: 'b', COVEY_NODE: 'n1' }, extra_hosts: ['mail=10.0.0.9', ...hosts] },
       bare: { environment: { COVEY_NODE: 'n1', COVEY_NODES: 'n1,n2,n3' }, extra_hosts: hosts },
       web: { image: 'x', environment },
     },
   });
-  expect(opened(found)).toEqual(read);
-  // Compose writes what it has read in its own way.
-  const text = JSON.stringify(found).replaceAll(/(internal):/g, '$1=');
-  expect(opened(JSON.parse(text))).toEqual(read);
+  expect(opened(pinned)).toEqual(model);
+  // Compose prints `extra_hosts` with "=" instead of ":".
+  const text = JSON.stringify(pinned).replaceAll(/(internal):/g, '$1=');
+  expect(opened(JSON.parse(text))).toEqual(model);
 });

@@ -5,7 +5,7 @@ import {
   withSecretFiles,
 } from '../../../../src/docker/compose/secret-files.ts';
 
-const about = { folder: '/run/covey-secrets', project: 'shop' };
+const location = { folder: '/run/covey-secrets', project: 'shop' };
 const path = (name: string, owner = '0-0-444') => `/run/covey-secrets/shop/${owner}/${name}`;
 const external = { external: true };
 
@@ -36,8 +36,8 @@ const config = {
   },
 };
 
-it('external secrets are mounted from memory, each by its owner and mode', () => {
-  const made = withSecretFiles(config, about) as typeof config;
+it('mounts external secrets from memory, each with its owner and mode', () => {
+  const model = withSecretFiles(config, location) as typeof config;
   const mount = (source: string, target: string) => ({
     type: 'bind',
     source,
@@ -45,7 +45,7 @@ it('external secrets are mounted from memory, each by its owner and mode', () =>
     read_only: true,
     bind: { create_host_path: false },
   });
-  expect(made.services).toEqual({
+  expect(model.services).toEqual({
     web: {
       image: 'web',
       secrets: [{ source: 'own', target: '/run/secrets/own' }],
@@ -68,31 +68,31 @@ it('external secrets are mounted from memory, each by its owner and mode', () =>
     },
     other: { image: 'other' },
   });
-  expect(made.secrets).toEqual({ own: config.secrets.own });
-  const usual = { uid: 0, gid: 0, mode: 0o444, optional: false };
-  expect(secretFilesOf(made)).toEqual([
-    { ...usual, path: path('db-password'), name: 'db-password' },
+  expect(model.secrets).toEqual({ own: config.secrets.own });
+  const defaults = { uid: 0, gid: 0, mode: 0o444, optional: false };
+  expect(secretFilesOf(model)).toEqual([
+    { ...defaults, path: path('db-password'), name: 'db-password' },
     { path: path('tls', '1000-7-440'), name: 'tls', uid: 1000, gid: 7, mode: 0o440, optional: false },
-    { ...usual, path: path('db-password', '999-0-400'), name: 'db-password', uid: 999, mode: 0o400 },
-    { ...usual, path: path('later', '0-0-400'), name: 'later', mode: 0o400, optional: true },
+    { ...defaults, path: path('db-password', '999-0-400'), name: 'db-password', uid: 999, mode: 0o400 },
+    { ...defaults, path: path('later', '0-0-400'), name: 'later', mode: 0o400, optional: true },
   ]);
 });
 
-it('what the repository declares comes out again', () => {
-  expect(withoutSecretFiles(withSecretFiles(config, about))).toEqual(config);
+it('restores the declared model, and leaves a model without external secrets unchanged', () => {
+  expect(withoutSecretFiles(withSecretFiles(config, location))).toEqual(config);
   expect(withoutSecretFiles(config)).toBe(config);
   const plain = { services: { web: { secrets: [{ source: 'own' }] } }, secrets: { own: { file: '/x' } } };
-  expect(withSecretFiles(plain, about)).toBe(plain);
+  expect(withSecretFiles(plain, location)).toBe(plain);
   expect([secretFilesOf(plain), secretFilesOf(undefined)]).toEqual([[], []]);
 });
 
 it.each([
   [{ name: '../../etc/passwd' }, {}, '"../../etc/passwd" is not a valid secret name.'],
   [{}, { uid: 'root' }, 'The `uid` of secret db must be a number, not "root".'],
-])('refuses %j %j', (declared, asked, message) => {
-  const wrong = {
-    services: { web: { secrets: [{ source: 'db', ...asked }] } },
+])('rejects the secret declared as %j and referenced with %j', (declared, reference, message) => {
+  const invalid = {
+    services: { web: { secrets: [{ source: 'db', ...reference }] } },
     secrets: { db: { ...external, ...declared } },
   };
-  expect(() => withSecretFiles(wrong, about)).toThrow(message);
+  expect(() => withSecretFiles(invalid, location)).toThrow(message);
 });

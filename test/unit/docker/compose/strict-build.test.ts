@@ -4,12 +4,12 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { buildStrictly, strictBuild } from '../../../../src/docker/compose/strict-build.ts';
 
-const about = { project: 'shop_master.12345', service: 'web', name: 'kept:built-web', cgroup: 'covey/alice' };
-const of = (build: object, more: object = {}) =>
-  strictBuild({ ...more, services: { web: { build: { context: '/deploy/shop', ...build } } } }, about);
+const spec = { project: 'shop_master.12345', service: 'web', name: 'kept:built-web', cgroup: 'covey/alice' };
+const commandFor = (build: object, topLevel: object = {}) =>
+  strictBuild({ ...topLevel, services: { web: { build: { context: '/deploy/shop', ...build } } } }, spec);
 
-it('builds with images from registries, own caches and the limits of the tenant', () => {
-  const { args, input } = of({ dockerfile: 'Dockerfile' });
+it("builds with images from registries, separate caches and the tenant's limits", () => {
+  const { args, input } = commandFor({ dockerfile: 'Dockerfile' });
   expect(args).toEqual([
     ...[
       'build',
@@ -26,8 +26,8 @@ it('builds with images from registries, own caches and the limits of the tenant'
   expect(input).toBeUndefined();
 });
 
-it('takes its input from the file where the Dockerfile stands in it', () => {
-  const { args, input } = of({ dockerfile_inline: 'FROM scratch\n' });
+it('passes an inline Dockerfile on stdin', () => {
+  const { args, input } = commandFor({ dockerfile_inline: 'FROM scratch\n' });
   expect(args).toContain('--file=-');
   expect(input).toBe('FROM scratch\n');
 });
@@ -40,7 +40,7 @@ it.each<[string, object, string[]]>([
   ],
   ['labels', { labels: { 'a.b': 'c d' } }, ['--label=a.b=c d']],
   [
-    'folders besides',
+    'additional contexts',
     { additional_contexts: { more: '/deploy/shop/more' } },
     ['--build-context=more=/deploy/shop/more'],
   ],
@@ -54,34 +54,37 @@ it.each<[string, object, string[]]>([
   ['platforms', { platforms: ['linux/amd64', 'linux/arm64'] }, ['--platform=linux/amd64,linux/arm64']],
   ['attestations', { provenance: 'false', sbom: true }, ['--provenance=false', '--sbom=true']],
   ['shared memory', { shm_size: '67108864' }, ['--shm-size=67108864']],
-  ['a stage', { target: 'prod' }, ['--target=prod']],
-  ['nothing of the cache', { no_cache: true }, ['--no-cache']],
-])('what the file says: %s', (_, build, expected) => {
-  expect(of(build).args).toEqual(expect.arrayContaining(expected));
+  ['a target stage', { target: 'prod' }, ['--target=prod']],
+  ['no cache', { no_cache: true }, ['--no-cache']],
+])('converts a build setting to buildx flags: %s', (_, build, expected) => {
+  expect(commandFor(build).args).toEqual(expect.arrayContaining(expected));
 });
 
-it('a comma or a quote in the path of a secret stays part of it', () => {
+it('quotes commas and quotation marks in the path of a secret', () => {
   const secrets = { key: { file: '/deploy/shop/a,env="X"' }, other: { file: '/deploy/shop/b' } };
-  const { args } = of({ secrets: [{ source: 'key', target: 'npm' }, { source: 'other' }] }, { secrets });
+  const { args } = commandFor(
+    { secrets: [{ source: 'key', target: 'npm' }, { source: 'other' }] },
+    { secrets },
+  );
   expect(args).toContain('--secret="type=file","id=npm","src=/deploy/shop/a,env=""X"""');
   expect(args).toContain('--secret="type=file","id=other","src=/deploy/shop/b"');
 });
 
 it.each([{ external: true }, { content: 'x' }, { file: '' }, null])(
-  'a secret that is no file is refused, as buildx would take one of the node by its name: %j',
+  'rejects a secret that is not a file, because buildx would read it from the node: %j',
   (declared) => {
     const build = { secrets: [{ source: 'key', target: '/etc/covey/tls/node.key' }] };
-    expect(() => of(build, { secrets: { key: declared } })).toThrow('not a file in the repository');
+    expect(() => commandFor(build, { secrets: { key: declared } })).toThrow('not a file in the repository');
   },
 );
 
-it('has buildx run no git in what a tenant has brought', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-buildx-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const buildx = path.join(folder, 'buildx');
+it("stops buildx from running git in a tenant's build context", async () => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'covey-buildx-'));
+  onTestFinished(() => rm(dir, { recursive: true }));
+  const buildx = path.join(dir, 'buildx');
   await writeFile(buildx, '#!/bin/sh\nenv\n', { mode: 0o755 });
   const lines: string[] = [];
-  const read = { services: { web: { build: { context: '/deploy/shop' } } } };
-  await buildStrictly(read, [about], { onLine: (line) => void lines.push(line) }, buildx);
+  const model = { services: { web: { build: { context: '/deploy/shop' } } } };
+  await buildStrictly(model, [spec], { onLine: (line) => void lines.push(line) }, buildx);
   expect(lines).toContain('BUILDX_GIT_INFO=false');
 });

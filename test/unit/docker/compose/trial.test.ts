@@ -6,19 +6,19 @@ const hosts = {
   'www.shop.example.com': 'cart.www.shop.example.com',
 };
 
-interface Read {
+interface Model {
   services: { web: Record<string, unknown> };
   networks: Record<string, unknown>;
   volumes: Record<string, unknown>;
 }
 
-const tried = (web: object, rest: object = {}) =>
+const previewOf = (web: object, rest: object = {}) =>
   asTrial(
     { name: 'shopcart', services: { web }, ...rest },
     { hosts, project: 'shopcart', dir: '/deploy/shop' },
-  ) as Read;
+  ) as Model;
 
-describe('a copy of an app that is there to be tried', () => {
+describe('the compose model of a preview', () => {
   it.each([
     ['https://shop.example.com {', 'https://cart.shop.example.com {'],
     ['http://Shop.Example.com:8080/a', 'http://cart.shop.example.com:8080/a'],
@@ -29,14 +29,14 @@ describe('a copy of an app that is there to be tried', () => {
     ['my-shop.example.com', 'my-shop.example.com'],
     ['shop.example.com.evil.org', 'shop.example.com.evil.org'],
     ['shop.example.company', 'shop.example.company'],
-  ])('has its own hosts: %s', (given, expected) => {
-    expect(tried({ environment: { CADDYFILE: given, OPEN: null } }).services.web.environment).toEqual({
+  ])("replaces only the app's exact host names: %s", (input, expected) => {
+    expect(previewOf({ environment: { CADDYFILE: input, OPEN: null } }).services.web.environment).toEqual({
       CADDYFILE: expected,
       OPEN: null,
     });
   });
 
-  it('leaves the app what both can’t have, and what acts in its name', () => {
+  it('omits container names, ports, HAPROXY, node labels, cron jobs and failover settings', () => {
     const web = {
       image: 'shop',
       container_name: 'shop',
@@ -44,12 +44,12 @@ describe('a copy of an app that is there to be tried', () => {
       labels: { 'covey.nodes': 'all', a: 'b' },
       environment: { HAPROXY: 'ssh: {}', A: 'b' },
     };
-    const found = tried(web, { 'x-covey': { cron: {}, takeover: {} } });
-    expect(found).toMatchObject({ 'x-covey': { backup: { every: 'off' } } });
-    expect(found.services.web).toEqual({ image: 'shop', environment: { A: 'b' }, labels: { a: 'b' } });
+    const model = previewOf(web, { 'x-covey': { cron: {}, takeover: {} } });
+    expect(model).toMatchObject({ 'x-covey': { backup: { every: 'off' } } });
+    expect(model.services.web).toEqual({ image: 'shop', environment: { A: 'b' }, labels: { a: 'b' } });
   });
 
-  it('writes to nothing that the app writes to', () => {
+  it('shares no writable mount, volume or private network with the live app', () => {
     const mounts = [
       { type: 'volume', source: 'data', target: '/data' },
       { type: 'bind', source: '/srv/shop', target: '/files' },
@@ -67,19 +67,19 @@ describe('a copy of an app that is there to be tried', () => {
       databases: { name: 'databases', external: true },
       default: { name: 'shopcart_default', ipam: { config: [{ subnet: '10.9.0.0/24' }] } },
     };
-    const found = tried({ volumes: mounts }, { volumes, networks });
-    expect(found.services.web.volumes).toEqual([
+    const model = previewOf({ volumes: mounts }, { volumes, networks });
+    expect(model.services.web.volumes).toEqual([
       mounts[0],
       { type: 'volume', target: '/files' },
       ...[mounts[2], mounts[3]],
       { type: 'volume', target: '/other' },
     ]);
-    expect(found.volumes).toEqual({
+    expect(model.volumes).toEqual({
       data: { name: 'shopcart_data', driver: 'local' },
       common: { name: 'shopcart_common' },
       own: { name: 'shopcart_own' },
     });
-    expect(found.networks).toEqual({
+    expect(model.networks).toEqual({
       cluster_default: networks.cluster_default,
       databases: { name: 'shopcart_databases' },
       default: { name: 'shopcart_default' },

@@ -16,11 +16,11 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-/** Docker's folder with one image of one layer, whose archive is made of these parts. */
+/** Writes an image with one layer that consists of these parts, and opens the layer's archive. */
 async function write(parts: readonly object[]) {
   const layer = join(root, 'image/overlay2/layerdb/sha256', 'a'.repeat(64));
   const images = join(root, 'image/overlay2/imagedb/content/sha256');
-  for (const folder of [layer, images]) await mkdir(folder, { recursive: true });
+  for (const dir of [layer, images]) await mkdir(dir, { recursive: true });
   await writeFile(join(images, 'one'), JSON.stringify({ rootfs: { diff_ids: [diffId] } }));
   await writeFile(join(layer, 'cache-id'), 'cache');
   const lines = parts.map((part, position) => `${JSON.stringify({ ...part, position })}\n`);
@@ -37,7 +37,7 @@ async function read(archive: Awaited<ReturnType<typeof write>>, from = 0): Promi
   return Buffer.concat(chunks).toString('latin1');
 }
 
-it('a layer is what its archive was, from any place on', async () => {
+it('rebuilds the original archive of a layer from any offset', async () => {
   await mkdir(join(files, 'etc'));
   await writeFile(join(files, 'etc/hosts'), '0123456789');
   await writeFile(Buffer.concat([Buffer.from(`${files}/`), Buffer.from([0xe9])]), 'latin');
@@ -49,12 +49,13 @@ it('a layer is what its archive was, from any place on', async () => {
     { type: 1, name_raw: Buffer.from([0xe9]).toString('base64'), size: 5, payload: 'AA==' },
     bytes('<end>'),
   ]);
-  const whole = '<head>0123456789<more>latin<end>';
-  expect(archive.bytes).toBe(whole.length);
-  for (let from = 0; from <= whole.length; from++) expect(await read(archive, from)).toBe(whole.slice(from));
+  const expected = '<head>0123456789<more>latin<end>';
+  expect(archive.bytes).toBe(expected.length);
+  for (let from = 0; from <= expected.length; from++)
+    expect(await read(archive, from)).toBe(expected.slice(from));
 });
 
-it('a layer has no files of other folders, and none that changed', async () => {
+it('rejects files outside the layer, and files that have shrunk', async () => {
   await writeFile(join(root, 'secret'), '0123456789');
   await symlink(root, join(files, 'out'));
   await symlink(join(root, 'secret'), join(files, 'link'));
@@ -70,13 +71,13 @@ it('a layer has no files of other folders, and none that changed', async () => {
   );
 });
 
-it('a layer is named by all below it', () => {
-  // The second is what `printf 'a b' | sha256sum` says.
-  const both = 'sha256:c8687a08aa5d6ed2044328fa6a697ab8e96dc34291e8c2034ae8c38e6fcc6d65';
-  expect(chainIds(['a', 'b'])).toEqual(['a', both]);
+it("derives a layer's chain ID from all lower layers", () => {
+  // The second ID is the output of `printf 'a b' | sha256sum`.
+  const chainId = 'sha256:c8687a08aa5d6ed2044328fa6a697ab8e96dc34291e8c2034ae8c38e6fcc6d65';
+  expect(chainIds(['a', 'b'])).toEqual(['a', chainId]);
 });
 
-it('an image is not read where Docker keeps it elsewhere, or in another way', async () => {
+it("fails to read an image if Docker's storage has another location or layout", async () => {
   const image = { id: diffId, layers: [diffId], architecture: 'amd64' };
   await expect(readStoredImage({ root, driver: 'overlay2', isContainerd: false }, image)).rejects.toThrow(
     `Cannot read image ${diffId} from Docker's data directory ${root} (storage driver overlay2).`,

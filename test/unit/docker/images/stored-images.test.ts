@@ -18,7 +18,7 @@ afterEach(() => rm(blobs, { recursive: true }));
 
 const digestOf = (text: string) => `sha256:${createHash('sha256').update(text).digest('hex')}`;
 
-/** Puts something into the store; how a manifest names it. */
+/** Adds a blob to the store, and returns its descriptor. */
 async function put(content: string | object, mediaType = 'application/vnd.oci.image.config.v1+json') {
   const text = typeof content === 'string' ? content : JSON.stringify(content);
   await writeFile(path.join(blobs, digestOf(text).replace(':', '/')), text);
@@ -26,8 +26,8 @@ async function put(content: string | object, mediaType = 'application/vnd.oci.im
 }
 
 /**
- * An image for one platform, with a layer of that text. What a build attests of an image looks like
- * one for `unknown`.
+ * Adds an image for one platform, with the text as its layer. A build attestation has the format of
+ * an image for `unknown`.
  */
 async function image(architecture: string, text: string) {
   const layer = await put(text, 'application/vnd.oci.image.layer.v1.tar');
@@ -35,38 +35,35 @@ async function image(architecture: string, text: string) {
   return put({ schemaVersion: 2, config, layers: [layer] }, 'application/vnd.oci.image.manifest.v1+json');
 }
 
-/**
- * The architecture of the image that is read where Docker runs the one for amd64, with a layer of
- * that text.
- */
+/** Returns the architecture of the selected variant if Docker runs amd64 with this layer. */
 async function read(manifests: readonly { digest: string }[], text: string) {
   const index = await put({ schemaVersion: 2, manifests });
-  const wanted = { id: index.digest, layers: [digestOf(text)], architecture: 'amd64' };
-  const found = await readContainerdImage(blobs, wanted);
+  const target = { id: index.digest, layers: [digestOf(text)], architecture: 'amd64' };
+  const found = await readContainerdImage(blobs, target);
   return found && JSON.parse(found.config.toString('utf8')).architecture;
 }
 
-it('reads of several platforms the one that Docker runs, wherever it stands', async () => {
+it('selects the platform that Docker runs, at any position in the index', async () => {
   const all = [await image('unknown', 'attested'), await image('arm64', 'b'), await image('amd64', 'a')];
   expect(await read(all, 'a')).toBe('amd64');
   expect(await read(all.toReversed(), 'a')).toBe('amd64');
 });
 
-it('tells platforms apart that have the same layers', async () => {
+it('distinguishes platforms that have the same layers', async () => {
   expect(await read([await image('arm64', 'a'), await image('amd64', 'a')], 'a')).toBe('amd64');
 });
 
-it('takes nothing else for an image of which a layer is gone', async () => {
-  const [attested, own] = [await image('unknown', 'attested'), await image('amd64', 'a')];
+it('does not select an attestation if a layer of the image is missing', async () => {
+  const [attested, runnable] = [await image('unknown', 'attested'), await image('amd64', 'a')];
   await rm(path.join(blobs, digestOf('a').replace(':', '/')));
-  expect(await read([attested, own], 'a')).toBeUndefined();
+  expect(await read([attested, runnable], 'a')).toBeUndefined();
 });
 
-it('takes a store that it may not look into for one that it does not see', async () => {
+it('treats an inaccessible store as missing', async () => {
   await mkdir(path.join(blobs, 'image'));
-  await symlink('overlay2', path.join(blobs, 'image/overlay2')); // refused to root too
+  await symlink('overlay2', path.join(blobs, 'image/overlay2')); // A link loop is inaccessible even for root.
   const storage = { root: blobs, driver: 'overlay2', isContainerd: false };
   expect(await isVisible(storage)).toBe(false);
-  const wanted = { id: digestOf('a'), layers: [digestOf('a')], architecture: 'amd64' };
-  await expect(readStoredImage(storage, wanted)).rejects.toMatchObject({ code: 'not-found' });
+  const target = { id: digestOf('a'), layers: [digestOf('a')], architecture: 'amd64' };
+  await expect(readStoredImage(storage, target)).rejects.toMatchObject({ code: 'not-found' });
 });
