@@ -2,53 +2,56 @@ import { CoveyError } from '../lib/errors.ts';
 import type { Fetched } from './call.ts';
 import { redactUrl } from './names.ts';
 
-/** @param what each repository, with the place that names it */
-export function notAllowed(...what: string[]): CoveyError {
-  return new CoveyError('denied', `The app is not allowed to use ${what.join(' or ')}.`, {
+/**
+ * Creates the `denied` error for repositories that an app may not use.
+ * @param descriptions each repository, with the location that refers to it
+ */
+export function notAllowed(...descriptions: string[]): CoveyError {
+  return new CoveyError('denied', `The app is not allowed to use ${descriptions.join(' or ')}.`, {
     hint: 'Commit the files to an allowed repository, or ask a cluster admin to add the URL to the allowed repositories.',
   });
 }
 
-/** A repository that a file of another one names, by `[submodule "lib"] url = …`, say. */
-interface NamedUrl {
+/** A repository that a file in another repository refers to, as in `[submodule "lib"] url = …`. */
+export interface UrlReference {
   url: string;
-  /** What stands in the file on the line that names it. */
+  /** Text by which to find the line of the reference in the file. */
   text: string;
   what: string;
 }
 
-/** @throws CoveyError `denied` with file and line of all that are not allowed */
+/** @throws CoveyError `denied` with the file and line of each URL that is not allowed */
 export async function assertAllowed(
-  fetched: Fetched,
-  about: { commit: string; file: string; named: readonly NamedUrl[]; allows: (url: string) => boolean },
+  git: Fetched,
+  options: { commit: string; file: string; named: readonly UrlReference[]; allows: (url: string) => boolean },
 ): Promise<void> {
-  const { commit, file, named, allows } = about;
-  const refused = named.filter(({ url }) => !allows(url));
-  if (refused.length === 0) return;
-  const lines = (await fetched(['cat-file', 'blob', `${commit}:${file}`])).stdout.split('\n');
+  const { commit, file, named, allows } = options;
+  const denied = named.filter(({ url }) => !allows(url));
+  if (denied.length === 0) return;
+  const lines = (await git(['cat-file', 'blob', `${commit}:${file}`])).stdout.split('\n');
   throw notAllowed(
-    ...refused.map(({ url, text, what }) => {
-      const at = lines.findIndex((line) => line.includes(text)) + 1;
-      return `${what} ${redactUrl(url)} (${file}${at === 0 ? '' : `:${at}`})`;
+    ...denied.map(({ url, text, what: description }) => {
+      const lineNumber = lines.findIndex((line) => line.includes(text)) + 1;
+      return `${description} ${redactUrl(url)} (${file}${lineNumber === 0 ? '' : `:${lineNumber}`})`;
     }),
   );
 }
 
 /**
- * The servers from which `.lfsconfig` has Git LFS load files: it would ask them with the node's own
- * key. @throws CoveyError as `assertAllowed`
+ * Checks the Git LFS servers in `.lfsconfig`, which git would contact with the node's own key.
+ * @throws CoveyError as `assertUrlsAllowed`
  */
 export async function assertLfsAllowed(
-  fetched: Fetched,
+  git: Fetched,
   commit: string,
   allows: (url: string) => boolean,
 ): Promise<void> {
   const file = '.lfsconfig';
-  const there = await fetched(['cat-file', '-e', `${commit}:${file}`], { accept: [0, 1, 128] });
-  if (there.exitCode !== 0) return;
+  const lookup = await git(['cat-file', '-e', `${commit}:${file}`], { accept: [0, 1, 128] });
+  if (lookup.exitCode !== 0) return;
   const args = ['config', '--null', `--blob=${commit}:${file}`, '--get-regexp', 'url$'];
-  const { stdout } = await fetched(args, { accept: [0, 1] }); // 1: there is none
+  const { stdout } = await git(args, { accept: [0, 1] }); // Exit code 1 means no match.
   const urls = stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
-  const named = urls.map((url) => ({ url, text: url, what: 'Git LFS files from' }));
-  await assertAllowed(fetched, { commit, file, named, allows });
+  const named: UrlReference[] = urls.map((url) => ({ url, text: url, what: 'Git LFS files from' }));
+  await assertAllowed(git, { commit, file, named, allows });
 }

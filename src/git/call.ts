@@ -6,23 +6,23 @@ import { gitConfigEnv } from '../lib/git-config.ts';
 import { redactUrl } from './names.ts';
 
 export interface GitSettings {
-  /** Folder with `known_hosts` and, if the operator gave one, the private key `id`. */
+  /** The directory with `known_hosts` and, if the operator provided one, the private key `id`. */
   sshFolder?: string;
-  /** Takes `file://` too, for tests. */
+  /** Also allows `file://` URLs, for tests. */
   allowFile?: boolean;
-  /** Until `resolve` gives up, milliseconds. */
+  /** The timeout of `resolve`. */
   resolveTimeoutMs?: number;
-  /** How long a web server may send nothing at all until a transfer ends, seconds. */
+  /** A transfer is aborted if an HTTP server sends nothing for this long. */
   silenceSeconds?: number;
-  /** Until `checkout` gives up, milliseconds. */
+  /** The timeout of `checkout`. */
   checkoutTimeoutMs?: number;
-  /** Added to git's environment (`https_proxy`, say). */
+  /** Extra environment for git, such as `https_proxy`. */
   env?: Readonly<Record<string, string>>;
 }
 
 interface GitCallOptions extends Pick<RunOptions, 'accept' | 'cwd' | 'env' | 'input' | 'onLine' | 'signal'> {
   timeoutMs: number;
-  /** Git's settings for this call, in its environment: no list of processes shows them. */
+  /** Git settings for this call. They are passed in the environment, so `ps` does not show them. */
   config?: Readonly<Record<string, string>>;
 }
 
@@ -34,47 +34,51 @@ export type CallGit = (args: readonly string[], options: GitCallOptions) => Prom
 
 export type CallOptions = Omit<GitCallOptions, 'signal' | 'timeoutMs'>;
 
-/** Runs git in a repository of which a commit was fetched. */
+/** Runs git in a repository into which a commit has been fetched. */
 export type Fetched = (args: readonly string[], options?: CallOptions) => Promise<RunOutcome>;
 
-/** How git may reach a repository and its submodules, whose URLs the repository gives. */
+/** The protocols allowed for a repository and for its submodules, whose URLs it controls. */
 const PROTOCOLS = ['https', 'http', 'ssh', 'git'];
 
 export function makeCallGit(settings: GitSettings & { protocols?: readonly string[] }): CallGit {
   const { sshFolder = '/etc/covey/ssh', allowFile = false, env: extraEnv = {} } = settings;
   const { protocols = allowFile ? [...PROTOCOLS, 'file'] : PROTOCOLS } = settings;
-  // A server that packs sends a sign of life every 5 s: who says nothing for 30 s has gone.
-  const { silenceSeconds = 30 } = settings;
+  // A server sends a keepalive every 5 s while it builds a pack, so 30 s without data means that it
+  // is gone.
+  const { silenceSeconds: idleTimeoutSeconds = 30 } = settings;
   return async (args, { config = {}, env = {}, ...options }) => {
     const environment = {
       ...extraEnv,
       GIT_TERMINAL_PROMPT: '0',
       GIT_ASKPASS: 'true',
       GIT_SSH_COMMAND: await sshCommand(sshFolder),
-      // Bytes a second: less than one is none.
+      // In bytes per second, so only a transfer without any data is too slow.
       GIT_HTTP_LOW_SPEED_LIMIT: '1',
-      GIT_HTTP_LOW_SPEED_TIME: String(silenceSeconds),
+      GIT_HTTP_LOW_SPEED_TIME: String(idleTimeoutSeconds),
       GIT_ALLOW_PROTOCOL: protocols.join(':'),
       ...gitConfigEnv(config),
       ...env,
     };
-    const more = { env: environment, redact: redactUrl, label: `git ${args[0]}` };
-    return withUsualModes(() => run('git', args, { ...options, ...more }));
+    const runOptions = { env: environment, redact: redactUrl, label: `git ${args[0]}` };
+    return withUsualModes(() => run('git', args, { ...options, ...runOptions }));
   };
 }
 
-/** Ssh with this node's key, as one text. The folder's name is checked, so a shell may read it. */
-export async function sshCommand(folder: string): Promise<string> {
-  if (!/^[\w./-]+$/.test(folder))
+/**
+ * Returns the ssh command line with this node's key. The directory's path is validated, so the
+ * result is safe to pass to a shell.
+ */
+export async function sshCommand(dir: string): Promise<string> {
+  if (!/^[\w./-]+$/.test(dir))
     throw new CoveyError(
       'invalid',
-      `The path of the SSH key directory ${folder} must contain only letters, digits, "_", ".", "/" and "-".`,
+      `The path of the SSH key directory ${dir} must contain only letters, digits, "_", ".", "/" and "-".`,
     );
-  const key = path.join(folder, 'id');
+  const key = path.join(dir, 'id');
   const options = [
     'BatchMode=yes',
     'StrictHostKeyChecking=yes',
-    `UserKnownHostsFile=${path.join(folder, 'known_hosts')}`,
+    `UserKnownHostsFile=${path.join(dir, 'known_hosts')}`,
     'ConnectTimeout=10',
     'ServerAliveInterval=15',
     'ServerAliveCountMax=2',
@@ -83,7 +87,7 @@ export async function sshCommand(folder: string): Promise<string> {
   return ['ssh', ...identity, ...options.flatMap((option) => ['-o', option])].join(' ');
 }
 
-/** The error of a repository that git could not read; a caller's abort stays what it is. */
+/** Converts a git failure or timeout into `unavailable`. Other errors, such as an abort, pass. */
 export function unreadable(name: string, thrown: unknown): CoveyError {
   const error = asCoveyError(thrown);
   if (error.code !== 'failed' && error.code !== 'timeout') return error;

@@ -51,11 +51,11 @@ export async function removeCommittedFiles(
   if (found === undefined) return false;
   for (let from = 0; from < found.length; from += REMOVE_BATCH_SIZE)
     await Promise.all(found.slice(from, from + REMOVE_BATCH_SIZE).map(remove));
-  const folders = new Set<string>();
+  const dirs = new Set<string>();
   for (const file of found) {
-    for (let at = path.dirname(file); at !== dir; at = path.dirname(at)) folders.add(at);
+    for (let at = path.dirname(file); at !== dir; at = path.dirname(at)) dirs.add(at);
   }
-  for (const each of [...folders].sort().reverse()) await removeIfEmpty(each);
+  for (const each of [...dirs].sort().reverse()) await removeIfEmpty(each);
   return true;
 }
 
@@ -122,13 +122,13 @@ async function findRecreatable(
 
 /** Returns the submodule, or undefined if its repository is not in the parent's `.git/modules`. */
 async function findSubmodule(
-  { files: above, gitDir }: Checkout,
+  { files: parent, gitDir }: Checkout,
   name: string,
 ): Promise<Checkout | undefined> {
-  const files = path.join(above, name);
+  const files = path.join(parent, name);
   const file = path.join(files, '.git');
   if (!(await lstat(file).catch(ignoreMissing))?.isFile()) return undefined;
-  if ((await realpath(files)) !== path.join(await realpath(above), name)) return undefined;
+  if ((await realpath(files)) !== path.join(await realpath(parent), name)) return undefined;
   const [, named = ''] = /^gitdir: (.+)\n?$/.exec((await readIfThere(file)) ?? '') ?? [];
   const submoduleGitDir = path.resolve(files, named);
   return submoduleGitDir.startsWith(path.join(gitDir, 'modules', '/'))
@@ -140,8 +140,8 @@ async function findSubmodule(
 async function hasLocalCommits({ files, gitDir }: Checkout, signal: AbortSignal): Promise<boolean> {
   const shallow = (await readIfThere(path.join(gitDir, 'shallow'))) ?? '';
   const fetched = shallow.split('\n').filter((line) => /^[0-9a-f]{40,64}$/.test(line));
-  const known = fetched.length > 0 ? fetched : ['--remotes', '--tags'];
-  const args = ['rev-list', '--max-count=1', '--all', 'HEAD', '--not', ...known];
+  const baseline = fetched.length > 0 ? fetched : ['--remotes', '--tags'];
+  const args = ['rev-list', '--max-count=1', '--all', 'HEAD', '--not', ...baseline];
   return (await run('git', args, { cwd: files, signal, env: checkoutEnv({ files, gitDir }) })).stdout !== '';
 }
 

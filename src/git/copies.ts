@@ -10,55 +10,64 @@ import { withOutput } from '../lib/output-block.ts';
 import { runLocalGit } from './local.ts';
 import { assertCommit } from './names.ts';
 
-/** Folder below all releases, with a bare repository for each app that was pushed here. */
-const PLACE = '.pushed';
+/** The directory in the releases root that has a bare repository for each pushed app. */
+const PUSHED_DIRECTORY = '.pushed';
 
-/** What the packs of one of them take at most, in bytes. */
+/** The limit for the total size of one repository's packs. */
 export const MOST = 1_000_000_000;
 
-/** How the folders begin in which packs are until they are judged. */
-const INCOMING = 'incoming-';
+/** The name prefix of the directories that contain packs until they are validated. */
+const INCOMING_PREFIX = 'incoming-';
 
-/** All objects that came are looked at, in milliseconds. */
-const TIMEOUT = 10 * 60_000;
+/** The timeout is long because git checks every received object. */
+const GIT_TIMEOUT_MS = 10 * 60_000;
 
-/** What comes of a branch. */
-interface Coming {
+/** The update of a pushed branch. */
+interface BranchUpdate {
   commit: string;
-  /** The commit before, which has to be in its history; undefined: it may have another one. */
+  /** The previous commit, which must be an ancestor. If undefined, the history may be replaced. */
   after?: string | undefined;
 }
 
-/** The histories of pushed branches, as this node has them. One app's are changed one at a time. */
+/** This node's repositories of pushed branches. Changes to one app's must not run concurrently. */
 export interface Copies {
-  /** The path of the repository. */
+  /** Returns the path of the app's repository. */
   of(app: string): string;
-  /** Whether the commit is there, with all that is before it. */
+  /** Whether the repository has the commit with its complete history. */
   has(app: string, commit: string, signal: AbortSignal): Promise<boolean>;
-  /** The newest commit; undefined: there is none. */
+  /** Returns the latest commit, or undefined if there is none. */
   newest(app: string, signal: AbortSignal): Promise<string | undefined>;
   /**
-   * Adds a pack, as git makes it, by which the commit is whole; it is not read if that is there.
-   * Errors: `refused` where it is too large, or has another history than is asked for, `invalid`
-   * where something lacks. After each all is as before.
+   * Adds a git pack that completes the commit. The pack is not read if the commit already exists.
+   * After an error, the repository is unchanged.
+   * Errors: `refused` if the pack is too large or the history lacks `after`, `invalid` if objects
+   * are missing.
    */
-  take(app: string, pack: AsyncIterable<Uint8Array>, coming: Coming, signal: AbortSignal): Promise<void>;
-  /** The pack for who has `has` of it; empty: nothing. Errors: `not-found`. */
-  give(app: string, commit: string, has: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  take(
+    app: string,
+    pack: AsyncIterable<Uint8Array>,
+    update: BranchUpdate,
+    signal: AbortSignal,
+  ): Promise<void>;
+  /**
+   * Streams the pack that a receiver with the commit `base` needs to complete `commit`. An empty
+   * `base` means that the receiver has nothing. Errors: `not-found`.
+   */
+  give(app: string, commit: string, base: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
   remove(app: string): Promise<void>;
 }
 
-/** Settings of whoever runs the peer do not count, and nothing is fetched. */
-const ALONE = {
+/** Ignores the git configuration of the user who runs the peer, and disables all transports. */
+const ISOLATED_ENV = {
   GIT_CONFIG_GLOBAL: '/dev/null',
   GIT_CONFIG_NOSYSTEM: '1',
   GIT_ALLOW_PROTOCOL: 'none',
   ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
 };
 
-export function createCopies(root: string, { most = MOST } = {}): Copies {
-  function of(app: string): string {
-    if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PLACE, app);
+export function createCopies(root: string, { most: maxBytes = MOST }: { most?: number } = {}): Copies {
+  function pathOf(app: string): string {
+    if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PUSHED_DIRECTORY, app);
     throw new CoveyError('invalid', `${JSON.stringify(app)} is not a valid name for a pushed app.`);
   }
 
@@ -69,12 +78,12 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
   ): Promise<RunOutcome> => {
     const label = `git ${args[0]}`;
     return run('git', args, {
-      cwd: of(app),
-      env: { ...ALONE, ...env },
+      cwd: pathOf(app),
+      env: { ...ISOLATED_ENV, ...env },
       signal,
       accept,
       label,
-      timeoutMs: TIMEOUT,
+      timeoutMs: GIT_TIMEOUT_MS,
     });
   };
 
@@ -85,15 +94,15 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
     { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
   ) =>
     runLocalGit(label, command, {
-      cwd: of(app),
-      env: { ...ALONE, ...env },
+      cwd: pathOf(app),
+      env: { ...ISOLATED_ENV, ...env },
       signal,
       accept,
-      timeoutMs: TIMEOUT,
+      timeoutMs: GIT_TIMEOUT_MS,
     });
 
   /** Also returns false if either commit is missing. */
-  async function isBefore(
+  async function isAncestor(
     app: string,
     [earlier, later]: readonly [string, string],
     options: { signal: AbortSignal; env?: Environment },
@@ -109,11 +118,11 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
 
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
-    return (await exists(of(app))) && (await isBefore(app, [commit, 'HEAD'], { signal }));
+    return (await exists(pathOf(app))) && (await isAncestor(app, [commit, 'HEAD'], { signal }));
   }
 
-  async function newest(app: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await exists(of(app)))) return undefined;
+  async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
+    if (!(await exists(pathOf(app)))) return undefined;
     const { stdout } = await localGit(
       app,
       'git rev-parse',
@@ -123,52 +132,52 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
     return stdout || undefined;
   }
 
-  async function* bounded(app: string, pack: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-    let size = await sizeOf(path.join(of(app), 'objects', 'pack'));
+  async function* limitSize(app: string, pack: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    let size = await sizeOf(path.join(pathOf(app), 'objects', 'pack'));
     for await (const chunk of pack) {
       size += chunk.length;
-      if (size > most) throw tooLarge(most);
+      if (size > maxBytes) throw tooLarge(maxBytes);
       yield chunk;
     }
   }
 
   return {
-    of,
+    of: pathOf,
     has,
-    newest,
+    newest: latestCommit,
     take: async (app, pack, { commit, after }, signal) => {
-      const folder = of(app);
+      const dir = pathOf(app);
       if (await has(app, commit, signal)) {
-        if (after !== undefined && !(await isBefore(app, [after, commit], { signal })))
+        if (after !== undefined && !(await isAncestor(app, [after, commit], { signal })))
           throw notContained(after);
         return;
       }
-      await mkdir(folder, { recursive: true });
+      await mkdir(dir, { recursive: true });
       const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
       const init = ['init', '--quiet', '--bare', '--template=', format, '--initial-branch=pushed'];
       await git(app, init, { signal });
-      const last = await newest(app, signal);
-      // What a crash has left.
-      for (const name of await readdir(folder))
-        if (name.startsWith(INCOMING)) await rm(path.join(folder, name), { recursive: true });
-      // Seen by nobody until it is judged, as git does it itself.
-      const incoming = await mkdtemp(path.join(folder, INCOMING));
+      const previous = await latestCommit(app, signal);
+      // Remove the leftovers of a crash.
+      for (const name of await readdir(dir))
+        if (name.startsWith(INCOMING_PREFIX)) await rm(path.join(dir, name), { recursive: true });
+      // Quarantine the objects until they are validated, as git itself does.
+      const incoming = await mkdtemp(path.join(dir, INCOMING_PREFIX));
       const env = {
         GIT_OBJECT_DIRECTORY: incoming,
-        GIT_ALTERNATE_OBJECT_DIRECTORIES: path.join(folder, 'objects'),
+        GIT_ALTERNATE_OBJECT_DIRECTORIES: path.join(dir, 'objects'),
       };
       try {
         await mkdir(path.join(incoming, 'pack'));
-        const about = {
+        const feedOptions = {
           signal,
           label: 'git index-pack',
-          cwd: folder,
-          env: { ...ALONE, ...env },
+          cwd: dir,
+          env: { ...ISOLATED_ENV, ...env },
           knowsEnd: true,
         };
-        await feed('git', ['index-pack', '--stdin', '--fix-thin'], bounded(app, pack), about);
-        const all = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
-        const { exitCode, stderr } = await git(app, all, { signal, env, accept: [0, 1, 128] });
+        await feed('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
+        const listObjects = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
+        const { exitCode, stderr } = await git(app, listObjects, { signal, env, accept: [0, 1, 128] });
         if (exitCode !== 0)
           throw new CoveyError(
             'invalid',
@@ -177,48 +186,56 @@ export function createCopies(root: string, { most = MOST } = {}): Copies {
               hint: 'If your clone is shallow, run `git fetch --unshallow` and push again.',
             },
           );
-        if (after !== undefined && !(await isBefore(app, [after, commit], { signal, env })))
+        if (after !== undefined && !(await isAncestor(app, [after, commit], { signal, env })))
           throw notContained(after);
-        await moveIn(path.join(incoming, 'pack'), path.join(folder, 'objects', 'pack'));
+        await movePacks(path.join(incoming, 'pack'), path.join(dir, 'objects', 'pack'));
       } finally {
         await rm(incoming, { recursive: true, force: true });
       }
       await localGit(app, 'git update-ref', (git) => git.raw(['update-ref', 'HEAD', commit]), { signal });
-      const isReplaced = last !== undefined && !(await isBefore(app, [last, commit], { signal }));
-      // What no commit needs any more would count as part of it for ever.
+      const isReplaced = previous !== undefined && !(await isAncestor(app, [previous, commit], { signal }));
+      // After a forced push, unreachable objects would count toward the size limit forever.
       await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });
     },
-    give: async function* (app, commit, theirs, signal) {
+    give: async function* (app, commit, base, signal) {
       if (!(await has(app, commit, signal)))
         throw new CoveyError('not-found', `This node does not have commit ${commit} of ${app}.`);
-      const known = theirs !== '' && (await has(app, theirs, signal));
-      yield* packOf(commit, known ? theirs : '', { cwd: of(app), env: ALONE, signal });
+      const hasBase = base !== '' && (await has(app, base, signal));
+      yield* packOf(commit, hasBase ? base : '', { cwd: pathOf(app), env: ISOLATED_ENV, signal });
     },
-    remove: (app) => discard(root, of(app)),
+    remove: (app) => discard(root, pathOf(app)),
   };
 }
 
 type Environment = Readonly<Record<string, string>>;
 
-const packOf = (commit: string, has: string, where: { cwd: string; env: Environment; signal: AbortSignal }) =>
+const packOf = (
+  commit: string,
+  base: string,
+  options: { cwd: string; env: Environment; signal: AbortSignal },
+) =>
   outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'], {
-    ...where,
+    ...options,
     label: 'git pack-objects',
-    input: `${commit}\n${has === '' ? '' : `^${has}\n`}`,
+    input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
   });
 
-const tooLarge = (most: number) =>
-  new CoveyError('refused', `The pushed branch and its history exceed the limit of ${most / 1_000_000} MB.`, {
-    hint: 'Store large files in a volume, or deploy from a git server with `covey deploy URL BRANCH`.',
-  });
+const tooLarge = (maxBytes: number) =>
+  new CoveyError(
+    'refused',
+    `The pushed branch and its history exceed the limit of ${maxBytes / 1_000_000} MB.`,
+    {
+      hint: 'Store large files in a volume, or deploy from a git server with `covey deploy URL BRANCH`.',
+    },
+  );
 
 const notContained = (commit: string) =>
   new CoveyError('refused', `The branch does not contain the previously pushed commit ${commit}.`, {
     hint: 'Merge that commit first, or run `covey push --force` to overwrite the previously pushed commits.',
   });
 
-/** A pack counts as soon as its index is there, so that comes last. */
-async function moveIn(from: string, to: string): Promise<void> {
+/** Moves pack files. Git uses a pack as soon as its index exists, so the index is moved last. */
+async function movePacks(from: string, to: string): Promise<void> {
   await mkdir(to, { recursive: true });
   const names = await readdir(from);
   for (const name of names.toSorted((a, b) => Number(a.endsWith('.idx')) - Number(b.endsWith('.idx'))))
@@ -226,7 +243,7 @@ async function moveIn(from: string, to: string): Promise<void> {
   await syncFolder(to);
 }
 
-async function sizeOf(folder: string): Promise<number> {
-  const sizes = (await readdir(folder)).map(async (name) => (await stat(path.join(folder, name))).size);
+async function sizeOf(dir: string): Promise<number> {
+  const sizes = (await readdir(dir)).map(async (name) => (await stat(path.join(dir, name))).size);
   return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
 }

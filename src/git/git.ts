@@ -15,27 +15,29 @@ import { fetchTree } from './tree.ts';
 
 interface GitOptions {
   signal?: AbortSignal | undefined;
-  /** Gets git's progress. Passwords in URLs are replaced. */
+  /** Receives git's progress output. Passwords in URLs are redacted. */
   onLine?: ((line: string) => void) | undefined;
 }
 
 interface CheckoutOptions extends GitOptions {
   /**
-   * Whether a repository may be read for who owns the app, its submodules and the servers of Git
-   * LFS that it names included; absent: git's own bounds are enough. Errors: `denied` naming them.
+   * Whether the app's owner may read a repository. Also applies to submodules and Git LFS servers.
+   * If absent, only the protocol restrictions apply.
+   * Errors: `denied`, naming the URLs.
    */
   allows?: ((url: string) => boolean) | undefined;
-  /** Gives the path of a repository here that has the commit, and is read instead of `repo`. */
+  /** Returns the path of a local repository that has the commit, to be read instead of `repo`. */
   copy?: (() => Promise<string>) | undefined;
 }
 
 export interface Git {
-  /** The commit of a branch, or of a tag. Errors: `invalid`, `unavailable`, `not-found`. */
+  /** Returns the commit of a branch or tag. Errors: `invalid`, `unavailable`, `not-found`. */
   resolve(repo: string, branch: string, options?: GitOptions): Promise<string>;
   /**
-   * Puts a commit (null: the branch's newest) with its submodules into `dir`, and gives it. `dir`
-   * appears when it is whole, and stays if it has this commit already. Errors: as `resolve`, and
-   * `not-found` if the repository no longer has the commit.
+   * Checks out a commit (null: the branch's latest) with its submodules into `dir`, and returns the
+   * commit. `dir` appears only when it is complete, and is left unchanged if it is already at this
+   * commit.
+   * Errors: as `resolve`, and `not-found` if the repository no longer has the commit.
    */
   checkout(
     repo: string,
@@ -45,34 +47,34 @@ export interface Git {
     options?: CheckoutOptions,
   ): Promise<string>;
   /**
-   * Makes a release's folder `dir` of the copy of its `.git` that a node kept, asking no other
-   * machine. It replaces the settings there: containers may have written programs into them.
-   * Errors: `unavailable` where something lacks.
+   * Recreates the release directory `dir` from a saved `.git`, without contacting another machine.
+   * Replaces the configuration in that `.git`, because containers may have added commands to it.
+   * Errors: `unavailable` if objects are missing.
    */
   restore(
-    kept: string,
+    savedGitDir: string,
     release: { branch: string; commit: string },
     dir: string,
     options?: GitOptions,
   ): Promise<void>;
-  /** The commit that `dir` is at. Errors: `not-found` if it is no checkout. */
+  /** Returns the commit that `dir` is at. Errors: `not-found` if it is not a checkout. */
   commitOf(dir: string): Promise<string>;
 }
 
-const COMMIT = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
+const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
 export function makeGit(settings: GitSettings = {}): Git {
   const { allowFile = false } = settings;
-  // Where a firewall drops packets only this ends the wait, on each node that is asked. A list of
-  // refs comes within a second or two, even by a slow ssh.
+  // If a firewall drops packets, only this timeout ends the wait, and each node that is tried adds
+  // it. Listing the refs takes a second or two, even over slow SSH.
   const { resolveTimeoutMs = 20_000, checkoutTimeoutMs = 30 * 60_000 } = settings;
   const git = makeCallGit(settings);
-  const gitHere = makeCallGit({ ...settings, protocols: ['file'] });
+  const localOnlyGit = makeCallGit({ ...settings, protocols: ['file'] });
 
   async function resolve(repo: string, branch: string, { signal }: GitOptions = {}): Promise<string> {
     assertRepo(repo, { allowFile });
     assertBranch(branch);
-    // Asked for in full, so that `refs/remotes/x/refs/heads/master` does not come along.
+    // Use full ref names, so that `refs/remotes/x/refs/heads/master` does not match.
     const [head, tag, peeled] = [`refs/heads/${branch}`, `refs/tags/${branch}`, `refs/tags/${branch}^{}`];
     const args = ['ls-remote', '--', repo, head, tag, peeled];
     const { stdout } = await git(args, { signal, timeoutMs: resolveTimeoutMs }).catch((error) => {
@@ -80,7 +82,7 @@ export function makeGit(settings: GitSettings = {}): Git {
     });
     const refs = new Map(stdout.split('\n').map((line) => line.split('\t').reverse() as [string, string]));
     const commit = refs.get(head) ?? refs.get(peeled) ?? refs.get(tag);
-    if (commit !== undefined && COMMIT.test(commit)) return commit;
+    if (commit !== undefined && COMMIT_HASH.test(commit)) return commit;
     throw new CoveyError('not-found', `${redactUrl(repo)} has no branch or tag ${branch}.`, {
       hint: 'Check the name, and that the branch or tag has been pushed.',
     });
@@ -89,31 +91,31 @@ export function makeGit(settings: GitSettings = {}): Git {
   return {
     resolve,
     commitOf,
-    async checkout(repo, branch, wanted, dir, options = {}) {
+    async checkout(repo, branch, requested, dir, options = {}) {
       assertRepo(repo, { allowFile });
       assertBranch(branch);
-      if (wanted !== null) assertCommit(wanted);
-      const commit = wanted ?? (await resolve(repo, branch, options));
+      if (requested !== null) assertCommit(requested);
+      const commit = requested ?? (await resolve(repo, branch, options));
       if (await exists(path.join(dir, '.git'))) {
         if ((await commitOf(dir)) === commit) return commit;
       }
       if (options.allows?.(repo) === false) throw notAllowed(`the repository ${redactUrl(repo)}`);
       const copy = await options.copy?.();
       const source = { repo, branch, commit, ...(copy !== undefined && { copy }) };
-      const bounds = { ...options, timeoutMs: checkoutTimeoutMs };
-      await placeDeployment(dir, (staging) => fetchTree(git, source, staging, bounds));
+      const fetchOptions = { ...options, timeoutMs: checkoutTimeoutMs };
+      await placeDeployment(dir, (staging) => fetchTree(git, source, staging, fetchOptions));
       return commit;
     },
-    async restore(kept, { branch, commit }, dir, options = {}) {
-      await resetSettings(kept);
-      const source = { repo: pathToFileURL(kept).href, branch, commit, kept };
-      await fetchTree(gitHere, source, dir, { ...options, timeoutMs: checkoutTimeoutMs });
+    async restore(savedGitDir, { branch, commit }, dir, options = {}) {
+      await resetSettings(savedGitDir);
+      const source = { repo: pathToFileURL(savedGitDir).href, branch, commit, kept: savedGitDir };
+      await fetchTree(localOnlyGit, source, dir, { ...options, timeoutMs: checkoutTimeoutMs });
     },
   };
 }
 
 async function commitOf(dir: string): Promise<string> {
-  // Not with an upward search: a folder below somebody else's checkout is no checkout.
+  // Do not let git search upward: a directory inside another checkout is not a checkout.
   if (!(await exists(path.join(dir, '.git'))))
     throw new CoveyError('not-found', `${dir} is not a git checkout.`);
   try {
@@ -127,26 +129,26 @@ async function commitOf(dir: string): Promise<string> {
   }
 }
 
-/** What git writes for a bare repository, and what one with longer hashes needs. */
-const PLAIN = '[core]\n\trepositoryformatversion = 0\n\tbare = true\n';
-const LONGER = `${PLAIN.replace('0', '1')}[extensions]\n\tobjectformat = sha256\n`;
+/** Git's default configuration of a bare repository, for SHA-1 and for SHA-256. */
+const SHA1_CONFIG = '[core]\n\trepositoryformatversion = 0\n\tbare = true\n';
+const SHA256_CONFIG = `${SHA1_CONFIG.replace('0', '1')}[extensions]\n\tobjectformat = sha256\n`;
 
-/** Replaces settings and hooks, where containers could have named programs that git runs. */
-async function resetSettings(own: string): Promise<void> {
-  const config = path.join(own, 'config');
-  const isLonger = /^\s*objectformat\s*=\s*sha256\s*$/im.test((await readIfThere(config)) ?? '');
+/** Replaces the configuration and removes the hooks, where containers could have added commands. */
+async function resetSettings(gitDir: string): Promise<void> {
+  const config = path.join(gitDir, 'config');
+  const isSha256 = /^\s*objectformat\s*=\s*sha256\s*$/im.test((await readIfThere(config)) ?? '');
   for (const each of ['config', 'config.worktree', 'hooks', 'info'])
-    await rm(path.join(own, each), { recursive: true, force: true });
-  await writeFile(config, isLonger ? LONGER : PLAIN);
-  await resetBelow(path.join(own, 'modules'));
+    await rm(path.join(gitDir, each), { recursive: true, force: true });
+  await writeFile(config, isSha256 ? SHA256_CONFIG : SHA1_CONFIG);
+  await resetSubmodules(path.join(gitDir, 'modules'));
 }
 
-/** A submodule's name may have slashes, and be the beginning of another one's. */
-async function resetBelow(folder: string): Promise<void> {
-  if (!(await exists(folder))) return;
-  for (const entry of await readdir(folder, { withFileTypes: true })) {
+/** Resets the submodules. A name may contain slashes, and may be a prefix of another name. */
+async function resetSubmodules(dir: string): Promise<void> {
+  if (!(await exists(dir))) return;
+  for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (!entry.isDirectory()) continue;
-    const each = path.join(folder, entry.name);
-    await ((await exists(path.join(each, 'HEAD'))) ? resetSettings(each) : resetBelow(each));
+    const each = path.join(dir, entry.name);
+    await ((await exists(path.join(each, 'HEAD'))) ? resetSettings(each) : resetSubmodules(each));
   }
 }

@@ -7,100 +7,105 @@ import type { RunOutcome } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { exists } from '../lib/files.ts';
 
-/** Settings that make git leave pointers where Git LFS has the files. */
+/** Settings that make git check out Git LFS pointers instead of the files' contents. */
 export const withoutLfs = {
   'filter.lfs.smudge': '',
   'filter.lfs.process': '',
   'filter.lfs.required': 'false',
 };
 
-/** What `git lfs install` sets. Without it `git lfs pull` loads files and puts none in place. */
-const withLfs = {
+/**
+ * The settings of `git lfs install`. Without them, `git lfs pull` downloads the files but does not
+ * check them out.
+ */
+const LFS_ENABLED_CONFIG = {
   'filter.lfs.smudge': 'git-lfs smudge -- %f',
   'filter.lfs.process': 'git-lfs filter-process',
   'filter.lfs.required': 'true',
 };
 
-/** How such a text begins, by the specification of Git LFS. */
-const POINTER = 'version https://git-lfs.github.com/spec/';
+/** The start of a pointer file, according to the Git LFS specification. */
+const POINTER_PREFIX = 'version https://git-lfs.github.com/spec/';
 
-/** Runs git in the repository whose files are in `dir`, with these settings. */
-type CallGitThere = (
+/** Runs git with these settings in the repository whose working tree is `dir`. */
+type CallGitWithConfig = (
   args: readonly string[],
   config?: Readonly<Record<string, string>>,
 ) => Promise<RunOutcome>;
 
 /**
- * Replaces the pointers in `dir` by what Git LFS keeps. Errors: `unavailable` where git-lfs is
- * missing or nobody gives the content, `not-found` where its server lacks it, `invalid` for a
- * broken pointer.
+ * Replaces the Git LFS pointers in `dir` with their contents.
+ * Errors: `unavailable` if git-lfs is missing or no server provides the content, `not-found` if the
+ * server does not have an object, `invalid` for a broken pointer.
  */
-export async function fetchLfs(git: CallGitThere, dir: string, name: string): Promise<void> {
+export async function fetchLfs(git: CallGitWithConfig, dir: string, name: string): Promise<void> {
   const pointers = await pointersIn(git, dir);
   const [first] = pointers;
   if (first === undefined) return;
-  const which = `${first}${pointers.length > 1 ? ` and ${pointers.length - 1} more` : ''}`;
+  const description = `${first}${pointers.length > 1 ? ` and ${pointers.length - 1} more` : ''}`;
   try {
-    // What a repository's .lfsconfig leaves out for those who work on it is part of a release.
-    await git(['lfs', 'pull', '--include=', '--exclude='], withLfs);
+    // A release needs all files, including those that .lfsconfig excludes for developers.
+    await git(['lfs', 'pull', '--include=', '--exclude='], LFS_ENABLED_CONFIG);
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (error.code !== 'failed' && error.code !== 'timeout') throw error;
     if (error.message.includes("'lfs' is not a git command"))
       throw new CoveyError(
         'unavailable',
-        `Cannot fetch ${which} of ${name}: git-lfs is not installed on this node.`,
+        `Cannot fetch ${description} of ${name}: git-lfs is not installed on this node.`,
         {
           cause: error,
           hint: 'Install the Debian package git-lfs, or rebuild the image of the peer.',
         },
       );
-    const isGone = /Object does not exist|\[404\]/.test(error.message);
+    const isMissing = /Object does not exist|\[404\]/.test(error.message);
     throw new CoveyError(
-      isGone ? 'not-found' : 'unavailable',
-      `Git LFS cannot fetch ${which} of ${name}: ${error.message}`,
+      isMissing ? 'not-found' : 'unavailable',
+      `Git LFS cannot fetch ${description} of ${name}: ${error.message}`,
       {
         cause: error,
         hint: 'Check that the git server supports Git LFS, and upload missing files with `git lfs push --all origin`.',
       },
     );
   }
-  const [left] = await pointersIn(git, dir);
-  if (left !== undefined)
+  const [unresolved] = await pointersIn(git, dir);
+  if (unresolved !== undefined)
     throw new CoveyError(
       'invalid',
-      `Git LFS did not fetch the content of ${left} in ${name}: the pointer file is invalid.`,
+      `Git LFS did not fetch the content of ${unresolved} in ${name}: the pointer file is invalid.`,
       {
         hint: 'Commit the file again with git-lfs installed.',
       },
     );
 }
 
-/** Moves what Git LFS loaded into the `.git` that stays: releases go between nodes by that. */
+/** Moves the Git LFS objects into the release's `.git`, which is what nodes transfer. */
 export async function keepLfs(from: string, to: string): Promise<void> {
-  const [given, kept] = [path.join(from, 'lfs'), path.join(to, 'lfs')];
-  if (!(await exists(path.join(given, 'objects')))) return;
-  for (const each of await readdir(given))
-    if (each !== 'objects') await rm(path.join(given, each), { recursive: true });
-  await rename(given, kept);
+  const [source, target] = [path.join(from, 'lfs'), path.join(to, 'lfs')];
+  if (!(await exists(path.join(source, 'objects')))) return;
+  for (const each of await readdir(source))
+    if (each !== 'objects') await rm(path.join(source, each), { recursive: true });
+  await rename(source, target);
 }
 
-/** Files in which a pointer stands though git is told that Git LFS keeps them. */
-async function pointersIn(git: CallGitThere, dir: string): Promise<string[]> {
+/** Returns the files that are tracked by Git LFS and still contain a pointer. */
+async function pointersIn(git: CallGitWithConfig, dir: string): Promise<string[]> {
   const { stdout } = await git(['ls-files', '-z', '--', ':(attr:filter=lfs)']);
-  const found: string[] = [];
+  const pointers: string[] = [];
   for (const file of stdout.split('\0')) {
-    if (file !== '' && (await startsWith(path.join(dir, file), POINTER))) found.push(file);
+    if (file !== '' && (await startsWith(path.join(dir, file), POINTER_PREFIX))) pointers.push(file);
   }
-  return found;
+  return pointers;
 }
 
-/** Whether a file has the content of a pointer. Git LFS would copy the file to tell. */
+/**
+ * Whether a file has the content that a pointer refers to. Git LFS would copy the file to check.
+ */
 export async function isPointedTo(file: string, pointer: string): Promise<boolean> {
   const [, hash, size] = /^oid sha256:([0-9a-f]{64})\nsize (\d+)$/m.exec(pointer) ?? [];
-  if (hash === undefined || !pointer.startsWith(POINTER)) return false;
-  const found = await lstat(file);
-  if (!found.isFile() || found.size !== Number(size)) return false;
+  if (hash === undefined || !pointer.startsWith(POINTER_PREFIX)) return false;
+  const stats = await lstat(file);
+  if (!stats.isFile() || stats.size !== Number(size)) return false;
   const digest = createHash('sha256');
   await pipeline(createReadStream(file), digest);
   return digest.digest('hex') === hash;

@@ -4,13 +4,14 @@ const SCHEMES = new Set(['https:', 'http:', 'ssh:', 'git:', 'git+ssh:', 'ssh+git
 const SCP_LIKE = /^(?:([^@:/]+)@)?([^@:/]+|\[[0-9A-Fa-f:.]+\]):(?!\/\/)(.+)$/;
 
 /**
- * Accepts repositories that are safe to give to git: no option, no transport that runs commands
- * (`ext::`), no local path unless `allowFile` (for tests). Errors: `invalid`, without passwords.
+ * Accepts repository URLs that are safe to pass to git. Rejects options, transports that run
+ * commands (`ext::`), and local paths (`allowFile` permits `file://` for tests).
+ * Errors: `invalid`, with passwords redacted.
  */
 export function assertRepo(repo: string, { allowFile = false }: { allowFile?: boolean } = {}): void {
   const problem = repoProblem(repo, allowFile);
   if (problem === null) return;
-  // Harder than redactUrl: what is no URL may hold a password anywhere before its last @.
+  // Stricter than redactUrl: an invalid URL may have a password anywhere before its last @.
   const shown = repo.replace(/(:\/\/).*@/s, '$1***@').slice(0, 200);
   throw new CoveyError('invalid', `Invalid repository URL ${JSON.stringify(shown)}: ${problem}.`, {
     hint: 'Use the form https://HOST/PATH, ssh://git@HOST/PATH or git@HOST:PATH.',
@@ -38,7 +39,7 @@ function repoProblem(repo: string, allowFile: boolean): string | null {
   return url.pathname.replace(/\//g, '') === '' ? 'it has no repository path' : null;
 }
 
-/** A branch or tag by git's own rules (git check-ref-format --branch). Errors: `invalid`. */
+/** Validates a branch or tag name like `git check-ref-format --branch`. Errors: `invalid`. */
 export function assertBranch(branch: string): void {
   const problem = branchProblem(branch);
   if (problem === null) return;
@@ -69,7 +70,7 @@ function branchProblem(branch: string): string | null {
   return null;
 }
 
-/** A commit by its whole name. Errors: `invalid`. */
+/** Accepts only a full commit hash. Errors: `invalid`. */
 export function assertCommit(commit: string): void {
   if (/^[0-9a-f]{40}([0-9a-f]{24})?$/.test(commit)) return;
   throw new CoveyError('invalid', `${JSON.stringify(commit)} is not a full commit hash.`, {
@@ -77,7 +78,7 @@ export function assertCommit(commit: string): void {
   });
 }
 
-/** Any text with the passwords and tokens of the URLs in it replaced, for errors and logs. */
+/** Redacts the passwords and tokens of all URLs in a text, for errors and logs. */
 export function redactUrl(text: string): string {
   return text
     .replace(/(https?:\/\/)[^\s/]*@/gi, '$1***@')
@@ -89,7 +90,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // A stray % is no encoding; the text itself is what git will see.
+    // A stray % is not an escape sequence, so git sees the text unchanged.
     return text;
   }
 }

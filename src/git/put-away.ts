@@ -29,27 +29,27 @@ export async function removeFolders(
   { keep, past }: { keep: string; past: readonly string[] | null },
   signal: AbortSignal,
 ): Promise<Left[]> {
-  const left: Left[] = [];
-  const isPast = (folder: string) => past?.includes(path.basename(folder)) ?? true;
-  for (const folder of await deploymentsOf(root, name)) {
-    if (folder === keep) continue;
-    const found = await removeFolder(root, folder, isPast(folder), signal);
-    if (found) left.push(found);
+  const leftovers: Left[] = [];
+  const isPast = (dir: string) => past?.includes(path.basename(dir)) ?? true;
+  for (const dir of await deploymentsOf(root, name)) {
+    if (dir === keep) continue;
+    const leftover = await cleanUpRelease(root, dir, isPast(dir), signal);
+    if (leftover) leftovers.push(leftover);
   }
-  for (const folder of await putAwayOf(root, name)) {
-    if (!isPast(folder)) await rm(folder, { recursive: true, force: true });
+  for (const dir of await putAwayOf(root, name)) {
+    if (!isPast(dir)) await rm(dir, { recursive: true, force: true });
   }
-  return left;
+  return leftovers;
 }
 
-/** Removes the directory of an abandoned release, if it exists, as `removeFolders` does. */
+/** Removes the directory of an abandoned release, if it exists, as `removeOldReleaseDirs` does. */
 export async function removeGivenUp(
   root: string,
-  folder: string,
+  dir: string,
   signal: AbortSignal,
 ): Promise<Left | undefined> {
-  assertDeployment(root, folder);
-  return (await exists(folder)) ? removeFolder(root, folder, false, signal) : undefined;
+  assertDeployment(root, dir);
+  return (await exists(dir)) ? cleanUpRelease(root, dir, false, signal) : undefined;
 }
 
 /** Returns the full paths of an app's archives, which are named like their releases. */
@@ -61,72 +61,72 @@ export async function putAwayOf(root: string, name: string): Promise<string[]> {
  * Removes the files that can be recreated, and moves the rest to `.written`. It is safe to run
  * again after an interruption at any point.
  */
-async function removeFolder(
+async function cleanUpRelease(
   root: string,
-  folder: string,
+  dir: string,
   isPast: boolean,
   signal: AbortSignal,
 ): Promise<Left | undefined> {
-  const mounted = await mountPoints(folder);
-  if (mounted.length > 0) return { place: folder, mounted };
-  const writable = await writableIn(folder);
-  await removeOwnFiles(folder);
-  if (await removeCommittedFiles(folder, { rewritten: ENV_FILE, writable, signal })) {
-    const git = path.join(folder, '.git');
+  const mounted = await mountPoints(dir);
+  if (mounted.length > 0) return { place: dir, mounted };
+  const writable = await writableIn(dir);
+  await removeOwnFiles(dir);
+  if (await removeCommittedFiles(dir, { rewritten: ENV_FILE, writable, signal })) {
+    const git = path.join(dir, '.git');
     await (isPast ? putAway(root, git) : discard(root, git));
   }
-  if (await holdsFiles(folder)) return { place: await keepWritten(root, folder) };
-  await removeDeployment(root, folder);
+  if (await containsFiles(dir)) return { place: await moveToWritten(root, dir) };
+  await removeDeployment(root, dir);
   return undefined;
 }
 
 /** Returns the paths that the release's containers could write to, or undefined if any path. */
-async function writableIn(folder: string): Promise<string[] | undefined> {
-  const mounts = writableMounts(await readSealed(folder));
+async function writableIn(dir: string): Promise<string[] | undefined> {
+  const mounts = writableMounts(await readSealed(dir));
   if (mounts === undefined) return undefined;
-  const real = await realpath(folder);
-  const found: string[] = [];
+  const real = await realpath(dir);
+  const targets: string[] = [];
   for (const mount of mounts) {
     const target = await realpath(mount).catch((thrown) => {
       if (!hasCode(thrown, 'ENOENT')) throw thrown;
-      return mount; // gone by now
+      return mount; // The path no longer exists.
     });
     if (`${real}/`.startsWith(target === '/' ? '/' : `${target}/`)) return undefined;
-    found.push(target);
+    targets.push(target);
   }
-  return found;
+  return targets;
 }
 
 /** Archives the `.git` of a release directory under that directory's name. */
 export async function putAway(root: string, git: string): Promise<void> {
-  const place = path.join(root, ARCHIVE_DIRECTORY, path.basename(path.dirname(git)));
-  await rm(place, { recursive: true, force: true });
-  await mkdir(place, { recursive: true });
-  await rename(git, path.join(place, '.git'));
+  const destination = path.join(root, ARCHIVE_DIRECTORY, path.basename(path.dirname(git)));
+  await rm(destination, { recursive: true, force: true });
+  await mkdir(destination, { recursive: true });
+  await rename(git, path.join(destination, '.git'));
 }
 
 /** Moves a directory to `.written`, unless that is on another file system. Returns its path. */
-async function keepWritten(root: string, folder: string): Promise<string> {
-  const place = path.join(root, WRITTEN_DIRECTORY, path.basename(folder));
-  await mkdir(path.dirname(place), { recursive: true });
+async function moveToWritten(root: string, dir: string): Promise<string> {
+  const destination = path.join(root, WRITTEN_DIRECTORY, path.basename(dir));
+  await mkdir(path.dirname(destination), { recursive: true });
   for (let count = 1; ; count++) {
-    const to = count === 1 ? place : `${place}.${count}`;
+    const to = count === 1 ? destination : `${destination}.${count}`;
     if (await exists(to)) continue;
     try {
-      await rename(folder, to);
+      await rename(dir, to);
       return to;
     } catch (thrown) {
-      if (hasCode(thrown, 'EXDEV')) return folder;
+      if (hasCode(thrown, 'EXDEV')) return dir;
       throw thrown;
     }
   }
 }
 
 /** Whether the tree contains anything other than directories, sockets and FIFOs. */
-async function holdsFiles(dir: string): Promise<boolean> {
+async function containsFiles(dir: string): Promise<boolean> {
   for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (entry.isSocket() || entry.isFIFO()) continue;
-    if (!entry.isDirectory() || (await holdsFiles(path.join(dir, entry.name)))) return true;
+    if (!entry.isDirectory() || (await containsFiles(path.join(dir, entry.name)))) return true;
   }
   return false;
 }

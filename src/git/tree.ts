@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import type { RunOptions } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { exists } from '../lib/files.ts';
-import { assertAllowed, assertLfsAllowed } from './allowed.ts';
+import { assertAllowed, assertLfsAllowed, type UrlReference } from './allowed.ts';
 import { type CallGit, type CallOptions, type Fetched, unreadable } from './call.ts';
 import { fetchLfs, keepLfs, withoutLfs } from './lfs.ts';
 import { redactUrl } from './names.ts';
@@ -12,36 +12,41 @@ import { redactUrl } from './names.ts';
 interface Source {
   url: string;
   commit: string;
-  /** The branch or tag of an app. A submodule has none: it is known by its commit. */
+  /** The branch or tag of an app. A submodule has none, because its commit identifies it. */
   branch?: string;
-  /** What errors call the repository. */
+  /** The repository's name in error messages. */
   name: string;
-  /** The path of a repository on this node that is read in the place of `url`. */
+  /** The path of a repository on this node that is read instead of `url`. */
   copy?: string;
-  /** The path of a release's kept `.git`, submodules included, where `url` is that. */
+  /** The path of a release's saved `.git`, including submodules, if `url` refers to that. */
   kept?: string;
 }
 
-/** What stays is made with git's defaults, not the operator's; logs would have times. */
-const AS_EVERYWHERE = {
+/**
+ * Creates the release's `.git` with git's defaults instead of the operator's configuration, and
+ * without reflogs, which contain timestamps.
+ */
+const REPRODUCIBLE = {
   env: { GIT_CONFIG_GLOBAL: '/dev/null', GIT_CONFIG_NOSYSTEM: '1' },
   config: {
     'core.logAllRefUpdates': 'false',
-    // The files lie beside it unpacked, so this costs less time than room.
+    // The files are also checked out uncompressed, so compressing the pack would cost time and save
+    // little space.
     'pack.compression': '0',
     'pack.writeReverseIndex': 'false',
   },
 } as const;
 
-/** Below `.git`, until a release is whole. */
-const SCRATCH = 'fetched';
+/** The temporary repository inside `.git`. It exists until the release is complete. */
+const SCRATCH_DIRECTORY = 'fetched';
 
 /**
- * Puts a commit with submodules and Git LFS files into the new folder `dir`. It is made of the
- * commit, its tags and the branch's name alone: the same bytes and modes everywhere, so that a
- * Dockerfile's `COPY . .` comes from the cache. Files have the time of the fetch: what an app made
- * of an older release, and keeps in a volume, has to look older. Errors: `unavailable`,
- * `not-found`, naming the submodule; `denied` for one that `allows` refuses.
+ * Checks out a commit, with submodules and Git LFS files, into the new directory `dir`. The result
+ * depends only on the commit, its tags and the branch name. It has the same bytes and modes on
+ * every node, so a Dockerfile's `COPY . .` hits the build cache. Files get the time of the fetch,
+ * so that anything an app generated from an older release and stored in a volume appears older.
+ * Errors: `unavailable` or `not-found`, naming the submodule; `denied` for a submodule that
+ * `allows` rejects.
  */
 export async function fetchTree(
   git: CallGit,
@@ -50,35 +55,36 @@ export async function fetchTree(
   {
     onLine,
     allows,
-    ...bounds
+    ...limits
   }: Pick<RunOptions, 'signal' | 'onLine'> & {
     timeoutMs: number;
     allows?: ((url: string) => boolean) | undefined;
   },
 ): Promise<void> {
-  const call = (args: readonly string[], options: CallOptions) => git(args, { ...options, ...bounds });
+  const call = (args: readonly string[], options: CallOptions) => git(args, { ...options, ...limits });
 
-  async function fetchRepository(source: Source, below: string): Promise<void> {
+  async function fetchRepository(source: Source, subpath: string): Promise<void> {
     const { url, commit, branch = 'master', copy } = source;
-    const into = path.join(dir, below);
+    const workTree = path.join(dir, subpath);
     const format = `--object-format=${commit.length === 40 ? 'sha1' : 'sha256'}`;
     const init = ['init', '--quiet', '--template=', format, `--initial-branch=${branch}`];
-    await call([...init, '--', into], AS_EVERYWHERE);
-    const own = path.join(into, '.git');
-    // Git works in a repository of its own, which also gets URLs with passwords, and times.
-    const scratch = path.join(own, SCRATCH);
+    await call([...init, '--', workTree], REPRODUCIBLE);
+    const gitDir = path.join(workTree, '.git');
+    // Fetch into a temporary repository, because git stores timestamps and URLs with passwords.
+    const scratch = path.join(gitDir, SCRATCH_DIRECTORY);
     const inScratch =
       (objects: string): Fetched =>
       (args, options = {}) =>
         call(args, {
           ...options,
-          cwd: into,
+          cwd: workTree,
           env: {
             ...options.env,
             GIT_DIR: scratch,
-            GIT_WORK_TREE: into,
+            GIT_WORK_TREE: workTree,
             GIT_OBJECT_DIRECTORY: objects,
-            // Of a submodule the same would read whatever its repository names on this node.
+            // Only for this repository: a submodule URL could otherwise refer to any path on this
+            // node.
             ...(copy !== undefined && { GIT_ALLOW_PROTOCOL: 'file' }),
           },
           config: {
@@ -86,104 +92,108 @@ export async function fetchTree(
             'remote.origin.url': url,
             'checkout.workers': '0',
             ...withoutLfs,
-            // An address that is allowed could lead to one that is not.
+            // An allowed URL could redirect to one that is not allowed.
             ...(allows && source.branch === undefined && { 'http.followRedirects': 'false' }),
             ...options.config,
           },
         });
-    const fetched = inScratch(path.join(scratch, 'objects'));
-    const whatStays: Fetched = (args, options) => call(args, { ...AS_EVERYWHERE, ...options, cwd: into });
-    await fetched(init);
-    onLine?.(`Cloning into ${below || path.basename(dir)}`);
-    await fetchCommit(fetched, source, onLine).catch((thrown) => {
+    const scratchGit = inScratch(path.join(scratch, 'objects'));
+    const releaseGit: Fetched = (args, options) => call(args, { ...REPRODUCIBLE, ...options, cwd: workTree });
+    await scratchGit(init);
+    onLine?.(`Cloning into ${subpath || path.basename(dir)}`);
+    await fetchCommit(scratchGit, source, onLine).catch((thrown) => {
       throw unreadable(source.name, thrown);
     });
-    await keep(source, fetched, whatStays, own);
-    // Read from what is kept, since that is not packed.
-    const laidOut = inScratch(path.join(own, 'objects'));
-    await laidOut(['update-ref', '--no-deref', 'HEAD', commit]);
-    await laidOut(['read-tree', '-u', '--reset', commit]);
-    if (allows) await assertLfsAllowed(laidOut, commit, allows);
-    await fetchLfs((args, config = {}) => laidOut(args, { config }), into, source.name);
-    await keepLfs(scratch, own);
-    if (await exists(path.join(into, '.gitmodules'))) {
-      const submodules = await submodulesOf(laidOut, source);
-      const beside = submodules.find((each) => copy !== undefined && each.url.startsWith('covey:'));
-      if (beside)
+    await writeReleaseRepository(source, scratchGit, releaseGit, gitDir);
+    // Check out from the release's own objects, because they are not compressed.
+    const checkoutGit = inScratch(path.join(gitDir, 'objects'));
+    await checkoutGit(['update-ref', '--no-deref', 'HEAD', commit]);
+    await checkoutGit(['read-tree', '-u', '--reset', commit]);
+    if (allows) await assertLfsAllowed(checkoutGit, commit, allows);
+    await fetchLfs((args, config = {}) => checkoutGit(args, { config }), workTree, source.name);
+    await keepLfs(scratch, gitDir);
+    if (await exists(path.join(workTree, '.gitmodules'))) {
+      const submodules = await submodulesOf(checkoutGit, source);
+      const relative = submodules.find((each) => copy !== undefined && each.url.startsWith('covey:'));
+      if (relative)
         throw new CoveyError(
           'invalid',
-          `The submodule ${beside.place} has a relative URL, which cannot be resolved for a pushed app.`,
+          `The submodule ${relative.place} has a relative URL, which cannot be resolved for a pushed app.`,
           {
             hint: 'Use an absolute URL in .gitmodules, or commit the files of the submodule to the repository.',
           },
         );
       if (allows) {
-        const named = submodules.map(({ url, place }) => ({
+        const named: UrlReference[] = submodules.map(({ url, place: modulePath }) => ({
           url,
-          text: place,
-          what: `the submodule ${place} from`,
+          text: modulePath,
+          what: `the submodule ${modulePath} from`,
         }));
-        await assertAllowed(laidOut, { commit, file: '.gitmodules', named, allows });
+        await assertAllowed(checkoutGit, { commit, file: '.gitmodules', named, allows });
       }
-      for (const { place, ...submodule } of submodules)
-        await fetchRepository(submodule, path.join(below, place));
-      await whatStays(['config', 'submodule.active', '.']);
+      for (const { place: modulePath, ...submodule } of submodules)
+        await fetchRepository(submodule, path.join(subpath, modulePath));
+      await releaseGit(['config', 'submodule.active', '.']);
     }
     await rm(scratch, { recursive: true });
   }
 
   const name = `the repository ${redactUrl(repo)}`;
   await fetchRepository({ ...from, url: repo, name }, '');
-  // Where git has them itself: .dockerignore and web servers know no `.git` in submodules.
+  // Move the submodules' repositories to `.git/modules`, as git does. .dockerignore files and web
+  // servers do not expect a `.git` directory in a submodule.
   if (await exists(path.join(dir, '.gitmodules')))
-    await call(['submodule', 'absorbgitdirs'], { ...AS_EVERYWHERE, cwd: dir });
+    await call(['submodule', 'absorbgitdirs'], { ...REPRODUCIBLE, cwd: dir });
 }
 
-/** What servers say of a commit that they may have, and do not give by its name. */
-const NOT_BY_NAME = /unadvertised object|not our ref|want \S+ not valid|couldn't find remote ref/;
+/** Matches the errors of a server that may have a commit but does not serve it by its hash. */
+const NOT_SERVED_BY_HASH = /unadvertised object|not our ref|want \S+ not valid|couldn't find remote ref/;
 
 /**
- * Gets the commit by its name, if the server lets us. By git's first protocol, which Debian's sshd
- * and most web servers fall back to, it gives only heads of branches and tags: then ever more of
- * the history is searched.
+ * Fetches the commit by its hash if the server allows it. Debian's sshd and most web servers fall
+ * back to git's original protocol, which serves only the heads of branches and tags. In that case,
+ * progressively more of the history is fetched.
  */
 async function fetchCommit(
-  fetched: Fetched,
+  scratchGit: Fetched,
   { url, commit, branch, name }: Source,
   onLine: RunOptions['onLine'],
 ): Promise<void> {
-  const wanted = [`+${commit}:refs/fetched/wanted`];
-  const all = ['+refs/heads/*:refs/fetched/*', '+refs/tags/*:refs/tags/*'];
-  const near = branch === undefined ? all : [`+${branch}:refs/fetched/tip`];
-  const whole = '--depth=2147483647'; // git's own number for "all of it"
-  const first = ['--depth=1', 'origin', ...wanted];
+  const byHash = [`+${commit}:refs/fetched/wanted`];
+  const allRefs = ['+refs/heads/*:refs/fetched/*', '+refs/tags/*:refs/tags/*'];
+  const branchRefs = branch === undefined ? allRefs : [`+${branch}:refs/fetched/tip`];
+  const fullDepth = '--depth=2147483647'; // Git's value for an unlimited depth.
+  const first = ['--depth=1', 'origin', ...byHash];
   const attempts = [
     first,
-    ['--depth=50', 'origin', ...near],
-    [whole, 'origin', ...near],
-    [whole, 'origin', ...all],
+    ['--depth=50', 'origin', ...branchRefs],
+    [fullDepth, 'origin', ...branchRefs],
+    [fullDepth, 'origin', ...allRefs],
   ];
-  const load = (what: readonly string[]) =>
-    fetched(['fetch', '--progress', '--no-write-fetch-head', '--no-auto-maintenance', ...what], { onLine });
+  const runFetch = (args: readonly string[]) =>
+    scratchGit(['fetch', '--progress', '--no-write-fetch-head', '--no-auto-maintenance', ...args], {
+      onLine,
+    });
   for (let next = attempts.shift(); next !== undefined; next = attempts.shift()) {
     let hasTags = false;
     try {
-      await load(next);
+      await runFetch(next);
       hasTags = next === first;
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
-      // A web server with plain files gives whole histories only, but that of any commit.
-      if (message.includes('does not support shallow')) attempts.splice(0, 9, ['origin', ...wanted]);
-      else if (!NOT_BY_NAME.test(message) && !message.includes(`Unable to find ${commit}`)) throw thrown;
+      // A static web server serves only complete histories, but it does so for any commit.
+      if (message.includes('does not support shallow')) attempts.splice(0, 9, ['origin', ...byHash]);
+      else if (!NOT_SERVED_BY_HASH.test(message) && !message.includes(`Unable to find ${commit}`))
+        throw thrown;
     }
-    const found = await fetched(['cat-file', '-e', `${commit}^{commit}`], { accept: [0, 1, 128] });
+    const found = await scratchGit(['cat-file', '-e', `${commit}^{commit}`], { accept: [0, 1, 128] });
     if (found.exitCode !== 0) continue;
-    // Tags come along with a commit that was asked for by name, but not in the other ways.
+    // Git includes the tags if a commit is fetched by its hash, but not in the other attempts.
     if (!hasTags) {
-      const { stdout } = await fetched(['ls-remote', 'origin', 'refs/tags/*']);
-      const own = stdout.split('\n').filter((line) => line.startsWith(commit));
-      const tags = own.map((line) => line.replace(/^\S+\s+(.*?)(\^\{\})?$/, '+$1:$1'));
-      if (tags.length > 0) await load(['origin', ...tags]);
+      const { stdout } = await scratchGit(['ls-remote', 'origin', 'refs/tags/*']);
+      const commitTags = stdout.split('\n').filter((line) => line.startsWith(commit));
+      const tags = commitTags.map((line) => line.replace(/^\S+\s+(.*?)(\^\{\})?$/, '+$1:$1'));
+      if (tags.length > 0) await runFetch(['origin', ...tags]);
     }
     return;
   }
@@ -196,13 +206,13 @@ async function fetchCommit(
       });
 }
 
-/** The submodules of a repository with their places. Errors: `invalid` where one has no URL. */
+/** Returns a repository's submodules with their paths. Errors: `invalid` if one has no URL. */
 async function submodulesOf(
-  fetched: Fetched,
-  { name, commit, kept }: Source,
+  scratchGit: Fetched,
+  { name, commit, kept: savedGitDir }: Source,
 ): Promise<(Source & { place: string })[]> {
   try {
-    await fetched(['submodule', 'init']); // finds the URLs that are relative to the repository's own
+    await scratchGit(['submodule', 'init']); // Resolves URLs that are relative to the parent's.
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (error.code !== 'failed') throw error;
@@ -217,51 +227,64 @@ async function submodulesOf(
   }
   const read = async (file: string) => {
     const args = ['config', '--null', file, '--get-regexp', '^submodule\\.'];
-    const { stdout } = await fetched(args, { accept: [0, 1] }); // 1: there is none
+    const { stdout } = await scratchGit(args, { accept: [0, 1] }); // Exit code 1 means no match.
     return new Map(stdout.split('\0').map((entry) => entry.split(/\n(.*)/s) as [string, string]));
   };
-  const [given, known] = [await read(`--blob=${commit}:.gitmodules`), await read('--local')];
-  const { stdout } = await fetched(['ls-files', '--stage', '-z']);
+  const [declared, resolved] = [await read(`--blob=${commit}:.gitmodules`), await read('--local')];
+  const { stdout } = await scratchGit(['ls-files', '--stage', '-z']);
   return stdout.split('\0').flatMap((entry) => {
-    const [, wanted, place] = /^160000 (\S+) \d\t(.+)$/s.exec(entry) ?? [];
-    if (wanted === undefined || place === undefined) return [];
-    const title = [...given]
-      .find(([key, value]) => key.endsWith('.path') && value === place)?.[0]
+    const [, moduleCommit, modulePath] = /^160000 (\S+) \d\t(.+)$/s.exec(entry) ?? [];
+    if (moduleCommit === undefined || modulePath === undefined) return [];
+    const section = [...declared]
+      .find(([key, value]) => key.endsWith('.path') && value === modulePath)?.[0]
       .slice(0, -5);
-    const url = known.get(`${title}.url`);
-    if (title === undefined || url === undefined || known.get(`${title}.update`) === 'none') return [];
+    const url = resolved.get(`${section}.url`);
+    if (section === undefined || url === undefined || resolved.get(`${section}.update`) === 'none') return [];
     const submodule = {
-      commit: wanted,
-      place,
-      name: `the submodule ${place} (${redactUrl(url)}) of ${name}`,
+      commit: moduleCommit,
+      place: modulePath,
+      name: `the submodule ${modulePath} (${redactUrl(url)}) of ${name}`,
     };
-    if (kept === undefined) return [{ ...submodule, url }];
-    const own = path.join(kept, 'modules', title.slice('submodule.'.length));
-    return [{ ...submodule, url: pathToFileURL(own).href, kept: own }];
+    if (savedGitDir === undefined) return [{ ...submodule, url }];
+    const moduleDir = path.join(savedGitDir, 'modules', section.slice('submodule.'.length));
+    return [{ ...submodule, url: pathToFileURL(moduleDir).href, kept: moduleDir }];
   });
 }
 
-/** Makes the `.git` that stays in `own`: the commit, its files, branch and tags. */
-async function keep({ commit, branch }: Source, fetched: Fetched, kept: Fetched, own: string): Promise<void> {
-  const asked = ['for-each-ref', `--points-at=${commit}`, '--format=%(refname) %(objectname)', 'refs/tags'];
-  const tags = (await fetched(asked)).stdout.split('\n').filter((line) => line !== '');
-  // What was before is left out, also where the server could give no less.
-  const shallow = path.join(own, 'shallow');
+/** Fills the release's `.git` with the commit, its files, its branch and its tags. */
+async function writeReleaseRepository(
+  { commit, branch }: Source,
+  scratchGit: Fetched,
+  releaseGit: Fetched,
+  gitDir: string,
+): Promise<void> {
+  const listTags = [
+    'for-each-ref',
+    `--points-at=${commit}`,
+    '--format=%(refname) %(objectname)',
+    'refs/tags',
+  ];
+  const tags = (await scratchGit(listTags)).stdout.split('\n').filter((line) => line !== '');
+  // Omit the earlier history, even if the server had to send it.
+  const shallow = path.join(gitDir, 'shallow');
   await writeFile(shallow, `${commit}\n`);
   await chmod(shallow, 0o644);
-  // As the server packed them they differ from one time to the next.
-  const anew = ['--no-reuse-object', '--window=0', '--threads=1'];
+  // Repack the objects, because the server's packs differ from one fetch to the next.
+  const repackFlags = ['--no-reuse-object', '--window=0', '--threads=1'];
   const objects = [commit, ...tags.map((tag) => tag.split(' ')[1])];
-  await kept(['pack-objects', '--quiet', '--revs', ...anew, path.join(own, 'objects', 'pack', 'pack')], {
-    env: { ...AS_EVERYWHERE.env, GIT_OBJECT_DIRECTORY: path.join(own, SCRATCH, 'objects') },
-    input: `${objects.join('\n')}\n`,
-  });
+  await releaseGit(
+    ['pack-objects', '--quiet', '--revs', ...repackFlags, path.join(gitDir, 'objects', 'pack', 'pack')],
+    {
+      env: { ...REPRODUCIBLE.env, GIT_OBJECT_DIRECTORY: path.join(gitDir, SCRATCH_DIRECTORY, 'objects') },
+      input: `${objects.join('\n')}\n`,
+    },
+  );
   const isBranch = branch !== undefined && !tags.some((tag) => tag.startsWith(`refs/tags/${branch} `));
   const head = isBranch
     ? [`create refs/heads/${branch} ${commit}`]
     : ['option no-deref', `update HEAD ${commit}`];
   const refs = [...tags.map((tag) => `create ${tag}`), ...head];
-  await kept(['update-ref', '--stdin'], { input: `${refs.join('\n')}\n` });
-  // Without the files' times and owners: git looks at the files themselves then.
-  await kept(['read-tree', 'HEAD']);
+  await releaseGit(['update-ref', '--stdin'], { input: `${refs.join('\n')}\n` });
+  // Write an index without file times and owners. Git then compares the contents of the files.
+  await releaseGit(['read-tree', 'HEAD']);
 }

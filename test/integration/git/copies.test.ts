@@ -7,36 +7,36 @@ import { outputOf, run } from '../../../src/lib/command.ts';
 
 const APP = 'shop_master.12345';
 const signal = AbortSignal.timeout(120_000);
-let folder: string;
+let dir: string;
 let root: string;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-copies-'));
-  root = join(folder, 'deploy');
+  dir = await mkdtemp(join(tmpdir(), 'covey-copies-'));
+  root = join(dir, 'deploy');
   await inWork('init', '-q', '-b', 'master', '.');
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(dir, { recursive: true }));
 
 async function inWork(...args: string[]): Promise<string> {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await run('git', [...identity, ...args], { cwd: folder })).stdout.trim();
+  return (await run('git', [...identity, ...args], { cwd: dir })).stdout.trim();
 }
 
-/** Commits this text, and gives the commit. */
+/** Commits this text, and returns the commit. */
 async function commit(text: string): Promise<string> {
-  await writeFile(join(folder, 'file'), text);
+  await writeFile(join(dir, 'file'), text);
   await inWork('add', 'file');
   await inWork('commit', '-q', '-m', 'next');
   return inWork('rev-parse', 'HEAD');
 }
 
-/** What `covey push` sends to who has `has`. */
-const pack = (tip: string, has = '') =>
+/** Returns the pack that `covey push` sends to a node that has the commit `base`. */
+const pack = (tip: string, base = '') =>
   outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--quiet'], {
     signal,
     label: 'git',
-    cwd: folder,
-    input: `${tip}\n${has && `^${has}\n`}`,
+    cwd: dir,
+    input: `${tip}\n${base && `^${base}\n`}`,
   });
 
 async function sizeOf(chunks: AsyncIterable<Uint8Array>): Promise<number> {
@@ -45,8 +45,8 @@ async function sizeOf(chunks: AsyncIterable<Uint8Array>): Promise<number> {
   return size;
 }
 
-/** Bytes that packs by the same rules never have: each of the 255 is as likely. */
-function noise(length: number): string {
+/** Returns deterministic pseudo-random text, which compresses poorly. */
+function randomText(length: number): string {
   let state = 1;
   const next = () => {
     state = (state * 48_271) % 2_147_483_647;
@@ -57,9 +57,9 @@ function noise(length: number): string {
   return text;
 }
 
-it('keeps what comes, of which the next push and another node get what is new alone', async () => {
+it('stores pushed commits, and transfers only new objects for the next push or to another node', async () => {
   const copies = createCopies(root);
-  const first = await commit(noise(200_000));
+  const first = await commit(randomText(200_000));
   expect(await copies.has(APP, first, signal)).toBe(false);
   await copies.take(APP, pack(first), { commit: first }, signal);
   expect(await copies.has(APP, first, signal)).toBe(true);
@@ -68,7 +68,7 @@ it('keeps what comes, of which the next push and another node get what is new al
   await copies.take(APP, pack(second, first), { commit: second, after: first }, signal);
   expect(await copies.newest(APP, signal)).toBe(second);
 
-  const other = createCopies(join(folder, 'other'));
+  const other = createCopies(join(dir, 'other'));
   await other.take(APP, copies.give(APP, first, '', signal), { commit: first }, signal);
   expect(await sizeOf(copies.give(APP, second, first, signal))).toBeLessThan(1_000);
   await other.take(APP, copies.give(APP, second, first, signal), { commit: second }, signal);
@@ -84,9 +84,9 @@ it('keeps what comes, of which the next push and another node get what is new al
   expect(await readdir(root)).toEqual(['.pushed']);
 });
 
-it('takes another history only where that is said, and keeps nothing of the one before', async () => {
+it('replaces the history only on a forced push, and then deletes the old objects', async () => {
   const copies = createCopies(root);
-  const first = await commit(noise(300_000));
+  const first = await commit(randomText(300_000));
   await copies.take(APP, pack(first), { commit: first }, signal);
   await inWork('checkout', '-q', '--orphan', 'other');
   const other = await commit('other');
@@ -101,12 +101,12 @@ it('takes another history only where that is said, and keeps nothing of the one 
   expect((await run('du', ['-sk', copies.of(APP)])).stdout).toMatch(/^\d{2}\t/);
 });
 
-it('refuses what is too large as soon as it is, and what is not whole, and is as before', async () => {
+it('rejects an oversized pack early and an incomplete pack, and leaves the repository unchanged', async () => {
   const copies = createCopies(root, { most: 100_000 });
   const first = await commit('small');
   await copies.take(APP, pack(first), { commit: first }, signal);
   const before = await readdir(copies.of(APP), { recursive: true });
-  const large = await commit(noise(2_000_000));
+  const large = await commit(randomText(2_000_000));
   let sent = 0;
   async function* counted() {
     for await (const chunk of pack(large, first)) {
@@ -124,21 +124,26 @@ it('refuses what is too large as soon as it is, and what is not whole, and is as
   await expect(copies.take(APP, pack(third, second), { commit: third }, signal)).rejects.toThrow(
     /git index-pack exited with 128|The received pack is missing objects of commit/,
   );
-  // Nothing is packed against another file here, so it is the history that lacks.
-  const lone = await inWork('commit-tree', '-p', second, '-m', 'lone', `${first}^{tree}`);
-  await expect(copies.take(APP, pack(lone, second), { commit: lone }, signal)).rejects.toMatchObject({
+  // This pack has no delta against a missing file, so only the history is incomplete.
+  const incomplete = await inWork('commit-tree', '-p', second, '-m', 'lone', `${first}^{tree}`);
+  await expect(
+    copies.take(APP, pack(incomplete, second), { commit: incomplete }, signal),
+  ).rejects.toMatchObject({
     code: 'invalid',
-    message: expect.stringContaining(`The received pack is missing objects of commit ${lone}`),
+    message: expect.stringContaining(`The received pack is missing objects of commit ${incomplete}`),
   });
   expect(await readdir(copies.of(APP), { recursive: true })).toEqual(before);
 });
 
-it.each(['../shop', '.git', 'a/b', '', '--help'])('writes nowhere else, as for %j', async (name) => {
-  const copies = createCopies(root);
-  const first = await commit('one');
-  await expect(copies.take(name, pack(first), { commit: first }, signal)).rejects.toThrow(
-    `${JSON.stringify(name)} is not a valid name for a pushed app.`,
-  );
-  await expect(copies.has(APP, '--all', signal)).rejects.toThrow('"--all" is not a full commit hash');
-  expect(await readdir(folder)).not.toContain('deploy');
-});
+it.each(['../shop', '.git', 'a/b', '', '--help'])(
+  'rejects the app name %j without writing anything',
+  async (name) => {
+    const copies = createCopies(root);
+    const first = await commit('one');
+    await expect(copies.take(name, pack(first), { commit: first }, signal)).rejects.toThrow(
+      `${JSON.stringify(name)} is not a valid name for a pushed app.`,
+    );
+    await expect(copies.has(APP, '--all', signal)).rejects.toThrow('"--all" is not a full commit hash');
+    expect(await readdir(dir)).not.toContain('deploy');
+  },
+);

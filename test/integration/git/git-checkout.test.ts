@@ -18,7 +18,7 @@ describe('checkout', () => {
   });
   const content = () => readFile(path.join(dir, 'file'), 'utf8');
 
-  it('clones, tells its progress, keeps what is whole and replaces what is other', async () => {
+  it('reports progress, keeps a checkout of the same commit and replaces one of another commit', async () => {
     const first = await commit('one');
     const lines: string[] = [];
     expect(await git.checkout(repo, 'master', null, dir, { onLine: (line) => lines.push(line) })).toBe(first);
@@ -33,18 +33,20 @@ describe('checkout', () => {
     expect(await readdir(path.dirname(dir))).toEqual(['app-1']);
   });
 
-  it('gives the very commit asked for when the branch went on', async () => {
+  it('checks out the requested commit after the branch has moved on', async () => {
     const first = await commit('one');
     await commit('two');
     await git.checkout(repo, 'master', first, dir);
     expect(await content()).toBe('one');
     expect(await git.commitOf(dir)).toBe(first);
-    const gone = '0123456789012345678901234567890123456789';
-    await expect(git.checkout(repo, 'master', gone, `${dir}x`)).rejects.toMatchObject({ code: 'not-found' });
+    const missing = '0123456789012345678901234567890123456789';
+    await expect(git.checkout(repo, 'master', missing, `${dir}x`)).rejects.toMatchObject({
+      code: 'not-found',
+    });
     expect(await readdir(path.dirname(dir))).toEqual(['app-1']);
   });
 
-  it('checks tags and submodules out', async () => {
+  it('checks out a tag with its submodules', async () => {
     await commit('library');
     const library = path.join(folder, 'library.git');
     await run('git', ['clone', '-q', '--bare', bare, library]);
@@ -57,7 +59,7 @@ describe('checkout', () => {
     expect(await readFile(path.join(dir, 'lib', 'file'), 'utf8')).toBe('library');
   });
 
-  it('takes no submodule that runs a command, and leaves nothing behind', async () => {
+  it('rejects a submodule URL that runs a command, and leaves no files behind', async () => {
     await writeFile(
       path.join(work, '.gitmodules'),
       `[submodule "x"]\n\tpath = x\n\turl = ext::touch ${folder}/owned\n`,
@@ -71,7 +73,7 @@ describe('checkout', () => {
     expect(await readdir(folder)).not.toContain('owned');
   });
 
-  it('leaves what was there when it fails', async () => {
+  it('keeps the existing checkout if the fetch fails', async () => {
     await commit('one');
     await git.checkout(repo, 'master', null, dir);
     const second = await commit('two');
@@ -81,13 +83,13 @@ describe('checkout', () => {
     expect(await readdir(path.dirname(dir))).toEqual(['app-1']);
   });
 
-  it('clones from a web server that knows nothing of git', async () => {
+  it('clones from a static web server', async () => {
     const first = await commit('one');
     await run('git', ['update-server-info'], { cwd: bare });
     const server = await serveGit(folder, { isPlain: true });
     expect(await git.checkout(`${server.url}/bare.git`, 'master', null, dir)).toBe(first);
     expect(await content()).toBe('one');
-    // An older commit than the branch has, as a rollback wants it.
+    // A rollback requests a commit that is older than the head of the branch.
     await commit('two');
     await run('git', ['update-server-info'], { cwd: bare });
     const older = path.join(path.dirname(dir), 'app-2');
@@ -96,24 +98,24 @@ describe('checkout', () => {
     server.close();
   });
 
-  it('ends with a web server that takes the request and says nothing', async () => {
-    const silent = createServer(() => undefined);
-    silent.listen(0, '127.0.0.1');
-    await once(silent, 'listening');
-    const { port } = silent.address() as AddressInfo;
-    const impatient = makeGit({ silenceSeconds: 1 });
+  it('times out if a web server accepts the request and never responds', async () => {
+    const unresponsive = createServer(() => undefined);
+    unresponsive.listen(0, '127.0.0.1');
+    await once(unresponsive, 'listening');
+    const { port } = unresponsive.address() as AddressInfo;
+    const shortTimeoutGit = makeGit({ silenceSeconds: 1 });
     const commit = '0123456789012345678901234567890123456789';
-    const begun = performance.now();
+    const startedAt = performance.now();
     await expect(
-      impatient.checkout(`http://127.0.0.1:${port}/x`, 'master', commit, dir),
+      shortTimeoutGit.checkout(`http://127.0.0.1:${port}/x`, 'master', commit, dir),
     ).rejects.toMatchObject({ code: 'unavailable' });
-    expect(performance.now() - begun).toBeLessThan(10_000);
+    expect(performance.now() - startedAt).toBeLessThan(10_000);
     expect(await readdir(path.dirname(dir))).toEqual([]);
-    silent.closeAllConnections();
-    silent.close();
+    unresponsive.closeAllConnections();
+    unresponsive.close();
   });
 
-  it("calls ssh with the operator's key and known hosts alone", async () => {
+  it("calls ssh with only the operator's key and known_hosts", async () => {
     const ssh = path.join(folder, 'bin', 'ssh');
     const keys = path.join(folder, 'keys');
     await mkdir(path.dirname(ssh));
@@ -127,7 +129,7 @@ describe('checkout', () => {
       code: 'unavailable',
       message: expect.stringContaining('refused'),
     });
-    const asked = await readFile(path.join(folder, 'asked'), 'utf8');
+    const sshArgs = await readFile(path.join(folder, 'asked'), 'utf8');
     for (const option of [
       `-i ${keys}/id`,
       'BatchMode=yes',
@@ -135,7 +137,7 @@ describe('checkout', () => {
       `UserKnownHostsFile=${keys}/known_hosts`,
       'ConnectTimeout=',
     ]) {
-      expect(asked).toContain(option);
+      expect(sshArgs).toContain(option);
     }
   });
 });

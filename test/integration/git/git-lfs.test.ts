@@ -17,64 +17,67 @@ const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 let dir: string;
-/** What the server of Git LFS has. */
-let kept: Map<string, Uint8Array>;
+/** The objects on the Git LFS server, by hash. */
+let lfsObjects: Map<string, Uint8Array>;
 beforeEach(() => {
   dir = path.join(folder, 'deploy', 'app-1');
-  kept = new Map();
+  lfsObjects = new Map();
 });
 
-/** A file whose content Git LFS has; git itself gets the pointer. */
-async function keep(name: string, size = 3_000): Promise<Buffer> {
+/** Stores random content on the Git LFS server, and writes its pointer into the working tree. */
+async function addLfsFile(name: string, size = 3_000): Promise<Buffer> {
   const content = randomBytes(size);
   const hash = createHash('sha256').update(content).digest('hex');
-  kept.set(hash, content);
+  lfsObjects.set(hash, content);
   const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${hash}\nsize ${size}\n`;
   await mkdir(path.dirname(path.join(work, name)), { recursive: true });
   await writeFile(path.join(work, name), pointer);
   return content;
 }
 
-async function serve(lfs: ReadonlyMap<string, Uint8Array> | undefined = kept) {
+async function serve(lfs: ReadonlyMap<string, Uint8Array> | undefined = lfsObjects) {
   const server = await serveGit(folder, { ...(lfs && { lfs }) });
   cleanup.add(server.close);
   return `${server.url}/bare.git`;
 }
 
-it('what Git LFS keeps comes with its content, also what .lfsconfig leaves out, and git finds nothing changed', async () => {
+it('checks out Git LFS files, even those that .lfsconfig excludes, and git reports no changes', async () => {
   await writeFile(path.join(work, 'plain.bin'), 'was here before Git LFS');
   await commit('without');
   await inWork('update-index', '--assume-unchanged', 'plain.bin');
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs diff=lfs merge=lfs -text\n');
   await writeFile(path.join(work, '.lfsconfig'), '[lfs]\n\tfetchexclude = video\n');
-  const files = { 'a b.bin': await keep('a b.bin'), 'video/ü.bin': await keep('video/ü.bin', 2_000_000) };
-  const at = await commit('one');
-  expect(await makeGit().checkout(await serve(), 'master', null, dir)).toBe(at);
+  const files = {
+    'a b.bin': await addLfsFile('a b.bin'),
+    'video/ü.bin': await addLfsFile('video/ü.bin', 2_000_000),
+  };
+  const head = await commit('one');
+  expect(await makeGit().checkout(await serve(), 'master', null, dir)).toBe(head);
   for (const [name, content] of Object.entries(files))
     expect(content.equals(await readFile(path.join(dir, name)))).toBe(true);
   expect(await readFile(path.join(dir, 'plain.bin'), 'utf8')).toBe('was here before Git LFS');
   expect(await readdir(path.join(dir, '.git', 'lfs'))).toEqual(['objects']);
-  await rm(path.join(dir, 'plain.bin')); // that git finds something shows that it looks
+  await rm(path.join(dir, 'plain.bin')); // A reported deletion proves that git checks the files.
   expect((await run('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe(' D plain.bin');
 });
 
-it('what Git LFS cannot fetch is refused, and named', async () => {
+it('fails and names the file if Git LFS cannot fetch it', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
-  await keep('logo.bin');
+  await addLfsFile('logo.bin');
   await commit('one');
   const checkout = (url: string, settings = {}) => makeGit(settings).checkout(url, 'master', null, dir);
-  const without = await serve(new Map());
-  await expect(checkout(without)).rejects.toMatchObject({
+  const emptyLfsUrl = await serve(new Map());
+  await expect(checkout(emptyLfsUrl)).rejects.toMatchObject({
     code: 'not-found',
-    message: expect.stringContaining(`Git LFS cannot fetch logo.bin of the repository ${without}: `),
+    message: expect.stringContaining(`Git LFS cannot fetch logo.bin of the repository ${emptyLfsUrl}: `),
   });
-  const ignorant = await serveGit(folder);
-  cleanup.add(ignorant.close);
-  await expect(checkout(`${ignorant.url}/bare.git`)).rejects.toMatchObject({
+  const serverWithoutLfs = await serveGit(folder);
+  cleanup.add(serverWithoutLfs.close);
+  await expect(checkout(`${serverWithoutLfs.url}/bare.git`)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining('Git LFS cannot fetch logo.bin of '),
   });
-  // A machine with all programs of this one but git-lfs.
+  // Simulate a machine that has all programs except git-lfs.
   const bin = path.join(folder, 'bin');
   await mkdir(bin);
   for (const name of await readdir('/usr/bin'))
@@ -84,7 +87,7 @@ it('what Git LFS cannot fetch is refused, and named', async () => {
     code: 'unavailable',
     message: `Cannot fetch logo.bin of the repository ${url}: git-lfs is not installed on this node.`,
   });
-  // As a merge that went wrong leaves it.
+  // A failed merge leaves a pointer like this.
   await writeFile(path.join(work, 'logo.bin'), 'version https://git-lfs.github.com/spec/v1\n<<<<<<< HEAD\n');
   await inWork('rm', '-q', '--cached', '.gitattributes');
   await rm(path.join(work, '.gitattributes'));
@@ -99,9 +102,9 @@ it('what Git LFS cannot fetch is refused, and named', async () => {
   expect(await readdir(path.dirname(dir))).toEqual([]);
 });
 
-it('of a release that goes only such files stay that were changed', async () => {
+it('retains only the modified Git LFS files when a release is removed', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs diff=lfs merge=lfs -text\n');
-  for (const name of ['a.bin', 'b.bin', 'c.bin']) await keep(name);
+  for (const name of ['a.bin', 'b.bin', 'c.bin']) await addLfsFile(name);
   await commit('one');
   await makeGit().checkout(await serve(), 'master', null, dir);
   const changed = await readFile(path.join(dir, 'b.bin'));
@@ -109,23 +112,23 @@ it('of a release that goes only such files stay that were changed', async () => 
   await writeFile(path.join(dir, 'b.bin'), changed);
   await writeFile(path.join(dir, 'c.bin'), 'shorter');
   const root = path.dirname(dir);
-  const [left] = await removeFolders(root, 'app', { keep: '', past: [] }, AbortSignal.timeout(60_000));
-  expect((await readdir(left?.place ?? '')).sort()).toEqual(['b.bin', 'c.bin']);
+  const [leftover] = await removeFolders(root, 'app', { keep: '', past: [] }, AbortSignal.timeout(60_000));
+  expect((await readdir(leftover?.place ?? '')).sort()).toEqual(['b.bin', 'c.bin']);
 });
 
-it('a submodule has them too', async () => {
+it('checks out and restores the Git LFS files of a submodule', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
-  const content = await keep('logo.bin');
+  const content = await addLfsFile('logo.bin');
   await commit('library');
   await run('cp', ['-r', bare, path.join(folder, 'library.git')]);
   const url = await serve();
   await inWork('submodule', 'add', '-q', '--', url.replace('bare', 'library'), 'lib');
-  const at = await commit('app');
+  const head = await commit('app');
   await makeGit().checkout(url, 'master', null, dir);
   expect(content.equals(await readFile(path.join(dir, 'lib', 'logo.bin')))).toBe(true);
-  kept.clear();
-  // A release that went to another node, or comes back, has them too.
-  await makeGit().restore(path.join(dir, '.git'), { branch: 'master', commit: at }, `${dir}-again`);
+  lfsObjects.clear();
+  // A release that is transferred to another node or restored has the files too.
+  await makeGit().restore(path.join(dir, '.git'), { branch: 'master', commit: head }, `${dir}-again`);
   expect(content.equals(await readFile(path.join(`${dir}-again`, 'lib', 'logo.bin')))).toBe(true);
   await expect(makeGit().checkout(url, 'master', null, `${dir}x`)).rejects.toThrow(
     /^Git LFS cannot fetch logo.bin of the (repository|submodule lib)/,

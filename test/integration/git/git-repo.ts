@@ -16,13 +16,13 @@ const env = {
   GIT_AUTHOR_EMAIL: 'a@example.com',
   GIT_COMMITTER_NAME: 'a',
   GIT_COMMITTER_EMAIL: 'a@example.com',
-  // Where a test has files of Git LFS, it has a server for them too.
+  // A test with Git LFS files provides its own server for them.
   GIT_LFS_SKIP_PUSH: '1',
 };
 export const inWork = async (...args: string[]) =>
   (await run('git', ['-c', 'protocol.file.allow=always', ...args], { cwd: work, env })).stdout;
 
-/** Commits a text and pushes it; the commit. */
+/** Commits and pushes a text, and returns the commit. */
 export async function commit(text: string): Promise<string> {
   await writeFile(path.join(work, 'file'), text);
   await inWork('add', '.');
@@ -32,8 +32,8 @@ export async function commit(text: string): Promise<string> {
 }
 
 /**
- * For a file of tests: before each a folder `work` that pushes to the repository `bare`, in a
- * folder of its own.
+ * Before each test, creates a temporary directory with a working tree `work` that pushes to the
+ * repository `bare`.
  */
 export function useRepo(): void {
   vi.setConfig({ testTimeout: 60_000 });

@@ -8,7 +8,7 @@ import { commit, git, inWork, repo, useRepo } from './git-repo.ts';
 useRepo();
 
 describe('resolve', () => {
-  it('finds branches first, then tags, peeled', async () => {
+  it('prefers a branch to a tag of the same name, and resolves an annotated tag to its commit', async () => {
     const first = await commit('one');
     await inWork('tag', 'light');
     await inWork('tag', '-am', 'notes', 'heavy');
@@ -22,14 +22,14 @@ describe('resolve', () => {
       ['master', 'light', 'heavy', 'feature/x', 'both'].map((name) => git.resolve(repo, name)),
     );
     expect(found).toEqual([second, first, first, first, second]);
-    // A name that is only the end of one is none.
+    // A suffix of a branch name does not match.
     await expect(git.resolve(repo, 'x')).rejects.toMatchObject({
       code: 'not-found',
       message: `${repo} has no branch or tag x.`,
     });
   });
 
-  it('tells an unreachable repository, without its password', async () => {
+  it('reports an unreachable repository without its password', async () => {
     const closed = createServer();
     closed.listen(0, '127.0.0.1');
     await once(closed, 'listening');
@@ -45,7 +45,7 @@ describe('resolve', () => {
     });
   });
 
-  it('asks for no password and hands none on', async () => {
+  it('does not prompt for a password or reveal it if authentication fails', async () => {
     const server = createServer((_, response) => {
       response.writeHead(401, { 'www-authenticate': 'Basic realm="x"' }).end();
     });
@@ -59,22 +59,22 @@ describe('resolve', () => {
     server.close();
   });
 
-  it("ends with its caller, git's children too", async () => {
-    const silent = createTcpServer();
-    silent.listen(0, '127.0.0.1');
-    const asked = once(silent, 'connection');
-    await once(silent, 'listening');
-    const { port } = silent.address() as AddressInfo;
+  it('terminates git and its children on an abort, and fails on a timeout', async () => {
+    const unresponsive = createTcpServer();
+    unresponsive.listen(0, '127.0.0.1');
+    const connected = once(unresponsive, 'connection');
+    await once(unresponsive, 'listening');
+    const { port } = unresponsive.address() as AddressInfo;
     const controller = new AbortController();
     const resolving = git.resolve(`http://127.0.0.1:${port}/x`, 'master', { signal: controller.signal });
-    const [socket] = await asked;
-    // git-remote-http holds the connection: its close is that program's end.
+    const [socket] = await connected;
+    // git-remote-http has the connection open, so it closes when that process exits.
     const hungUp = once(socket, 'close');
     socket.resume();
     controller.abort();
     await expect(resolving).rejects.toMatchObject({ code: 'cancelled' });
     await hungUp;
-    silent.close();
+    unresponsive.close();
 
     await expect(
       makeGit({ resolveTimeoutMs: 1 }).resolve('http://192.0.2.1/x', 'master'),

@@ -9,30 +9,30 @@ import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-re
 import { serveGit } from './git-web.ts';
 
 useRepo();
-// Dozens of calls of git, each a process or more.
+// These tests run git dozens of times, each with one or more processes.
 vi.setConfig({ testTimeout: 120_000 });
 
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-/** All that a builder gets of a folder: a line for each file, with its mode and its content. */
+/** Returns what a build sees of a directory: one line per file, with its mode and content hash. */
 async function contentOf(dir: string): Promise<string[]> {
   const names = (await readdir(dir, { recursive: true })).sort();
   const describe = async (name: string) => {
     const file = path.join(dir, name);
-    const found = await lstat(file);
-    const content = found.isSymbolicLink()
+    const stats = await lstat(file);
+    const content = stats.isSymbolicLink()
       ? await readlink(file)
-      : found.isFile()
+      : stats.isFile()
         ? await readFile(file)
         : '';
-    return `${(found.mode & 0o7777).toString(8)} ${name} ${createHash('sha1').update(content).digest('hex')}`;
+    return `${(stats.mode & 0o7777).toString(8)} ${name} ${createHash('sha1').update(content).digest('hex')}`;
   };
   return Promise.all(['.', ...names].map(describe));
 }
 
-/** A commit with all that git keeps of files, a tag and submodules, one in the other. */
-async function release(): Promise<string> {
+/** Creates a commit with every kind of file that git stores, a tag and nested submodules. */
+async function commitRelease(): Promise<string> {
   await commit('inner');
   await run('cp', ['-r', bare, path.join(folder, 'inner.git')]);
   await inWork('submodule', 'add', '-q', '../inner.git', 'deep/inner');
@@ -44,39 +44,39 @@ async function release(): Promise<string> {
   await chmod(path.join(work, 'bin', 'run.sh'), 0o700);
   await symlink('bin/run.sh', path.join(work, 'run'));
   for (let i = 0; i < 150; i++) await writeFile(path.join(work, 'bin', `${i}`), `${i}\n`.repeat(i * 100));
-  const at = await commit('app');
+  const head = await commit('app');
   await inWork('tag', '-am', 'notes', 'v1.0');
   await inWork('push', '-q', '--tags', 'origin');
-  return at;
+  return head;
 }
 
-describe('the same commit', () => {
-  let before: number;
+describe('checkouts of the same commit', () => {
+  let originalUmask: number;
   beforeEach(() => {
-    before = process.umask();
+    originalUmask = process.umask();
   });
-  afterEach(() => void process.umask(before));
+  afterEach(() => void process.umask(originalUmask));
 
-  it('is the same folder to the last byte and mode, however, wherever and whenever it is fetched', async () => {
-    const at = await release();
+  it('have identical bytes and modes, regardless of the server, umask and time of the fetch', async () => {
+    const head = await commitRelease();
     const fetched = async (name: string, url: string, umask: number) => {
       process.umask(umask);
       const dir = path.join(folder, 'deploy', name);
-      await makeGit({ allowFile: true }).checkout(url, 'master', at, dir);
+      await makeGit({ allowFile: true }).checkout(url, 'master', head, dir);
       return contentOf(dir);
     };
     const first = await fetched('first', repo, 0o022);
     expect(first.length).toBeGreaterThan(150);
-    // By what git kept of it.
-    const own = path.join(folder, 'deploy', 'first', '.git');
+    // Restore the release from its `.git`.
+    const gitDir = path.join(folder, 'deploy', 'first', '.git');
     for (const umask of [0o022, 0o077]) {
       process.umask(umask);
       const again = path.join(folder, 'deploy', `kept${umask}`);
-      await git.restore(own, { branch: 'master', commit: at }, again);
+      await git.restore(gitDir, { branch: 'master', commit: head }, again);
       expect(await contentOf(again)).toEqual(first);
     }
-    // Later, when the servers have packed it otherwise and the branch has gone on; from one that
-    // gives the whole, too.
+    // Fetch again after the servers have repacked and the branch has moved on, also from a server
+    // that sends only complete histories.
     await commit('later');
     for (const name of ['bare', 'library', 'inner']) {
       const cwd = path.join(folder, `${name}.git`);
@@ -92,24 +92,26 @@ describe('the same commit', () => {
     }
   });
 
-  it('is a checkout that git works in', async () => {
-    const at = await release();
+  it('are valid repositories in which git commands work', async () => {
+    const head = await commitRelease();
     const dir = path.join(folder, 'deploy', 'app-1');
     await git.checkout(repo, 'master', null, dir);
-    const asked = async (...args: string[]) => (await run('git', args, { cwd: dir })).stdout;
-    expect(await asked('rev-parse', 'HEAD')).toBe(at);
-    expect(await asked('rev-parse', '--abbrev-ref', 'HEAD')).toBe('master');
-    expect(await asked('describe', '--dirty')).toBe('v1.0');
-    expect(await asked('log', '--format=%s')).toBe('app');
-    expect(await asked('status', '--porcelain')).toBe('');
-    expect(await asked('submodule', 'status', '--recursive')).toMatch(
+    const gitOutput = async (...args: string[]) => (await run('git', args, { cwd: dir })).stdout;
+    expect(await gitOutput('rev-parse', 'HEAD')).toBe(head);
+    expect(await gitOutput('rev-parse', '--abbrev-ref', 'HEAD')).toBe('master');
+    expect(await gitOutput('describe', '--dirty')).toBe('v1.0');
+    expect(await gitOutput('log', '--format=%s')).toBe('app');
+    expect(await gitOutput('status', '--porcelain')).toBe('');
+    expect(await gitOutput('submodule', 'status', '--recursive')).toMatch(
       /^ \S+ deep\/inner \(.*\)\n \S+ lib \(.*\)\n \S+ lib\/deep\/inner \(.*\)$/,
     );
-    expect(await asked('submodule', 'foreach', '--recursive', '--quiet', 'git status --porcelain')).toBe('');
-    await asked('fsck', '--strict');
+    expect(await gitOutput('submodule', 'foreach', '--recursive', '--quiet', 'git status --porcelain')).toBe(
+      '',
+    );
+    await gitOutput('fsck', '--strict');
     await writeFile(path.join(dir, 'lib', 'deep', 'inner', 'file'), 'changed');
-    expect(await asked('status', '--porcelain')).toBe(' M lib');
-    await asked('checkout', '--recurse-submodules', '--force', 'HEAD');
-    expect(await asked('status', '--porcelain')).toBe('');
+    expect(await gitOutput('status', '--porcelain')).toBe(' M lib');
+    await gitOutput('checkout', '--recurse-submodules', '--force', 'HEAD');
+    expect(await gitOutput('status', '--porcelain')).toBe('');
   });
 });

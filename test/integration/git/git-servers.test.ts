@@ -10,7 +10,7 @@ import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-re
 import { serveGit } from './git-web.ts';
 
 useRepo();
-// Dozens of calls of git, each a process or more.
+// These tests run git dozens of times, each with one or more processes.
 vi.setConfig({ testTimeout: 120_000 });
 beforeAll(() => aptInstall(['openssh-server']), 300_000);
 
@@ -23,8 +23,8 @@ beforeEach(() => {
 });
 const content = () => readFile(path.join(dir, 'file'), 'utf8');
 
-/** The repository by a plain sshd, which drops GIT_PROTOCOL, as Debian's does. */
-async function bySsh() {
+/** Serves the repository through a default sshd, which drops GIT_PROTOCOL, as Debian's does. */
+async function serveOverSsh() {
   const keys = path.join(folder, 'keys');
   await mkdir(keys);
   const server = (await startSshd(keys)) as Sshd;
@@ -35,38 +35,38 @@ async function bySsh() {
   return { git: makeGit({ sshFolder: keys }), url: `ssh://root@127.0.0.1:${server.port}${bare}` };
 }
 
-/** The same by a web server. */
-async function byHttp(settings: Parameters<typeof serveGit>[1] = {}) {
+/** Serves the repository through a web server. */
+async function serveOverHttp(settings: Parameters<typeof serveGit>[1] = {}) {
   const server = await serveGit(folder, settings);
   cleanup.add(server.close);
   return { git: makeGit(), url: `${server.url}/bare.git` };
 }
 
-/** The same by one that has its files, and nothing else. */
-async function byFiles() {
+/** Serves the repository through a static web server. */
+async function serveStatic() {
   await run('git', ['update-server-info'], { cwd: bare });
-  return byHttp({ isPlain: true });
+  return serveOverHttp({ isPlain: true });
 }
 
 describe.each([
-  ['sshd', bySsh],
-  ['a web server that speaks the first protocol', byHttp],
-  ['a web server that knows nothing of git', byFiles],
-  ['a web server that speaks the second one', () => byHttp({ speaksV2: true })],
-])('%s gives', (_what, serve) => {
-  it('a commit that the branch has left behind, however long ago', async () => {
+  ['sshd', serveOverSsh],
+  ["a web server with git's original protocol", serveOverHttp],
+  ['a static web server', serveStatic],
+  ['a web server with protocol v2', () => serveOverHttp({ speaksV2: true })],
+])('checkout from %s', (_label, serve) => {
+  it('fetches an earlier commit of the branch, however old it is', async () => {
     const first = await commit('one');
     for (let i = 0; i < 60; i++) await inWork('commit', '-q', '--allow-empty', '-m', `${i}`);
-    const near = await commit('two');
+    const recent = await commit('two');
     await commit('three');
     const server = await serve();
-    expect(await server.git.checkout(server.url, 'master', near, dir)).toBe(near);
+    expect(await server.git.checkout(server.url, 'master', recent, dir)).toBe(recent);
     expect(await content()).toBe('two');
     expect(await server.git.checkout(server.url, 'master', first, dir)).toBe(first);
     expect(await content()).toBe('one');
   });
 
-  it('a commit that only another branch or a tag has by now, and says of one that none has', async () => {
+  it('fetches a commit that is only on another branch, and reports one that is on none', async () => {
     await commit('base');
     await inWork('checkout', '-q', '-b', 'other');
     const moved = await commit('moved');
@@ -76,18 +76,18 @@ describe.each([
     const server = await serve();
     await server.git.checkout(server.url, 'master', moved, dir);
     expect(await content()).toBe('moved');
-    const gone = '0123456789012345678901234567890123456789';
-    await expect(server.git.checkout(server.url, 'master', gone, `${dir}x`)).rejects.toMatchObject({
+    const missing = '0123456789012345678901234567890123456789';
+    await expect(server.git.checkout(server.url, 'master', missing, `${dir}x`)).rejects.toMatchObject({
       code: 'not-found',
-      message: `${server.url} no longer has commit ${gone} of master.`,
+      message: `${server.url} no longer has commit ${missing} of master.`,
     });
     expect(await readdir(path.dirname(dir))).toEqual(['app-1']);
   });
 
-  it('what the branch had when it was asked, though somebody pushes meanwhile', async () => {
+  it('fetches the resolved commit even if the branch is pushed to meanwhile', async () => {
     const first = await commit('one');
     const server = await serve();
-    // A git that pushes once the branch was looked up.
+    // Wrap git in a script that pushes a new commit right after the branch is resolved.
     const bin = path.join(folder, 'bin');
     await mkdir(bin);
     const inOther = `env -i PATH=${baseEnvironment.PATH} git -C ${work}`;
@@ -96,8 +96,8 @@ describe.each([
     await writeFile(path.join(bin, 'git'), script);
     await chmod(path.join(bin, 'git'), 0o755);
     const sshFolder = path.join(folder, 'keys');
-    const busy = makeGit({ sshFolder, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
-    expect(await busy.checkout(server.url, 'master', null, dir)).toBe(first);
+    const racingGit = makeGit({ sshFolder, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
+    expect(await racingGit.checkout(server.url, 'master', null, dir)).toBe(first);
     expect(await git.resolve(repo, 'master')).not.toBe(first);
     expect(await git.commitOf(dir)).toBe(first);
   });

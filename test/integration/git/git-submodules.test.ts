@@ -13,7 +13,7 @@ afterEach(() => cleanup.run());
 
 let dir: string;
 let library: string;
-/** What the repository `library` has when the others begin. */
+/** The commit of the `library` repository at the start of each test. */
 let first: string;
 beforeEach(async () => {
   dir = path.join(folder, 'deploy', 'app-1');
@@ -22,17 +22,17 @@ beforeEach(async () => {
   await run('cp', ['-r', bare, library]);
 });
 
-const refused = async (expected: { code: string; message: unknown }) => {
+const expectCheckoutError = async (expected: { code: string; message: unknown }) => {
   await expect(git.checkout(repo, 'master', null, dir)).rejects.toMatchObject(expected);
   expect(await readdir(path.dirname(dir))).toEqual([]);
 };
 
-it('one that cannot be read is named with its place and its URL, and no password', async () => {
+it('reports an unreadable submodule with its path and URL, but without the password', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'vendor/lib');
   await commit('app');
   await rm(library, { recursive: true });
   const name = `the submodule vendor/lib (file://${library}) of the repository ${repo}`;
-  await refused({
+  await expectCheckoutError({
     code: 'unavailable',
     message: expect.stringContaining(`Cannot read ${name}: git fetch exited`),
   });
@@ -43,7 +43,7 @@ it('one that cannot be read is named with its place and its URL, and no password
   await inWork('config', '--file', '.gitmodules', 'submodule.vendor/lib.url', `${secret}/x.git`);
   await commit('by http');
   const shown = `${server.url.replace('//', '//***@')}/x.git`;
-  await refused({
+  await expectCheckoutError({
     code: 'unavailable',
     message: expect.stringMatching(
       new RegExp(
@@ -54,7 +54,7 @@ it('one that cannot be read is named with its place and its URL, and no password
   });
 });
 
-it('one within another is named with that one', async () => {
+it('names the parent submodule if a nested one is unreadable', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'inner');
   await commit('library with one of its own');
   await run('cp', ['-r', bare, path.join(folder, 'outer.git')]);
@@ -62,7 +62,7 @@ it('one within another is named with that one', async () => {
   await inWork('submodule', 'add', '-q', '../outer.git', 'outer');
   await commit('app');
   await rm(library, { recursive: true });
-  await refused({
+  await expectCheckoutError({
     code: 'unavailable',
     message: expect.stringMatching(
       /^Cannot read the submodule inner \(.*\) of the submodule outer \(.*\) of the repository /,
@@ -70,20 +70,20 @@ it('one within another is named with that one', async () => {
   });
 });
 
-it('one whose commit was not pushed is named, one that has no URL too', async () => {
+it('names a submodule whose commit was not pushed, or that has no URL', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'lib');
   const missing = '0123456789012345678901234567890123456789';
   await inWork('update-index', '--cacheinfo', `160000,${missing},lib`);
   await inWork('commit', '-qm', 'app');
   await inWork('push', '-q', '--all', 'origin');
   const name = `the submodule lib (file://${library}) of the repository ${repo}`;
-  await refused({ code: 'not-found', message: `Commit ${missing} does not exist in ${name}.` });
+  await expectCheckoutError({ code: 'not-found', message: `Commit ${missing} does not exist in ${name}.` });
 
   await writeFile(path.join(work, '.gitmodules'), '');
   await inWork('add', '.gitmodules');
   await inWork('commit', '-qm', 'forgotten');
   await inWork('push', '-q', '--all', 'origin');
-  await refused({
+  await expectCheckoutError({
     code: 'invalid',
     message: expect.stringMatching(
       /^The \.gitmodules file of the repository .* does not list all submodules: .*'lib'/s,
@@ -91,14 +91,14 @@ it('one whose commit was not pushed is named, one that has no URL too', async ()
   });
 });
 
-it('one comes as it was committed though it has gone on, and one that is not to be updated stays empty', async () => {
+it('checks out the recorded commit of a submodule, and leaves one with update=none empty', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'lib');
   await inWork('submodule', 'add', '-q', '../library.git', 'docs');
   await inWork('config', '--file', '.gitmodules', 'submodule.docs.update', 'none');
   await commit('app');
   await run('git', ['fetch', '-q', bare, '+master:master'], { cwd: library });
   expect(await run('git', ['rev-parse', 'master'], { cwd: library })).not.toMatchObject({ stdout: first });
-  const server = await serveGit(folder); // speaks the first protocol
+  const server = await serveGit(folder); // This server uses git's original protocol.
   cleanup.add(server.close);
   await git.checkout(`${server.url}/bare.git`, 'master', null, dir);
   expect(await readFile(path.join(dir, 'lib', 'file'), 'utf8')).toBe('library');

@@ -6,36 +6,37 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { baseEnvironment } from '../../../src/lib/command.ts';
 
-/** What a web server for git repositories does, other than by default. */
+/** Options of the test web server for git repositories. */
 interface WebSettings {
-  /** Hands on that git asks for its second protocol, as few servers do. */
+  /** Forwards the client's request for protocol v2, which few servers do. */
   speaksV2?: boolean;
-  /** Knows nothing of git, and gives the files that are there. */
+  /** Serves only static files, without git's HTTP backend. */
   isPlain?: boolean;
-  /** Files kept by Git LFS, by their SHA-256; without them it knows nothing of Git LFS. */
+  /** Git LFS objects by their SHA-256. If absent, the server does not support Git LFS. */
   lfs?: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Serves the repositories of a folder over HTTP on loopback, by git's own program. */
+/** Serves the repositories in a directory over HTTP on loopback, using `git http-backend`. */
 export async function serveGit(
   root: string,
   settings: WebSettings = {},
 ): Promise<{ url: string; close: () => void }> {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? '/', 'http://x');
-    const answer = settings.isPlain ? files : pathname.includes('/info/lfs/') ? lfs : backend;
-    answer(request, response).catch((error) => response.destroy(error));
+    const handler = settings.isPlain ? files : pathname.includes('/info/lfs/') ? lfs : backend;
+    handler(request, response).catch((error) => response.destroy(error));
   });
 
   async function files(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname } = new URL(request.url ?? '/', 'http://x');
-    const body = await readFile(path.join(root, pathname)).catch(() => null); // a folder, or nothing
+    // The path is a directory or does not exist.
+    const body = await readFile(path.join(root, pathname)).catch(() => null);
     response.writeHead(body === null ? 404 : 200).end(body);
   }
 
   async function backend(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://x');
-    const wanted = request.headers['git-protocol'];
+    const protocol = request.headers['git-protocol'];
     const child = spawn('git', ['http-backend'], {
       env: {
         ...baseEnvironment,
@@ -47,7 +48,7 @@ export async function serveGit(
         CONTENT_TYPE: request.headers['content-type'] ?? '',
         HTTP_CONTENT_ENCODING: request.headers['content-encoding'] ?? '',
         REMOTE_ADDR: '127.0.0.1',
-        ...(settings.speaksV2 && { GIT_PROTOCOL: `${wanted}` }),
+        ...(settings.speaksV2 && { GIT_PROTOCOL: `${protocol}` }),
       },
       stdio: ['pipe', 'pipe', 'ignore'],
     });
@@ -72,18 +73,18 @@ export async function serveGit(
     response.end();
   }
 
-  /** What the specification of Git LFS calls the batch API, for downloads. */
+  /** Implements downloads through the Git LFS batch API. */
   async function lfs(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const known = settings.lfs;
+    const stored = settings.lfs;
     const name = path.basename(request.url ?? '');
-    if (known?.has(name)) return void response.end(known.get(name));
-    if (known === undefined || name !== 'batch') return void response.writeHead(404).end();
+    if (stored?.has(name)) return void response.end(stored.get(name));
+    if (stored === undefined || name !== 'batch') return void response.writeHead(404).end();
     const { objects } = JSON.parse((await request.toArray()).join('')) as {
       objects: { oid: string; size: number }[];
     };
     const found = objects.map((object) => ({
       ...object,
-      ...(known.has(object.oid)
+      ...(stored.has(object.oid)
         ? { actions: { download: { href: `${url}/info/lfs/${object.oid}` } } }
         : { error: { code: 404, message: 'Object does not exist' } }),
     }));

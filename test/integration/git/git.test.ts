@@ -11,7 +11,7 @@ import { commit, folder, git, repo, useRepo, work } from './git-repo.ts';
 useRepo();
 
 describe('commitOf', () => {
-  it('is for checkouts alone', async () => {
+  it('rejects a directory that is not the root of a checkout', async () => {
     await expect(git.commitOf(folder)).rejects.toMatchObject({
       code: 'not-found',
       message: `${folder} is not a git checkout.`,
@@ -21,7 +21,7 @@ describe('commitOf', () => {
   });
 });
 
-it('works in a folder that a container has made its own', async () => {
+it('works in a checkout whose owner a container has changed', async () => {
   const dir = path.join(folder, 'deploy', 'app-1');
   const first = await commit('one');
   await writeFile(path.join(work, 'update.sh'), 'git log -1 --format=%s > said\n');
@@ -35,14 +35,14 @@ it('works in a folder that a container has made its own', async () => {
   expect(await git.checkout(repo, 'master', first, dir)).toBe(first);
 });
 
-it('says which commit, folder of keys or checkout is none', async () => {
+it('reports an invalid commit, SSH key directory or checkout', async () => {
   const dir = path.join(folder, 'checkout');
   await expect(git.checkout(repo, 'master', 'HEAD', dir)).rejects.toMatchObject({
     code: 'invalid',
     message: '"HEAD" is not a full commit hash.',
   });
-  const odd = makeGit({ sshFolder: '/etc/my keys' });
-  await expect(odd.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
+  const gitWithBadKeyPath = makeGit({ sshFolder: '/etc/my keys' });
+  await expect(gitWithBadKeyPath.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('The path of the SSH key directory /etc/my keys must contain only'),
   });
@@ -54,11 +54,11 @@ it('says which commit, folder of keys or checkout is none', async () => {
   });
 });
 
-it('lets no branch through that git would refuse', async () => {
+it('assertBranch accepts no name that git rejects', async () => {
   const characters = fc.constantFrom(...'ab.-/@{~^:?*[\\ é', '\u0001', '..', '.lock', '@{', 'HEAD');
   const names = fc.sample(fc.string({ unit: characters, minLength: 1, maxLength: 6 }), 150);
   for (const name of names) {
-    const ours = (() => {
+    const isAccepted = (() => {
       try {
         assertBranch(name);
         return true;
@@ -66,7 +66,7 @@ it('lets no branch through that git would refuse', async () => {
         return false;
       }
     })();
-    if (!ours) continue;
+    if (!isAccepted) continue;
     const { exitCode } = await run('git', ['check-ref-format', '--branch', name], { accept: [0, 1, 128] });
     expect([name, exitCode]).toEqual([name, 0]);
   }

@@ -14,7 +14,7 @@ describe('assertRepo', () => {
     'git@[2001:db8::1]:foobar',
     'git://example.com/foo',
     'https://gitlab.example.com/hosting/foobar/',
-  ])('%s is fine', (repo) => expect(() => assertRepo(repo)).not.toThrow());
+  ])('accepts %s', (repo) => expect(() => assertRepo(repo)).not.toThrow());
 
   it.each([
     '',
@@ -44,13 +44,13 @@ describe('assertRepo', () => {
     'git@-oProxyCommand=x:foo',
     'git@example.com:-x',
     `https://example.com/${'x'.repeat(2000)}`,
-  ])('%j is refused', (repo) => expect(() => assertRepo(repo)).toThrow(invalid));
+  ])('rejects %j', (repo) => expect(() => assertRepo(repo)).toThrow(invalid));
 
-  it('takes file:// only where that is allowed', () => {
+  it('accepts file:// with allowFile', () => {
     expect(() => assertRepo('file:///srv/foo', { allowFile: true })).not.toThrow();
   });
 
-  it('shows no password of a bad URL', () => {
+  it('omits the password from the error for an invalid URL', () => {
     expect(() => assertRepo('https://me:pa/ss@example.com/x')).toThrow(
       expect.objectContaining({ message: expect.not.stringMatching(/pa\/ss|me:/) }),
     );
@@ -58,7 +58,7 @@ describe('assertRepo', () => {
 });
 
 describe('assertBranch', () => {
-  it.each(['master', 'Prod-1.2', 'feature/x', 'v1.0.0', 'a@b', 'é'])('%s is fine', (branch) => {
+  it.each(['master', 'Prod-1.2', 'feature/x', 'v1.0.0', 'a@b', 'é'])('accepts %s', (branch) => {
     expect(() => assertBranch(branch)).not.toThrow();
   });
   it.each([
@@ -87,7 +87,7 @@ describe('assertBranch', () => {
     'a.lock/b',
     'a.',
     'x'.repeat(201),
-  ])('%j is refused', (branch) => expect(() => assertBranch(branch)).toThrow(invalid));
+  ])('rejects %j', (branch) => expect(() => assertBranch(branch)).toThrow(invalid));
 });
 
 describe('redactUrl', () => {
@@ -100,5 +100,5 @@ describe('redactUrl', () => {
     ['https://example.com/x?private_token=abc&y=1', 'https://example.com/x?private_token=***&y=1'],
     ['git@example.com:a/b', 'git@example.com:a/b'],
     ['https://example.com/a@v1', 'https://example.com/a@v1'],
-  ])('%s', (text, redacted) => expect(redactUrl(text)).toBe(redacted));
+  ])('redacts only the credentials in %s', (text, redacted) => expect(redactUrl(text)).toBe(redacted));
 });
