@@ -5,9 +5,9 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
 import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
+import { exists } from '../../../../src/lib/files.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { exists } from '../../../../src/lib/files.ts';
 
 let root: string;
 beforeEach(async () => {
