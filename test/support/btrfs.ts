@@ -4,23 +4,20 @@ import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
 import { run } from '../../src/lib/command.ts';
 
-/** A BTRFS filesystem of its own for one test file. */
+/** A temporary BTRFS file system for one test file. */
 export interface BtrfsMount {
-  /** Its root, mounted. */
+  /** The mount point. */
   path: string;
-  /** Unmounts it and leaves nothing behind. */
+  /** Unmounts the file system and deletes its image file. */
   dispose(): Promise<void>;
 }
 
-/**
- * Makes a sparse image file and mounts it; needs root, and installs on Debian what is missing of
- * what volumes are kept and sent with.
- */
+/** Creates a BTRFS file system in a sparse image file and mounts it. Requires root. */
 export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
   await ensurePrograms();
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-btrfs-'));
-  const image = path.join(folder, 'image');
-  const mount = path.join(folder, 'mnt');
+  const directory = await mkdtemp(path.join(tmpdir(), 'covey-btrfs-'));
+  const image = path.join(directory, 'image');
+  const mount = path.join(directory, 'mnt');
   await mkdir(mount);
   await run('truncate', ['-s', size, image]);
   await run('mkfs.btrfs', ['-q', image]);
@@ -29,21 +26,22 @@ export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
     path: mount,
     async dispose() {
       await run('umount', [mount]);
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     },
   };
 }
 
+/** Installs the missing Debian packages that are needed to store and transfer volumes. */
 export async function ensurePrograms(): Promise<void> {
-  const needed = { 'btrfs-progs': 'mkfs.btrfs', 'libnet-ssleay-perl': 'perl', zstd: 'zstd' };
-  const asked = { 'mkfs.btrfs': ['--version'], perl: ['-MNet::SSLeay', '-e', '1'], zstd: ['--version'] };
+  const programByPackage = { 'btrfs-progs': 'mkfs.btrfs', 'libnet-ssleay-perl': 'perl', zstd: 'zstd' };
+  const probeArgs = { 'mkfs.btrfs': ['--version'], perl: ['-MNet::SSLeay', '-e', '1'], zstd: ['--version'] };
   const missing: string[] = [];
-  for (const [name, program] of Object.entries(needed)) {
-    const isThere = await run(program, asked[program as keyof typeof asked]).then(
+  for (const [name, program] of Object.entries(programByPackage)) {
+    const isInstalled = await run(program, probeArgs[program as keyof typeof probeArgs]).then(
       () => true,
       () => false, // it is installed below
     );
-    if (!isThere) missing.push(name);
+    if (!isInstalled) missing.push(name);
   }
   if (missing.length > 0) await aptInstall(missing);
 }

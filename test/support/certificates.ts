@@ -7,10 +7,10 @@ import { initCa, issue } from '../../src/rpc/ca.ts';
 
 export const DAY = 24 * 3_600_000;
 
-/** A root, and certificates of sites that it has issued, as Caddy would keep them. */
+/** A root CA that issues site certificates in the form in which Caddy stores them. */
 export interface Authority {
   root: Root;
-  /** Two years valid, from `age` milliseconds ago. */
+  /** Issues a certificate that is valid for two years, starting `age` milliseconds ago. */
   certificate(host: string, options?: { age?: number; issuer?: string }): Promise<SiteCertificate>;
 }
 
@@ -18,16 +18,16 @@ export async function makeAuthority(): Promise<Authority> {
   const dir = await mkdtemp(join(tmpdir(), 'covey-authority-'));
   try {
     const { cert, key } = await initCa({ dir });
-    const texts = { certificate: await readFile(cert, 'utf8'), key: await readFile(key, 'utf8') };
-    const root = rootOf(texts);
+    const pems = { certificate: await readFile(cert, 'utf8'), key: await readFile(key, 'utf8') };
+    const root = rootOf(pems);
     if (root === undefined) throw new Error('no root was made');
-    return { root, certificate: (host, options) => certificateOf(texts, host, options) };
+    return { root, certificate: (host, options) => issueSiteCertificate(pems, host, options) };
   } finally {
     await rm(dir, { recursive: true });
   }
 }
 
-async function certificateOf(
+async function issueSiteCertificate(
   root: { certificate: string; key: string },
   host: string,
   { age = 0, issuer = 'local' }: { age?: number; issuer?: string } = {},
@@ -36,8 +36,10 @@ async function certificateOf(
   try {
     await writeRoot(dir, root);
     const now = new Date(Date.now() - age);
-    const made = await issue({ name: host, role: 'peer', dir, out: dir, now });
-    const [certificate, key] = await Promise.all([made.cert, made.key].map((path) => readFile(path, 'utf8')));
+    const files = await issue({ name: host, role: 'peer', dir, out: dir, now });
+    const [certificate, key] = await Promise.all(
+      [files.cert, files.key].map((path) => readFile(path, 'utf8')),
+    );
     const metadata = JSON.stringify({ sans: [host] });
     return { issuer, host, certificate: certificate ?? '', key: key ?? '', metadata };
   } finally {

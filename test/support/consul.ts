@@ -10,43 +10,46 @@ import { images } from '../../lab/settings.ts';
 import { type ConsulClient, createConsulClient } from '../../src/consul/client.ts';
 import { freePort } from './free-port.ts';
 
-/** A real server agent of its own on loopback, with its data on disk. */
+/** A real Consul agent that listens on loopback and stores its data on disk. */
 export interface TestConsul {
   readonly node: string;
   readonly host: string;
   readonly port: number;
   readonly client: ConsulClient;
-  /** ip:port of its gossip, for others to join. */
+  /** The `ip:port` of the agent's LAN gossip, which other agents can join. */
   readonly lan: string;
-  /** ip:port by which Consul names it when it leads. */
+  /** The `ip:port` that Consul reports for this agent when it is the leader. */
   readonly server: string;
-  /** kill -9, and wait until the process is gone. */
+  /** Kills the agent with SIGKILL and waits until the process has exited. */
   kill(): Promise<void>;
   /**
-   * Start again with the same ports and data; ready when there is a leader (with `expect` above 1:
-   * when the API answers).
+   * Restarts the agent with the same ports and data. Resolves when there is a leader or, if
+   * `expect` is above 1, when the API responds.
    */
   start(): Promise<void>;
-  /** Stop for good and remove the data. */
+  /** Stops the agent permanently and deletes its data. */
   stop(): Promise<void>;
 }
 
 export interface TestConsulOptions {
   node?: string;
   /**
-   * Servers that the cluster waits for before it elects: more than there are: no leader ever; 0: a
-   * client, no server.
+   * The number of servers required before a leader is elected. If fewer exist, there is never a
+   * leader. With 0, the agent is a client instead of a server.
    */
   expect?: number;
-  /** LAN address (ip:port) of an agent to join. */
+  /** The LAN address (`ip:port`) of an agent to join. */
   join?: string;
-  /** Access control on, and everything denied without a token. */
+  /** Enables ACLs and denies all requests that have no token. */
   acl?: boolean;
-  /** Folder with further settings, which go before these, and maybe a `token` for the client. */
+  /**
+   * A directory with additional configuration, which takes precedence over these options. It may
+   * contain a `token` file for the client.
+   */
   folder?: string;
 }
 
-/** One agent, started and (with `expect` of 1) led. */
+/** Starts a Consul agent. If `expect` is 1, also waits until the agent is the leader. */
 export async function startConsul({
   node = 'node1',
   expect = 1,
@@ -83,29 +86,29 @@ export async function startConsul({
     const running = child;
     child = undefined;
     if (!running || running.exitCode !== null || running.signalCode !== null) return;
-    const gone = once(running, 'exit');
+    const exited = once(running, 'exit');
     if (container) await execa('docker', ['kill', container]);
     else running.kill('SIGKILL');
-    await gone;
+    await exited;
   };
   const start = async () => {
-    const how = command(data);
-    const [program = '', ...args] = how.args;
-    container = how.container;
-    const settled = [`-config-file=${file}`, ...(folder ? [`-config-dir=${folder}`] : [])];
-    const started = spawn(program, [...args, 'agent', ...settled], {
+    const invocation = command(data);
+    const [program = '', ...args] = invocation.args;
+    container = invocation.container;
+    const configFlags = [`-config-file=${file}`, ...(folder ? [`-config-dir=${folder}`] : [])];
+    const started = spawn(program, [...args, 'agent', ...configFlags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     child = started;
-    const end = () => started.kill('SIGKILL');
-    process.once('exit', end);
-    started.once('exit', () => process.off('exit', end));
+    const killAgent = () => started.kill('SIGKILL');
+    process.once('exit', killAgent);
+    started.once('exit', () => process.off('exit', killAgent));
     for (const stream of [started.stdout, started.stderr]) stream?.on('data', (bytes) => (output += bytes));
     await until(async () => {
       if (started.exitCode !== null)
         throw new Error(`consul stopped with ${started.exitCode}:\n${output.slice(-2000)}`);
-      const asked = client.call((o) => client.raw.status.leader(o as never));
-      const leader = await asked.catch(() => undefined); // it does not listen yet
+      const request = client.call((o) => client.raw.status.leader(o as never));
+      const leader = await request.catch(() => undefined); // the agent is not listening yet
       return expect < 2 ? Boolean(leader?.body) : leader !== undefined;
     }, 30_000);
   };
@@ -129,33 +132,34 @@ export async function startConsul({
   };
 }
 
-/** Waits for a condition, looking again every few milliseconds; rejects after `timeoutMs`. */
+/** Polls `condition` until it is true. Rejects after `timeoutMs`. */
 export async function until(condition: () => boolean | Promise<boolean>, timeoutMs = 10_000): Promise<void> {
-  const end = performance.now() + timeoutMs;
+  const deadline = performance.now() + timeoutMs;
   while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`not so after ${timeoutMs} ms: ${condition}`);
+    if (performance.now() > deadline) throw new Error(`not so after ${timeoutMs} ms: ${condition}`);
     await delay(20);
   }
 }
 
 /**
- * How to start it over a data folder; `container` where the process to kill is Docker's, not ours.
+ * Returns the command that runs Consul on a data directory. `container` is set if Consul runs in
+ * Docker, where killing the child process would not stop it.
  */
-type Command = (dataFolder: string) => { args: string[]; container?: string };
+type ConsulCommand = (dataDirectory: string) => { args: string[]; container?: string };
 
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
 /**
- * How to run consul here: the one on PATH, else Debian 11's package unpacked in a cache, else the
- * official image.
+ * Finds a way to run Consul. It tries, in order: the binary on PATH, Debian 11's package unpacked
+ * into a cache, and the official image.
  */
-export async function consulCommand(): Promise<Command> {
+export async function consulCommand(): Promise<ConsulCommand> {
   const onPath = await execa('consul', ['version'], { reject: false });
   if (onPath.exitCode === 0) return () => ({ args: ['consul'] });
   const cached = join(import.meta.dirname, '../../node_modules/.cache/consul');
   const binary = join(cached, 'usr/bin/consul');
-  const debian = (await exists('/usr/bin/apt-get')) && (await exists(KEYRING));
-  if (!(await exists(binary)) && debian) await unpackDebianPackage(cached);
+  const isDebian = (await exists('/usr/bin/apt-get')) && (await exists(KEYRING));
+  if (!(await exists(binary)) && isDebian) await unpackDebianPackage(cached);
   if (await exists(binary)) return () => ({ args: [binary] });
   await execa('docker', ['pull', images.consul]);
   const user = `${process.getuid?.()}:${process.getgid?.()}`;
@@ -167,46 +171,47 @@ export async function consulCommand(): Promise<Command> {
 }
 
 /**
- * Fetches the package with lists of its own, so that the machine's package state stays as it is.
+ * Downloads the package with separate apt lists, so that the machine's package state does not
+ * change.
  */
 async function unpackDebianPackage(target: string): Promise<void> {
   await mkdir(join(target, '..'), { recursive: true });
-  const work = await mkdtemp(`${target}-`);
-  for (const folder of ['lists/partial', 'cache/archives/partial', 'tree'])
-    await mkdir(join(work, folder), { recursive: true });
+  const workDirectory = await mkdtemp(`${target}-`);
+  for (const directory of ['lists/partial', 'cache/archives/partial', 'tree'])
+    await mkdir(join(workDirectory, directory), { recursive: true });
   await writeFile(
-    join(work, 'sources.list'),
+    join(workDirectory, 'sources.list'),
     `deb [signed-by=${KEYRING}] ${await debianMirror()} bullseye main\n`,
   );
   const apt = (...args: string[]) =>
     execa(
       'apt-get',
       [
-        ...['-o', `Dir::Etc::sourcelist=${work}/sources.list`, '-o', 'Dir::Etc::sourceparts=-'],
-        ...['-o', `Dir::State::Lists=${work}/lists`, '-o', `Dir::Cache=${work}/cache`],
+        ...['-o', `Dir::Etc::sourcelist=${workDirectory}/sources.list`, '-o', 'Dir::Etc::sourceparts=-'],
+        ...['-o', `Dir::State::Lists=${workDirectory}/lists`, '-o', `Dir::Cache=${workDirectory}/cache`],
         ...['-o', 'APT::Sandbox::User=root', '-qq', ...args],
       ],
-      { cwd: work },
+      { cwd: workDirectory },
     );
   await apt('update');
   await apt('download', 'consul');
-  const deb = (await readdir(work)).find((name) => name.endsWith('.deb'));
-  await execa('dpkg-deb', ['-x', join(work, deb ?? ''), join(work, 'tree')]);
-  // Two suites may do this at once; whoever comes second keeps what the first has put there.
-  await rename(join(work, 'tree'), target).catch(async (error: unknown) => {
+  const deb = (await readdir(workDirectory)).find((name) => name.endsWith('.deb'));
+  await execa('dpkg-deb', ['-x', join(workDirectory, deb ?? ''), join(workDirectory, 'tree')]);
+  // Two suites may get here at the same time. The second one uses the files of the first.
+  await rename(join(workDirectory, 'tree'), target).catch(async (error: unknown) => {
     if (!(await exists(join(target, 'usr/bin/consul')))) throw error;
   });
-  await rm(work, { recursive: true, force: true });
+  await rm(workDirectory, { recursive: true, force: true });
 }
 
-/** The mirror that this machine itself uses. */
+/** Returns the URL of the Debian mirror that this machine uses. */
 async function debianMirror(): Promise<string> {
-  const folder = '/etc/apt/sources.list.d';
-  const files = [...(await readdir(folder)).map((name) => join(folder, name)), '/etc/apt/sources.list'];
+  const directory = '/etc/apt/sources.list.d';
+  const files = [...(await readdir(directory)).map((name) => join(directory, name)), '/etc/apt/sources.list'];
   for (const file of files.filter((name) => /\.(sources|list)$/.test(name))) {
     const text = await readFile(file, 'utf8').catch(() => '');
-    const found = /^URIs:\s*(\S*debian\S*)|^deb\s+(?:\[[^\]]*\]\s+)?(\S*debian\S*)\s/m.exec(text);
-    const uri = found?.[1] ?? found?.[2];
+    const match = /^URIs:\s*(\S*debian\S*)|^deb\s+(?:\[[^\]]*\]\s+)?(\S*debian\S*)\s/m.exec(text);
+    const uri = match?.[1] ?? match?.[2];
     if (uri && !uri.includes('security')) return uri;
   }
   throw new Error('no Debian mirror in the sources of apt, and no consul on PATH: install consul');

@@ -24,20 +24,18 @@ const log = (line: string) => process.stderr.write(`${line}\n`);
 const CACHE = path.join(import.meta.dirname, '../../.lab/cache');
 
 /**
- * An image of a few megabytes with `sh`, `sleep`, `cat` and what they need, made of this machine's
- * own files.
+ * An image of a few megabytes with `sh`, `sleep`, `cat` and their libraries, built from this
+ * machine's files.
  */
 export const TINY_IMAGE = 'covey-test/tiny:1';
 
-/** A Docker Engine with compose and the tiny image. */
+/** The result of setting up Docker, compose and the tiny image. */
 export interface DockerTools {
-  /**
-   * Folder for DOCKER_CONFIG: of its own, and with the compose plugin where the machine has none.
-   */
+  /** A separate directory for DOCKER_CONFIG. On Linux it contains the compose plugin. */
   dockerConfig: string;
 }
 
-/** Sees to Docker, to compose and to an image to run, whatever of it this machine lacks. */
+/** Installs whichever of Docker, compose and the tiny image are missing on this machine. */
 export async function dockerTools(): Promise<DockerTools> {
   await ensureDocker(log);
   const dockerConfig = path.join(CACHE, 'docker-config');
@@ -46,11 +44,11 @@ export async function dockerTools(): Promise<DockerTools> {
   return { dockerConfig };
 }
 
-/** Has docker find the same plugins when it goes by the login of a tenant. */
+/** Makes the CLI plugins available in a tenant's own Docker configuration directory. */
 export async function giveTools(dockerConfig: string, tenant: string): Promise<void> {
-  const folder = path.join(dockerConfig, 'tenants', tenant);
-  await mkdir(folder, { recursive: true });
-  const plugins = path.join(folder, 'cli-plugins');
+  const directory = path.join(dockerConfig, 'tenants', tenant);
+  await mkdir(directory, { recursive: true });
+  const plugins = path.join(directory, 'cli-plugins');
   await symlink('../../cli-plugins', plugins).catch((thrown) => {
     if (!hasCode(thrown, 'EEXIST')) throw thrown;
   });
@@ -81,7 +79,7 @@ async function ensureCompose(dockerConfig: string): Promise<void> {
 
 const BUILDX = 'usr/libexec/docker/cli-plugins/docker-buildx';
 
-/** The program that builds for tenants: the machine's, or that of Debian 13. */
+/** Returns the path of buildx, which builds for tenants: the machine's, or that of Debian 13. */
 export const buildx = (): Promise<string> =>
   debianProgram('docker-buildx', [`/${BUILDX}`, '/usr/lib/docker/cli-plugins/docker-buildx']);
 
@@ -90,93 +88,96 @@ export const promtool = (): Promise<string> => debianProgram('promtool', ['/usr/
 
 /** Returns the first installed path that exists, or else a cached copy of the first one. */
 async function debianProgram(name: string, installed: readonly [string, ...string[]]): Promise<string> {
-  const own = path.join(CACHE, name);
-  for (const file of [...installed, own]) {
-    const isThere = await access(file).then(
+  const cached = path.join(CACHE, name);
+  for (const file of [...installed, cached]) {
+    const exists = await access(file).then(
       () => true,
-      () => false, // the next one is asked
+      () => false, // the next path is tried
     );
-    if (isThere) return file;
+    if (exists) return file;
   }
   await mkdir(CACHE, { recursive: true });
   await unpackNewer([name], async (files) => {
-    const making = `${own}.${process.pid}`;
-    await copyFile(path.join(files, installed[0]), making);
-    await chmod(making, 0o755);
-    await rename(making, own);
+    const staging = `${cached}.${process.pid}`;
+    await copyFile(path.join(files, installed[0]), staging);
+    await chmod(staging, 0o755);
+    await rename(staging, cached);
   });
-  return own;
+  return cached;
 }
 
-/** Hands over the files of packages of Debian 13, of which none is installed. */
+/**
+ * Unpacks Debian 13 packages into a temporary directory without installing them, and calls `use`
+ * with that directory.
+ */
 export async function unpackNewer(
   packages: readonly string[],
   use: (files: string) => Promise<void>,
 ): Promise<void> {
-  const work = await mkdtemp(path.join(tmpdir(), 'covey-packages-'));
+  const workDirectory = await mkdtemp(path.join(tmpdir(), 'covey-packages-'));
   try {
     const { archive, keyring, components } = await machineMirror();
-    const sources = path.join(work, 'trixie.sources');
+    const sources = path.join(workDirectory, 'trixie.sources');
     await writeFile(
       sources,
       `Types: deb\nURIs: ${archive}\nSuites: trixie\nComponents: ${components.join(' ')}\nSigned-By: ${keyring}\n`,
     );
-    await mkdir(path.join(work, 'lists', 'partial'), { recursive: true });
+    await mkdir(path.join(workDirectory, 'lists', 'partial'), { recursive: true });
     const apt = [
       ...['-o', `Dir::Etc::sourcelist=${sources}`, '-o', 'Dir::Etc::sourceparts=/dev/null'],
-      ...['-o', `Dir::State::Lists=${work}/lists`],
+      ...['-o', `Dir::State::Lists=${workDirectory}/lists`],
     ];
-    await run('apt-get', [...apt, 'update', '-qq'], { cwd: work });
-    await run('apt-get', [...apt, 'download', ...packages], { cwd: work });
-    const files = path.join(work, 'root');
-    for (const name of await readdir(work)) {
-      if (name.endsWith('.deb')) await run('dpkg-deb', ['-x', name, files], { cwd: work });
+    await run('apt-get', [...apt, 'update', '-qq'], { cwd: workDirectory });
+    await run('apt-get', [...apt, 'download', ...packages], { cwd: workDirectory });
+    const files = path.join(workDirectory, 'root');
+    for (const name of await readdir(workDirectory)) {
+      if (name.endsWith('.deb')) await run('dpkg-deb', ['-x', name, files], { cwd: workDirectory });
     }
     await use(files);
   } finally {
-    await rm(work, { recursive: true });
+    await rm(workDirectory, { recursive: true });
   }
 }
 
 /**
- * The folder of a `dockerd` and a `containerd` that can keep images in containerd's store;
- * undefined where the machine's own can. Those of Debian 13 run on Debian 12 too; containers would
- * need a newer runc.
+ * Returns a directory with a `dockerd` and a `containerd` that support the containerd image store,
+ * or undefined if the machine's own do. The Debian 13 binaries also run on Debian 12, but starting
+ * containers would need a newer runc.
  */
 export async function newerEngine(): Promise<string | undefined> {
   const { stdout } = await run('dockerd', ['--version']);
   if (Number(/version (\d+)/.exec(stdout)?.[1]) >= 25) return undefined;
-  const folder = path.join(CACHE, 'docker-26');
+  const directory = path.join(CACHE, 'docker-26');
   if (
-    await access(folder).then(
+    await access(directory).then(
       () => true,
       () => false,
     )
   )
-    return folder;
+    return directory;
   await unpackNewer(['docker.io', 'containerd'], async (files) => {
-    const making = await mkdtemp(`${folder}.`);
+    const staging = await mkdtemp(`${directory}.`);
     for (const program of ['sbin/dockerd', 'bin/containerd']) {
-      await copyFile(path.join(files, 'usr', program), path.join(making, path.basename(program)));
+      await copyFile(path.join(files, 'usr', program), path.join(staging, path.basename(program)));
     }
-    await rename(making, folder);
+    await rename(staging, directory);
   });
-  return folder;
+  return directory;
 }
 
 async function ensureTinyImage(): Promise<void> {
-  const there = await run('docker', ['image', 'inspect', TINY_IMAGE], { accept: [0, 1] });
-  if (there.exitCode === 0) return;
+  const inspected = await run('docker', ['image', 'inspect', TINY_IMAGE], { accept: [0, 1] });
+  if (inspected.exitCode === 0) return;
   const programs = ['/bin/sh', '/bin/sleep', '/bin/cat'];
   const { stdout } = await run('ldd', programs);
   const libraries = new Set([...stdout.matchAll(/(\/\S+) \(0x/g)].map(([, file = '']) => file));
-  const work = await mkdtemp(path.join(tmpdir(), 'covey-tiny-'));
+  const workDirectory = await mkdtemp(path.join(tmpdir(), 'covey-tiny-'));
   try {
-    const tar = path.join(work, 'tiny.tar');
+    const tar = path.join(workDirectory, 'tiny.tar');
     for (const file of [...programs, ...libraries]) await access(file);
     await run('tar', ['--create', '--dereference', '--file', tar, ...programs, ...libraries]);
     await run('docker', ['import', tar, TINY_IMAGE]);
   } finally {
-    await rm(work, { recursive: true });
+    await rm(workDirectory, { recursive: true });
   }
 }

@@ -7,59 +7,59 @@ import { type Engine, makeEngine } from '../../src/docker/engine.ts';
 import { baseEnvironment, run } from '../../src/lib/command.ts';
 import { dockerTools, newerEngine } from './docker-tools.ts';
 
-/** A Docker Engine of a test's own, beside the machine's. */
+/** A separate Docker Engine for a test, which runs next to the machine's engine. */
 export interface OwnEngine {
   engine: Engine;
-  /** Where it listens, for `docker --host`. */
+  /** The engine's address, for `docker --host`. */
   host: string;
-  /** Docker's folder. */
+  /** The engine's data root. */
   root: string;
   docker(...args: string[]): Promise<string>;
   /**
-   * Makes an image of such layers, each a folder with one file of that text, and gives it that
-   * name. Its id.
+   * Builds an image with one layer per text and tags it as `name`. Each layer is a directory with
+   * one file that contains the text. Returns the image ID.
    */
   build(name: string, layers: readonly string[], from?: string): Promise<string>;
   stop(): Promise<void>;
 }
 
 /**
- * Starts one that can keep and build images; it has no network, and nothing can run.
- * @param store `graph`: the machine's Docker, with the graph driver's store; `containerd`: the same
- * with containerd's, or Docker 26 where it has none
+ * Starts an engine that can store and build images. It has no network and cannot run containers.
+ * @param store `graph` uses the machine's Docker with the graph driver's image store. `containerd`
+ * uses the containerd image store, with Docker 26 if the machine's Docker does not support it.
  */
 export async function startOwnEngine(store: 'graph' | 'containerd' = 'graph'): Promise<OwnEngine> {
   await dockerTools();
   const isContainerd = store === 'containerd';
-  const newer = isContainerd ? await newerEngine() : undefined;
-  const programs = newer === undefined ? '' : `${newer}:`;
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-engine-'));
-  const root = path.join(folder, 'data');
-  const socket = path.join(folder, 'docker.sock');
+  const binaries = isContainerd ? await newerEngine() : undefined;
+  const pathPrefix = binaries === undefined ? '' : `${binaries}:`;
+  const directory = await mkdtemp(path.join(tmpdir(), 'covey-engine-'));
+  const root = path.join(directory, 'data');
+  const socket = path.join(directory, 'docker.sock');
   const host = `unix://${socket}`;
-  const configuration = path.join(folder, 'daemon.json');
+  const configuration = path.join(directory, 'daemon.json');
   await writeFile(configuration, isContainerd ? '{"features":{"containerd-snapshotter":true}}' : '{}');
-  const log = await open(path.join(folder, 'log'), 'a');
+  const log = await open(path.join(directory, 'log'), 'a');
   const args = [
-    ...['--config-file', configuration, '--data-root', root, '--exec-root', path.join(folder, 'exec')],
-    ...['--pidfile', path.join(folder, 'pid'), '--host', host],
+    ...['--config-file', configuration, '--data-root', root, '--exec-root', path.join(directory, 'exec')],
+    ...['--pidfile', path.join(directory, 'pid'), '--host', host],
     ...(isContainerd ? [] : ['--storage-driver', 'overlay2']),
     ...['--bridge', 'none', '--iptables=false', '--ip6tables=false'],
   ];
-  const env = { PATH: `${programs}${baseEnvironment.PATH}` };
-  // With a network of its own: without a bridge to make, Docker would remove that of the machine's
-  // engine.
+  const env = { PATH: `${pathPrefix}${baseEnvironment.PATH}` };
+  // The engine gets its own network namespace. With `--bridge none`, Docker would otherwise delete
+  // the bridge of the machine's engine.
   const child = spawn('unshare', ['--net', 'dockerd', ...args], { env, stdio: ['ignore', log.fd, log.fd] });
-  const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   await log.close();
   const engine = makeEngine({ socket });
-  const answer = () => engine.version().catch(() => undefined); // it does not listen yet
-  await until(answer, {
+  const probe = () => engine.version().catch(() => undefined); // the engine is not listening yet
+  await until(probe, {
     timeout: 60_000,
-    describe: () => `dockerd does not answer; see ${folder}/log`,
+    describe: () => `dockerd does not answer; see ${directory}/log`,
   });
-  const docker = async (...words: string[]) =>
-    (await run('docker', ['--host', host, ...words], { env: { DOCKER_BUILDKIT: '0' } })).stdout.trim();
+  const docker = async (...dockerArgs: string[]) =>
+    (await run('docker', ['--host', host, ...dockerArgs], { env: { DOCKER_BUILDKIT: '0' } })).stdout.trim();
 
   return {
     engine,
@@ -67,7 +67,7 @@ export async function startOwnEngine(store: 'graph' | 'containerd' = 'graph'): P
     root,
     docker,
     async build(name, layers, from = 'scratch') {
-      const context = await mkdtemp(path.join(folder, 'context-'));
+      const context = await mkdtemp(path.join(directory, 'context-'));
       const lines = [`FROM ${from}`];
       for (const [index, text] of layers.entries()) {
         await mkdir(path.join(context, `${index}`));
@@ -80,8 +80,8 @@ export async function startOwnEngine(store: 'graph' | 'containerd' = 'graph'): P
     },
     async stop() {
       child.kill();
-      await ended;
-      await rm(folder, { recursive: true });
+      await exited;
+      await rm(directory, { recursive: true });
     },
   };
 }

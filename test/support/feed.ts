@@ -1,21 +1,21 @@
-/** A source that yields what is put into it, until the signal ends it. */
+/** A queue whose `watch` yields the values passed to `put` until the signal aborts. */
 export interface Feed<T> {
   put(value: T): void;
   watch(signal: AbortSignal): AsyncGenerator<T>;
 }
 
 export function createFeed<T>(): Feed<T> {
-  const waiting: T[] = [];
+  const queue: T[] = [];
   let wake = () => {};
   return {
     put: (value) => {
-      waiting.push(value);
+      queue.push(value);
       wake();
     },
     async *watch(signal) {
       signal.addEventListener('abort', () => wake());
       for (;;) {
-        const [value] = waiting.splice(0, 1);
+        const [value] = queue.splice(0, 1);
         if (value !== undefined) yield value;
         else if (signal.aborted) return;
         else

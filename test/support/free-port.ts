@@ -3,13 +3,17 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { hasCode } from '../../src/lib/files.ts';
 
-// The system gives others to connections of any program, at any moment.
-const [FIRST, END] = [15_000, 32_000];
+// This range is below the ephemeral ports, which the kernel can assign to any program's connection
+// at any time.
+const [MIN_PORT, MAX_PORT_EXCLUSIVE] = [15_000, 32_000];
 
-/** A port of loopback that nobody listens on now, and that no connection takes before its user. */
+/**
+ * Returns a loopback port that is unused now and that no outgoing connection can occupy before the
+ * caller listens on it.
+ */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = randomInt(FIRST, END);
+    const port = randomInt(MIN_PORT, MAX_PORT_EXCLUSIVE);
     const server = createServer().listen(port, '127.0.0.1');
     try {
       await once(server, 'listening');

@@ -1,13 +1,14 @@
 import { run } from '../../src/lib/command.ts';
 
 /**
- * Where containers of Docker's default network see this machine. Its interface has no address that
- * Node tells of while no container is there, and of an engine that has never been started before
- * Docker tells the network alone, of which it takes the first address.
+ * Returns the address at which containers on Docker's default network reach this machine. The
+ * address comes from Docker, because Node.js does not list the bridge interface while no container
+ * is attached. An engine that is started for the first time reports only the subnet, and uses its
+ * first address.
  */
 export async function gateway(): Promise<string> {
   const format = '{{with index .IPAM.Config 0}}{{.Subnet}} {{.Gateway}}{{end}}';
   const { stdout } = await run('docker', ['network', 'inspect', '--format', format, 'bridge']);
-  const [subnet = '', told] = stdout.trim().split(' ');
-  return told || subnet.replace(/\.0\/\d+$/, '.1');
+  const [subnet = '', reported] = stdout.trim().split(' ');
+  return reported || subnet.replace(/\.0\/\d+$/, '.1');
 }

@@ -2,30 +2,33 @@ import type { NodeDelta } from '../../src/gossip/delta.ts';
 import type { Digest, Reply, Request } from '../../src/gossip/gossip.ts';
 import { deltaBytes, entryBytes, type Stamp, stampBytes } from '../../src/gossip/node-state.ts';
 
-/** Digests are sent again and again while nothing changes. */
-const known = new WeakMap<Digest, number>();
+/**
+ * Caches the size of each digest, because the same digest is sent repeatedly while nothing changes.
+ */
+const digestSizes = new WeakMap<Digest, number>();
 
 /**
- * Bytes of a message as protobuf, at most. What gRPC and TLS add (some 100 bytes a call) is not in
- * it.
+ * Returns an upper bound for the protobuf size of a request. It excludes the overhead of gRPC and
+ * TLS, about 100 bytes per call.
  */
 export function requestBytes(request: Request): number {
-  return request.kind === 'syn' ? digestBytes(request.digest) : ofDeltas(request.deltas);
+  return request.kind === 'syn' ? digestBytes(request.digest) : totalDeltaBytes(request.deltas);
 }
 
 export function replyBytes({ want, deltas }: Reply): number {
-  return ofStamps(want) + ofDeltas(deltas);
+  return totalStampBytes(want) + totalDeltaBytes(deltas);
 }
 
 function digestBytes(digest: Digest): number {
-  const bytes = known.get(digest) ?? 2 + ofStamps(digest.stamps);
-  known.set(digest, bytes);
+  const bytes = digestSizes.get(digest) ?? 2 + totalStampBytes(digest.stamps);
+  digestSizes.set(digest, bytes);
   return bytes;
 }
 
-const ofStamps = (stamps: readonly Stamp[]) => stamps.reduce((sum, stamp) => sum + stampBytes(stamp), 0);
+const totalStampBytes = (stamps: readonly Stamp[]) =>
+  stamps.reduce((sum, stamp) => sum + stampBytes(stamp), 0);
 
-function ofDeltas(deltas: readonly NodeDelta[]): number {
+function totalDeltaBytes(deltas: readonly NodeDelta[]): number {
   return deltas.reduce(
     (sum, { stamp, entries }) =>
       entries.reduce((bytes, entry) => bytes + entryBytes(entry), sum + deltaBytes(stamp)),

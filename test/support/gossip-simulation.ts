@@ -1,5 +1,5 @@
-// A cluster that gossips, in memory and in rounds: the code of src/gossip over a network with loss,
-// delay and partitions. The same seed gives the same run.
+// Simulates a gossiping cluster in memory, round by round. It runs the code of src/gossip over a
+// network with loss, delay and partitions. The same seed produces the same run.
 import { setImmediate as settle } from 'node:timers/promises';
 import type { Random, Reply, Request, Transport } from '../../src/gossip/gossip.ts';
 import { createGossip, exchangeRound, type Gossip, newsRound } from '../../src/gossip/gossip.ts';
@@ -10,13 +10,13 @@ import { replyBytes, requestBytes } from './gossip-bytes.ts';
 export interface SimulationOptions {
   nodes: number;
   seed: number;
-  /** Share of the messages that get lost, each for itself. */
+  /** The probability that a message is lost, independently of other messages. */
   loss?: number;
-  /** A message takes 0 to so many rounds. */
+  /** The maximum delay of a message, in rounds. */
   delay?: number;
-  /** False: exchanges alone. */
+  /** If false, nodes run only exchange rounds and no news rounds. */
   news?: boolean;
-  /** Most bytes of each part of a message. */
+  /** The maximum size of each part of a message, in bytes. */
   limit?: number;
   keepTombstones?: number;
   keepGone?: number;
@@ -24,25 +24,37 @@ export interface SimulationOptions {
 
 export interface Simulation {
   readonly names: readonly string[];
-  /** Those that run. */
+  /** Returns the replicas of the running nodes. */
   live(): Replica[];
   replica(name: string): Replica;
-  /** All that run hold what they would after many rounds in peace: each other's states. */
+  /** Copies each running node's state to all others, as many rounds without faults would. */
   acquaint(): void;
   round(): Promise<void>;
-  /** Rounds until the condition holds. Fails after `most`. */
-  until(condition: () => boolean, most: number): Promise<number>;
-  /** All that run hold the same, and of each that runs what it says itself. */
+  /** Runs rounds until the condition is true and returns their number. Fails after `maxRounds`. */
+  until(condition: () => boolean, maxRounds: number): Promise<number>;
+  /**
+   * Returns true if all running nodes have the same states, including the latest state of each
+   * running node.
+   */
   agree(): boolean;
   kill(name: string): void;
-  /** Again, with nothing of what it knew. */
+  /** Starts the node again with an empty state. */
   start(name: string): void;
-  /** It says so, tells it in one round, and ends. Others do not talk to it any more. */
+  /**
+   * Marks the node as departed, runs one round to spread that, and stops the node. Other nodes no
+   * longer contact it.
+   */
   leave(name: string): Promise<void>;
-  /** Who is of another group is not reached. */
+  /**
+   * Partitions the network. Nodes for which `group` returns different values cannot reach each
+   * other.
+   */
   cut(group: (name: string) => unknown): void;
   setLoss(loss: number): void;
-  /** Bytes that each node sent in each round until now, and the longest message. */
+  /**
+   * Returns the bytes that each node sent in each round so far, and the size of the largest
+   * message.
+   */
   traffic(): { perNodeAndRound: number[]; longest: number };
 }
 
@@ -53,13 +65,13 @@ interface Node {
 }
 
 const ROUND_MS = 1_000;
-const START = Date.UTC(2026, 0, 1);
-/** In rounds, beyond those of the delay. */
-const TIMEOUT = 2;
+const START_TIME_MS = Date.UTC(2026, 0, 1);
+/** The timeout of a request, in addition to the delay in both directions. */
+const TIMEOUT_ROUNDS = 2;
 
 const COLLECT_ROUNDS = 5;
 
-/** Mulberry32. */
+/** Returns a Mulberry32 random number generator. */
 export function seeded(seed: number): Random {
   let state = seed >>> 0;
   return () => {
@@ -85,9 +97,9 @@ export function simulate(options: SimulationOptions): Simulation {
   let longest = 0;
 
   function start(name: string): void {
-    const clock = () => START + now * ROUND_MS;
-    const keep = { keepTombstones, keepGone };
-    const replica = createReplica({ node: name, incarnation: clock(), now: clock, random, ...keep });
+    const clock = () => START_TIME_MS + now * ROUND_MS;
+    const retention = { keepTombstones, keepGone };
+    const replica = createReplica({ node: name, incarnation: clock(), now: clock, random, ...retention });
     const gossip = createGossip({ replica, random, ...(limit !== undefined && { limit }) });
     running.set(name, { replica, gossip, transport: { send: (to, request) => send(name, to, request) } });
     members.add(name);
@@ -102,13 +114,16 @@ export function simulate(options: SimulationOptions): Simulation {
   }
 
   /**
-   * A message takes effect in the next leg of a round, never in its own: nothing comes further by
-   * the order of nodes.
+   * Sends a request. A message is delivered in the next leg of a round, never in the leg that sent
+   * it, so the order of the nodes does not affect how far an update spreads.
    */
   function send(from: string, to: string, request: Request): Promise<Reply> {
     const sender = running.get(from);
     return new Promise((resolve, reject) => {
-      due.push({ round: now + TIMEOUT + 2 * delay, run: () => reject(new Error(`${to} does not answer`)) });
+      due.push({
+        round: now + TIMEOUT_ROUNDS + 2 * delay,
+        run: () => reject(new Error(`${to} does not answer`)),
+      });
       post(from, to, requestBytes(request), () => {
         const reply = running.get(to)?.gossip.receive(request);
         if (reply === undefined) return;
@@ -155,16 +170,16 @@ export function simulate(options: SimulationOptions): Simulation {
   function agree(): boolean {
     const [first, ...rest] = live();
     if (!first) return true;
-    const own = live().every(({ node, states }) => {
+    const isCurrent = live().every(({ node, states }) => {
       const stamp = states().get(node)?.stamp;
-      const known = first.states().get(node)?.stamp;
-      return stamp !== undefined && known !== undefined && compareStamps(stamp, known) === 0;
+      const cached = first.states().get(node)?.stamp;
+      return stamp !== undefined && cached !== undefined && compareStamps(stamp, cached) === 0;
     });
-    if (!own) return false;
-    const known = [...first.states().values()].map(({ stamp }) => stamp);
+    if (!isCurrent) return false;
+    const firstStamps = [...first.states().values()].map(({ stamp }) => stamp);
     return rest.every(({ states }) => {
-      if (states().size !== known.length) return false;
-      return known.every((stamp) => {
+      if (states().size !== firstStamps.length) return false;
+      return firstStamps.every((stamp) => {
         const other = states().get(stamp.node)?.stamp;
         return other === stamp || (other !== undefined && compareStamps(other, stamp) === 0);
       });
@@ -188,12 +203,12 @@ export function simulate(options: SimulationOptions): Simulation {
       }
     },
     round,
-    until: async (condition, most) => {
-      for (let rounds = 0; rounds <= most; rounds++) {
+    until: async (condition, maxRounds) => {
+      for (let rounds = 0; rounds <= maxRounds; rounds++) {
         if (condition()) return rounds;
         await round();
       }
-      throw new Error(`not within ${most} rounds`);
+      throw new Error(`not within ${maxRounds} rounds`);
     },
     agree,
     kill: (name) => running.delete(name),

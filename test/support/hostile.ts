@@ -23,7 +23,7 @@ const common = [
   '',
 ];
 
-/** What could reach beyond its place in a Caddyfile. Not all of it is wrong there. */
+/** Text that might escape from its position in a Caddyfile. Some of it is valid there. */
 const caddyHostile = fc.constantFrom(
   ...common,
   ...[
@@ -67,8 +67,8 @@ const caddyHostile = fc.constantFrom(
 );
 
 /**
- * Lines that are sound in themselves, and something else to Caddy: the first brace in a comment,
- * the last word a brace.
+ * Lines that look balanced but that Caddy parses differently: after it substitutes variables, the
+ * first brace is in a comment and the last word is a brace.
  */
 export const caddyTraps = fc
   .constantFrom(...names)
@@ -77,7 +77,9 @@ export const caddyTraps = fc
       `\thandle {$NOPE:#} {\n\t}\n\thttp://${host(name)}/x {\n\t\trespond "stolen"\n\t\thandle {$NOPE:{}\n\t}`,
   );
 
-/** The same for haproxy.cfg and its map. */
+/**
+ * Text that might escape from its position in haproxy.cfg or its map. Some of it is valid there.
+ */
 const haproxyHostile = fc.constantFrom(
   ...common,
   ...[
@@ -114,22 +116,22 @@ const haproxyHostile = fc.constantFrom(
   ]),
 );
 
-/** What ends a line, or takes the next one along. */
+/** Text that terminates a line or joins it with the next one. */
 export const haproxyTraps = fc.oneof(
   fc.constantFrom(' \\', '\\', ' # \\'),
   fc.constantFrom(...names).map((name) => `\nbackend backend-git-${name}\n    server x 192.0.2.9:1`),
 );
 
-const orAnything = (hostile: fc.Arbitrary<string>, traps: fc.Arbitrary<string>) =>
+const mixedWithRandomText = (hostile: fc.Arbitrary<string>, traps: fc.Arbitrary<string>) =>
   fc.oneof(
     { arbitrary: hostile, weight: 5 },
     { arbitrary: traps, weight: 2 },
     { arbitrary: fc.string({ unit: 'binary', maxLength: 12 }), weight: 1 },
   );
 
-export const inCaddy = orAnything(caddyHostile, caddyTraps);
-export const inHaproxy = orAnything(haproxyHostile, haproxyTraps);
+export const inCaddy = mixedWithRandomText(caddyHostile, caddyTraps);
+export const inHaproxy = mixedWithRandomText(haproxyHostile, haproxyTraps);
 
-/** Where a trap can work: behind the line that opens the last site. */
+/** Inserts a trap where it can take effect: after the line that opens the last site. */
 export const trapped = (caddyfile: string, trap: string) =>
-  caddyfile.replace(/(.*\{\n)/s, (all) => `${all}${trap}\n`);
+  caddyfile.replace(/(.*\{\n)/s, (head) => `${head}${trap}\n`);

@@ -6,37 +6,42 @@ import { createWatched } from '../../src/lib/watched.ts';
 import { createFeed, type Feed } from './feed.ts';
 import { memoryOf, type Remembered } from './memory.ts';
 
-/** A memory that changes while somebody follows it. */
-export function livingMemory(first: Remembered): Memory & { becomes(next: Remembered): void } {
-  const bell = createWatched<void>(undefined);
-  let now = memoryOf(first);
+/**
+ * Returns a fake `Memory` whose state a test replaces with `becomes`, which also notifies watchers.
+ */
+export function livingMemory(initial: Remembered): Memory & { becomes(next: Remembered): void } {
+  const changed = createWatched<void>(undefined);
+  let current = memoryOf(initial);
   return {
-    nodes: () => now.nodes(),
-    members: () => now.members(),
-    view: () => now.view(),
-    consulAnswers: () => now.consulAnswers(),
-    consulHasLeader: () => now.consulHasLeader(),
-    follows: () => now.follows(),
-    lease: (node) => now.lease(node),
-    faultyCertificates: (node) => now.faultyCertificates(node),
-    backups: () => now.backups(),
-    changes: bell.changes,
+    nodes: () => current.nodes(),
+    members: () => current.members(),
+    view: () => current.view(),
+    consulAnswers: () => current.consulAnswers(),
+    consulHasLeader: () => current.consulHasLeader(),
+    follows: () => current.follows(),
+    lease: (node) => current.lease(node),
+    faultyCertificates: (node) => current.faultyCertificates(node),
+    backups: () => current.backups(),
+    changes: changed.changes,
     becomes: (next) => {
-      now = memoryOf(next);
-      bell.set();
+      current = memoryOf(next);
+      changed.set();
     },
   };
 }
 
-/** Keys of Consul that are followed: what is put below a prefix comes to who follows it. */
+/**
+ * Returns a fake of Consul's `watch`. The values that a test puts under a prefix are delivered to
+ * the watchers of that prefix.
+ */
 export function followedKeys(): Pick<Kv, 'watch'> & {
   put(prefix: string, values: Record<string, string>): void;
-  /** Consul does not answer whoever follows from now on. */
+  /** Makes Consul unreachable for all watches that start from now on. */
   fail(): void;
 } {
   const feeds = new Map<string, Feed<KvEntry[]>[]>();
   const last = new Map<string, Record<string, string>>();
-  let isAway = false;
+  let isUnreachable = false;
   const entriesOf = (values: Record<string, string>): KvEntry[] =>
     Object.entries(values).map(([key, value]) => ({ key, value, modifyIndex: 1, createIndex: 1 }));
   return {
@@ -45,12 +50,12 @@ export function followedKeys(): Pick<Kv, 'watch'> & {
       for (const feed of feeds.get(prefix) ?? []) feed.put(entriesOf(values));
     },
     fail: () => {
-      isAway = true;
+      isUnreachable = true;
     },
     async *watch(prefix: string, signal: AbortSignal, callbacks?: WatchCallbacks) {
       const feed = createFeed<KvEntry[]>();
       feeds.set(prefix, [...(feeds.get(prefix) ?? []), feed]);
-      if (isAway) callbacks?.onError?.(new CoveyError('unavailable', 'Consul does not answer'));
+      if (isUnreachable) callbacks?.onError?.(new CoveyError('unavailable', 'Consul does not answer'));
       else feed.put(entriesOf(last.get(prefix) ?? {}));
       for await (const entries of feed.watch(signal)) yield { index: 1, entries };
     },

@@ -5,30 +5,31 @@ import { createOperations } from '../../src/ui/operations.ts';
 import { createTerminals } from '../../src/ui/terminals.ts';
 import { planDrainOperation } from '../../src/workflows/drain.ts';
 
-const MINUTE = 60_000;
-const HOUR = 60 * MINUTE;
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
 const GIB = 1024 ** 3;
 
 const dateOf = (at: number) =>
   new Date(at).toISOString().replace(/(\d\d):(\d\d):(\d\d)\.(\d+)Z/, '$1$2$3.$4000');
 
 /**
- * All that pages ask of a cluster, as one with three nodes answers; `told` may be changed.
- * @param more nodes and apps beside those
+ * Returns a fake three-node cluster that responds to all calls of the web UI. A test can change the
+ * responses through `told`.
+ * @param extra the numbers of additional nodes and apps
  */
-export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
+export function madeUpCluster(extra: { nodes?: number; apps?: number } = {}) {
   const now = Date.now();
   const numbered = (count = 0) => Array.from({ length: count }, (_, at) => at + 4);
-  const names = ['node1', 'node2', 'node3', ...numbered(more.nodes).map((at) => `node${at}`)];
+  const names = ['node1', 'node2', 'node3', ...numbered(extra.nodes).map((at) => `node${at}`)];
   const nodeAt = (at: number) => names[at % names.length] ?? '';
-  const app = (name: string, branch: string, master: string, slave: string, more: object = {}) => ({
+  const app = (name: string, branch: string, master: string, slave: string, overrides: object = {}) => ({
     name: `${name}_${branch}.${name.length}1111`,
     repo: `https://git.example.com/${name}.git`,
     branch,
     master,
     slave,
     deployId: `deploy-${name}`,
-    deployDate: dateOf(now - 26 * HOUR),
+    deployDate: dateOf(now - 26 * HOUR_MS),
     urls: [`https://${name}.example.com`],
     volumes: [`${name}_data`],
     maintenance: false,
@@ -41,7 +42,7 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     memoryBytes: 0,
     quorum: [],
     even: false,
-    ...more,
+    ...overrides,
   });
   const apps = [
     app('shop', 'main', 'node1', 'node2', {
@@ -51,17 +52,17 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     app('wiki', 'main', 'node2', 'node1', { maintenance: true }),
     app('mail', 'stable', 'node2', ''),
     app('search', 'main', 'node3', 'node2', { owner: 'agency' }),
-    ...numbered(more.apps).map((at) =>
+    ...numbered(extra.apps).map((at) =>
       app(`site${at}`, 'main', nodeAt(at), nodeAt(at + 1), { owner: at % 3 ? `customer${at % 40}` : '' }),
     ),
   ];
-  const load = (part: number) => ({
-    load: 4 * part,
+  const load = (usage: number) => ({
+    load: 4 * usage,
     cpus: 4,
     memoryBytes: 16 * GIB,
-    memoryAvailableBytes: 16 * GIB * (1 - part),
+    memoryAvailableBytes: 16 * GIB * (1 - usage),
     storeBytes: 500 * GIB,
-    storeFreeBytes: 500 * GIB * (1 - part / 2),
+    storeFreeBytes: 500 * GIB * (1 - usage / 2),
   });
   const nodes = names.map((name, at) => ({
     name,
@@ -74,9 +75,9 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
     servicesOf: 0,
     load: load(0.2 + (at % 3) / 4),
   }));
-  const containers = (of: string) =>
+  const containers = (node: string) =>
     apps
-      .filter(({ master }) => master === of)
+      .filter(({ master }) => master === node)
       .flatMap(({ name }) =>
         ['web', 'db'].map((service) => ({
           app: name,
@@ -101,8 +102,8 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
       by: at % 2 ? 'alice' : 'bob',
       coordinator: 'node1',
 
-      begun: now - (at * 9 + step * 3 + 1) * HOUR,
-      ended: now - (at * 9 + step * 3 + 1) * HOUR + 42_000,
+      begun: now - (at * 9 + step * 3 + 1) * HOUR_MS,
+      ended: now - (at * 9 + step * 3 + 1) * HOUR_MS + 42_000,
       outcome: at === 3 && step === 0 ? 'failed' : 'done',
       errorMessage: at === 3 && step === 0 ? 'The healthcheck of web fails since 60 s' : '',
 
@@ -113,18 +114,18 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
   );
   const release = (name: string, at: number) => ({
     deployId: `${name}-r${at}`,
-    deployedAt: now - (26 + at * 50) * HOUR,
+    deployedAt: now - (26 + at * 50) * HOUR_MS,
     commit: `c0ffee${at}1234567890`,
 
     master: 'node1',
-    endedAt: at === 0 ? 0 : now - (26 + (at - 1) * 50) * HOUR,
+    endedAt: at === 0 ? 0 : now - (26 + (at - 1) * 50) * HOUR_MS,
     snapshots: [],
     missing: [],
     hasImages: true,
     imagesFrom: '',
     movedTo: '',
   });
-  const told: Record<string, (request: Record<string, string>) => object> = {
+  const responses: Record<string, (request: Record<string, string>) => object> = {
     WhoAmI: () => ({ name: 'alice', role: 'admin', limits: null }),
     Apps: () => ({ apps }),
     Nodes: () => ({ nodes }),
@@ -141,7 +142,7 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
             volume: each.volumes[0],
             app: each.name,
             replicatedTo: each.slave,
-            replicatedAt: now - 5 * MINUTE,
+            replicatedAt: now - 5 * MINUTE_MS,
           })),
       })),
       problems: [],
@@ -196,8 +197,8 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
         volumes: found.volumes.map((volume) => ({
           volume,
           slave: found.slave,
-          lagMs: 5 * MINUTE,
-          lastSnapshotAt: now - 5 * MINUTE,
+          lagMs: 5 * MINUTE_MS,
+          lastSnapshotAt: now - 5 * MINUTE_MS,
           error: '',
         })),
         releases: [2, 1, 0].map((at) => release(found.name, at)),
@@ -214,32 +215,32 @@ export function madeUpCluster(more: { nodes?: number; apps?: number } = {}) {
         volume: 'shop_data',
         kind: 'plain',
         name: `shop_data@${hours}`,
-        at: now - hours * HOUR,
+        at: now - hours * HOUR_MS,
       })),
     }),
     Plan: (request) => ({ plan: planOf(request), warnings: [] }),
     Users: () => ({ users: [{ name: 'alice', role: 'admin', blocked: false, apps: [], error: '' }] }),
     Tokens: () => ({ tokens: [] }),
   };
-  return { told, apps, nodes, history };
+  return { told: responses, apps, nodes, history };
 }
 
-/** The steps of whatever is asked for. */
+/** Returns the same steps for any requested operation. */
 function planOf(request: Record<string, unknown>) {
-  const [[operation, about] = ['deploy', {}]] = Object.entries(request);
+  const [[operation, options] = ['deploy', {}]] = Object.entries(request);
   const steps = ['fetch', 'build', 'let requests wait', 'stop', 'start', 'write the record'];
   return {
     operation,
-    app: String((about as { app?: string }).app ?? 'shop_main.41111'),
+    app: String((options as { app?: string }).app ?? 'shop_main.41111'),
     warnings: [],
     from: '',
     steps: steps.map((title, at) => ({ id: `${at}`, node: at < 2 ? 'node2' : 'node1', title })),
   };
 }
 
-/** A desk of such a cluster; `run` does its operations. */
+/** Returns a `Desk` for a fake cluster. `run` performs its operations. */
 export function deskOf(
-  { told }: ReturnType<typeof madeUpCluster>,
+  { told: responses }: ReturnType<typeof madeUpCluster>,
   run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>,
   follow: (request: { id: string }, signal: AbortSignal) => AsyncIterable<Progress> = () => {
     throw new CoveyError('not-found', 'The steps are not known here.');
@@ -259,15 +260,15 @@ export function deskOf(
         return await new Promise((resolve) => signal.addEventListener('abort', resolve));
       }
       if (method === 'Plan' && 'drain' in request) {
-        const ask = async <Reply>(asked: string) => told[asked]?.({}) as Reply;
+        const ask = async <Reply>(name: string) => responses[name]?.({}) as Reply;
         const { plan } = await planDrainOperation({ ask }, Object(request.drain), signal);
         return yield { plan, warnings: [] };
       }
-      const answer = told[method];
-      if (!answer) throw new Error(`Nobody has said what ${method} answers`);
-      yield answer(request as Record<string, string>);
+      const respond = responses[method];
+      if (!respond) throw new Error(`Nobody has said what ${method} answers`);
+      yield respond(request as Record<string, string>);
     },
-    // They say what pages read, and leave out the rest.
+    // The fake operations yield only the fields that the web UI reads.
     operations: createOperations(run as Parameters<typeof createOperations>[0]),
     terminals: createTerminals(() => {
       throw new CoveyError('unavailable', 'There is no shell here.');
@@ -284,7 +285,7 @@ function* releaseFiles(path: string): Generator<object> {
   for (const name of Object.keys(files)) yield { entry: { name, kind: 'FILE', size: 1, modifiedAt: 1 } };
 }
 
-/** Does the steps of a plan, each once `next` lets it. */
+/** Yields the progress of a fake operation. Each step finishes when `next` resolves. */
 export async function* madeUpOperation(
   method: string,
   request: object,

@@ -9,9 +9,9 @@ import { createWatched } from '../../src/lib/watched.ts';
 
 export interface Remembered {
   nodes?: NodeStatus[];
-  /** Absent: one that is alive for each of the nodes. */
+  /** Defaults to one alive member for each of `nodes`. */
   members?: Member[];
-  /** Name -> value of the record. */
+  /** The value of each app's record, by app name. */
   records?: Record<string, string>;
   maintenance?: string[];
   consulAnswers?: boolean;
@@ -22,7 +22,7 @@ export interface Remembered {
   backups?: KnownBackups;
 }
 
-/** A memory that knows what it is given. */
+/** Returns a fake `Memory` with a fixed state. */
 export function memoryOf({ nodes = [], members, records = {}, ...rest }: Remembered): Memory {
   const view: View = {
     apps: Object.entries(records).map(([name, value], index) => readApp(name, value, index + 1)),

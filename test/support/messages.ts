@@ -8,7 +8,10 @@ export const clusterService = protos.lookupService('covey.v1.Cluster');
 
 const camelCase = (name: string) => name.replace(/_(.)/g, (_, next: string) => next.toUpperCase());
 
-/** Messages of a type as handlers have them, with texts by the name of their field. */
+/**
+ * Generates messages of a type in the form that handlers use. `textOf` generates the strings for
+ * each field name.
+ */
 export function messagesOf(
   type: protobuf.Type,
   textOf: (field: string) => fc.Arbitrary<string>,
@@ -16,14 +19,14 @@ export function messagesOf(
   const fields = type.fieldsArray.map((field) => {
     field.resolve();
     const name = camelCase(field.name);
-    const one = oneOf(field, name, textOf);
-    if (field.map) return [name, fc.dictionary(fc.constantFrom('cause', 'address', 'by'), one)] as const;
-    return [name, field.repeated ? fc.array(one, { maxLength: 4 }) : one] as const;
+    const single = valuesOf(field, name, textOf);
+    if (field.map) return [name, fc.dictionary(fc.constantFrom('cause', 'address', 'by'), single)] as const;
+    return [name, field.repeated ? fc.array(single, { maxLength: 4 }) : single] as const;
   });
   return fc.record(Object.fromEntries(fields));
 }
 
-function oneOf(
+function valuesOf(
   { resolvedType, type }: protobuf.Field,
   name: string,
   textOf: (field: string) => fc.Arbitrary<string>,
@@ -36,7 +39,10 @@ function oneOf(
   return fc.nat(5);
 }
 
-/** A request that names one app wherever it can name any; all else is as if it were not set. */
+/**
+ * Returns a request that names `app` in every field that can name an app. All other fields have
+ * their default values.
+ */
 export function requestAbout(
   type: protobuf.Type,
   app: { name: string; repo: string; branch: string },
@@ -45,7 +51,7 @@ export function requestAbout(
     const { name } = field;
     const { resolvedType } = field.resolve();
     if (resolvedType instanceof protobuf.Type) {
-      // Of a oneof only the first is set.
+      // Only the first field of a oneof is set.
       if (field.partOf && field.partOf.fieldsArray[0] !== field) return null;
       return requestAbout(resolvedType, app);
     }
@@ -57,8 +63,8 @@ export function requestAbout(
   };
   return Object.fromEntries(
     type.fieldsArray.map((field) => {
-      const one = value(field);
-      return [camelCase(field.name), field.repeated && !Array.isArray(one) ? [] : one];
+      const single = value(field);
+      return [camelCase(field.name), field.repeated && !Array.isArray(single) ? [] : single];
     }),
   );
 }

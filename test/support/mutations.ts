@@ -3,17 +3,17 @@ import { caddyTraps, haproxyTraps, inCaddy, inHaproxy, trapped } from './hostile
 import { apps, host, type RawRecord } from './records.ts';
 
 /**
- * A share of the places there are. Not a double: most of those that come by chance are next to
- * nothing.
+ * A relative position in [0, 1). It is derived from an integer, because most random doubles are
+ * close to 0.
  */
-const place = fc.noBias(fc.integer({ min: 0, max: 999 })).map((share) => share / 1000);
+const position = fc.noBias(fc.integer({ min: 0, max: 999 })).map((share) => share / 1000);
 
 /**
- * Something put into a text, perhaps in the place of something: anywhere, as a line, as a word, or
- * at the end.
+ * An insertion into a text, which may replace part of it. The text is inserted at any character, as
+ * a line, as a word, or at the end.
  */
 interface Edit {
-  /** Share of the places there are. */
+  /** The relative position, in [0, 1). */
   at: number;
   cut: number;
   put: string;
@@ -23,7 +23,7 @@ interface Edit {
 const edits = (put: fc.Arbitrary<string>, maxLength: number): fc.Arbitrary<Edit[]> =>
   fc.array(
     fc.record({
-      at: place,
+      at: position,
       cut: fc.oneof({ arbitrary: fc.constant(0), weight: 3 }, { arbitrary: fc.nat(12), weight: 1 }),
       put,
       as: fc.constantFrom('part' as const, 'line' as const, 'word' as const, 'end' as const, 'end' as const),
@@ -31,10 +31,10 @@ const edits = (put: fc.Arbitrary<string>, maxLength: number): fc.Arbitrary<Edit[
     { minLength: 1, maxLength },
   );
 
-function edited(text: string, changes: readonly Edit[]): string {
-  return changes.reduce((now, { at, cut, put, as }) => {
-    if (as === 'end') return now + put;
-    const pieces = now.split(as === 'part' ? '' : as === 'line' ? /(?<=\n)/ : /(?<=\s)|(?=\s)/);
+function applyEdits(text: string, changes: readonly Edit[]): string {
+  return changes.reduce((current, { at, cut, put, as }) => {
+    if (as === 'end') return current + put;
+    const pieces = current.split(as === 'part' ? '' : as === 'line' ? /(?<=\n)/ : /(?<=\s)|(?=\s)/);
     const from = Math.floor(at * (pieces.length + 1));
     const removed = as === 'part' ? cut : Math.min(cut, 1);
     return [...pieces.slice(0, from), as === 'line' ? `${put}\n` : put, ...pieces.slice(from + removed)].join(
@@ -43,9 +43,12 @@ function edited(text: string, changes: readonly Edit[]): string {
   }, text);
 }
 
-/** A change of one leaf, or of one key, somewhere in a tree; `at` picks which. */
-function changed(value: unknown, at: number, change: (text: string) => unknown, keys: boolean): unknown {
-  const count = { left: Math.floor(at * places(value, keys)) };
+/**
+ * Returns a copy of a tree with one leaf changed, or one key if `keys` is true. `at` is its
+ * relative position.
+ */
+function changeOne(value: unknown, at: number, change: (text: string) => unknown, keys: boolean): unknown {
+  const count = { left: Math.floor(at * countPositions(value, keys)) };
   const walk = (item: unknown): unknown => {
     if (Array.isArray(item)) return item.map(walk);
     if (item !== null && typeof item === 'object')
@@ -60,10 +63,13 @@ function changed(value: unknown, at: number, change: (text: string) => unknown, 
   return walk(value);
 }
 
-function places(value: unknown, keys: boolean): number {
-  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + places(item, keys), 0);
+function countPositions(value: unknown, keys: boolean): number {
+  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + countPositions(item, keys), 0);
   if (value === null || typeof value !== 'object') return keys ? 0 : 1;
-  return Object.values(value).reduce((sum: number, item) => sum + places(item, keys) + (keys ? 1 : 0), 0);
+  return Object.values(value).reduce(
+    (sum: number, item) => sum + countPositions(item, keys) + (keys ? 1 : 0),
+    0,
+  );
 }
 
 type Mutate = (record: RawRecord) => RawRecord;
@@ -71,33 +77,36 @@ type Mutate = (record: RawRecord) => RawRecord;
 const mutation: fc.Arbitrary<Mutate> = fc.oneof(
   edits(inCaddy, 2).map(
     (changes): Mutate =>
-      (one) => ({ ...one, caddyfile: edited(String(one.caddyfile), changes) }),
+      (record) => ({ ...record, caddyfile: applyEdits(String(record.caddyfile), changes) }),
   ),
   caddyTraps.map(
     (trap): Mutate =>
-      (one) => ({ ...one, caddyfile: trapped(String(one.caddyfile), trap) }),
+      (record) => ({ ...record, caddyfile: trapped(String(record.caddyfile), trap) }),
   ),
-  fc.tuple(place, haproxyTraps).map(
+  fc.tuple(position, haproxyTraps).map(
     ([at, trap]): Mutate =>
-      (one) => ({ ...one, haproxy: changed(one.haproxy, at, (text) => text + trap, false) }),
+      (record) => ({ ...record, haproxy: changeOne(record.haproxy, at, (text) => text + trap, false) }),
   ),
-  fc.tuple(place, fc.constantFrom('backend x', ' frontend y', 'defaults', 'Global', '"backend" z')).map(
+  fc.tuple(position, fc.constantFrom('backend x', ' frontend y', 'defaults', 'Global', '"backend" z')).map(
     ([at, line]): Mutate =>
-      (one) => ({ ...one, haproxy: changed(one.haproxy, at, () => line, false) }),
+      (record) => ({ ...record, haproxy: changeOne(record.haproxy, at, () => line, false) }),
   ),
-  fc.tuple(place, edits(inHaproxy, 2), fc.boolean()).map(
+  fc.tuple(position, edits(inHaproxy, 2), fc.boolean()).map(
     ([at, changes, keys]): Mutate =>
-      (one) => ({ ...one, haproxy: changed(one.haproxy, at, (text) => edited(text, changes), keys) }),
+      (record) => ({
+        ...record,
+        haproxy: changeOne(record.haproxy, at, (text) => applyEdits(text, changes), keys),
+      }),
   ),
-  fc.tuple(place, inHaproxy, fc.boolean()).map(
+  fc.tuple(position, inHaproxy, fc.boolean()).map(
     ([at, put, keys]): Mutate =>
-      (one) => ({ ...one, haproxy: changed(one.haproxy, at, () => put, keys) }),
+      (record) => ({ ...record, haproxy: changeOne(record.haproxy, at, () => put, keys) }),
   ),
-  // what another app has, whole
+  // Copies a complete field from any app.
   fc.constantFrom(...apps.values()).chain((other) =>
     fc.constantFrom('caddyfile', 'haproxy', 'domains', 'urls').map(
       (key): Mutate =>
-        (one) => ({ ...one, [key]: other[key] }),
+        (record) => ({ ...record, [key]: other[key] }),
     ),
   ),
   fc
@@ -107,7 +116,7 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
     )
     .map(
       (domains): Mutate =>
-        (one) => ({ ...one, domains: [one.domains, domains].flat() }),
+        (record) => ({ ...record, domains: [record.domains, domains].flat() }),
     ),
   fc
     .tuple(
@@ -116,12 +125,13 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
     )
     .map(
       ([key, value]): Mutate =>
-        (one) => ({ ...one, [key]: value }),
+        (record) => ({ ...record, [key]: value }),
     ),
 );
 
 /**
- * Which app goes wrong, and how; `maintenance` too, which is no fault but a change all the same.
+ * An app and its mutated record. `maintenance` is not a fault, but it also changes the
+ * configuration.
  */
 export interface Mutated {
   app: string;
@@ -133,6 +143,6 @@ export const mutated: fc.Arbitrary<Mutated> = fc
   .tuple(fc.constantFrom(...apps.keys()), fc.array(mutation, { minLength: 1, maxLength: 2 }), fc.boolean())
   .map(([app, mutations, maintenance]) => ({
     app,
-    record: mutations.reduce((one, mutate) => mutate(one), apps.get(app) ?? {}),
+    record: mutations.reduce((record, mutate) => mutate(record), apps.get(app) ?? {}),
     maintenance,
   }));

@@ -5,7 +5,7 @@ import { startConsul, type TestConsul } from './consul.ts';
 export let consul: TestConsul;
 export let kv: Kv;
 
-/** For a file of tests: a Consul for all of them. */
+/** Starts one Consul agent for all tests of a file. */
 export function useConsul(): void {
   beforeAll(async () => {
     consul = await startConsul();

@@ -3,7 +3,7 @@ import { type BtrfsMount, makeBtrfs } from './btrfs.ts';
 
 export let disk: BtrfsMount;
 
-/** For a file of tests: a disk with BTRFS for all of them. */
+/** Mounts one BTRFS file system for all tests of a file. */
 export function useDisk(): void {
   beforeAll(async () => {
     disk = await makeBtrfs();

@@ -7,15 +7,18 @@ import { disk, useDisk } from './one-disk.ts';
 let count = 0;
 export let store: Store;
 
-/** Opens the store anew, as a peer does that starts after a crash. */
+/** Reopens the store, as a peer does when it starts after a crash. */
 export async function reopen(): Promise<void> {
   store = await openStore(store.root);
 }
 
-/** A path beside all stores, on the same disk. */
+/** Returns a path outside all stores, next to the mount point. It is unique to the current test. */
 export const beside = (name: string): string => path.join(path.dirname(disk.path), `${name} ${count}`);
 
-/** For a file of tests: a disk for all, and a new store on it before each. */
+/**
+ * Mounts one file system for all tests of a file, and creates a new volume store on it before each
+ * test.
+ */
 export function useStore(): void {
   vi.setConfig({ testTimeout: 60_000 });
   useDisk();

@@ -1,4 +1,4 @@
-/** What operators write into a site of version 2, one each way. */
+/** Typical bodies of a Caddy 2 site block, one for each way in which operators use it. */
 export const ordinarySites: readonly string[] = [
   'reverse_proxy http://$CONTAINER:8000',
   'reverse_proxy /api/* api:8000 {\n header_up X-To to localhost\n header_up Host {upstream_hostport}\n lb_policy cookie lb secret {\n  fallback random\n }\n}',

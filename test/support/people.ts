@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { initCa } from '../../src/rpc/ca.ts';
 
-/** The certificate of an authority that was just made. */
+/** Creates a CA and returns its certificate as PEM. */
 export async function authority(): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'covey-authority-'));
   try {

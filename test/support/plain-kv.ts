@@ -1,10 +1,10 @@
 import type { Kv, KvEntry, KvOp } from '../../src/consul/kv.ts';
 
 /**
- * Keys in memory, with their indexes and the conditions of transactions as Consul has them.
- * @param holds whether that session is there
+ * Returns in-memory keys with Consul's semantics for indexes and transaction conditions.
+ * @param hasSession returns whether a session exists
  */
-export function createKeys(holds: (session: string) => boolean = () => true) {
+export function createKeys(hasSession: (session: string) => boolean = () => true) {
   const entries = new Map<string, KvEntry>();
   let index = 0;
   const next = () => {
@@ -13,7 +13,7 @@ export function createKeys(holds: (session: string) => boolean = () => true) {
   };
   const isMet = (op: KvOp) => {
     const at = entries.get(op.key)?.modifyIndex;
-    if (op.op === 'check-session') return holds(op.session);
+    if (op.op === 'check-session') return hasSession(op.session);
     if (op.op === 'check-not-exists') return at === undefined;
     if (op.op === 'check-index' || op.op === 'delete-cas') return at === op.index;
     return op.op !== 'cas' || (at ?? 0) === op.index;
@@ -38,11 +38,11 @@ export function createKeys(holds: (session: string) => boolean = () => true) {
   return { entries, next, apply };
 }
 
-/** Consul's store in memory, without watches. */
+/** Returns an in-memory fake of Consul's KV store. It does not support watches. */
 export function plainKv(): Kv & { entries: Map<string, KvEntry>; write(key: string, value: string): void } {
   const { entries, apply } = createKeys();
   const transaction: Kv['transaction'] = async (ops) => apply(ops);
-  const written = async (op: KvOp) => {
+  const applyOne = async (op: KvOp) => {
     const result = await transaction([op]);
     return result.ok ? (result.indexes.get(op.key) ?? 0) : undefined;
   };
@@ -54,10 +54,10 @@ export function plainKv(): Kv & { entries: Map<string, KvEntry>; write(key: stri
       [...entries.values()]
         .filter(({ key }) => key.startsWith(prefix))
         .sort((a, b) => (a.key < b.key ? -1 : 1)),
-    cas: (key, value, at) => written({ op: 'cas', key, value, index: at }),
-    put: async (key, value) => (await written({ op: 'set', key, value })) ?? 0,
+    cas: (key, value, at) => applyOne({ op: 'cas', key, value, index: at }),
+    put: async (key, value) => (await applyOne({ op: 'set', key, value })) ?? 0,
     remove: async (key, at) =>
-      (await written(at === undefined ? { op: 'delete', key } : { op: 'delete-cas', key, index: at })) !==
+      (await applyOne(at === undefined ? { op: 'delete', key } : { op: 'delete-cas', key, index: at })) !==
       undefined,
     transaction,
     watch: () => {

@@ -1,15 +1,15 @@
-// `npm run proto:baseline`: what of proto/covey is published becomes what later changes are held
-// against.
+// `npm run proto:baseline` runs this file. It saves the current proto/covey as the published
+// baseline, against which later changes are checked.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import protobuf from 'protobufjs';
 
-const folder = fileURLToPath(new URL('../../proto/', import.meta.url));
-const file = `${folder}baseline.json`;
+const protoDirectory = fileURLToPath(new URL('../../proto/', import.meta.url));
+const baselineFile = `${protoDirectory}baseline.json`;
 
 /** Parses the proto files of the working tree, or those in the `proto` directory of a checkout. */
-export function presentProtos(directory = folder): protobuf.Root {
+export function presentProtos(directory = protoDirectory): protobuf.Root {
   const root = new protobuf.Root();
   root.resolvePath = (_, name) => join(directory, name);
   root.loadSync(['covey/v1/cluster.proto', 'covey/v1/peer.proto'], { keepCase: true });
@@ -17,9 +17,9 @@ export function presentProtos(directory = folder): protobuf.Root {
   return root;
 }
 
-/** What was published last. */
+/** Returns the definitions that were published last. */
 export function publishedProtos(): protobuf.Root {
-  return protobuf.Root.fromJSON(JSON.parse(readFileSync(file, 'utf8')));
+  return protobuf.Root.fromJSON(JSON.parse(readFileSync(baselineFile, 'utf8')));
 }
 
-if (import.meta.main) writeFileSync(file, JSON.stringify(presentProtos().toJSON(), null, 2));
+if (import.meta.main) writeFileSync(baselineFile, JSON.stringify(presentProtos().toJSON(), null, 2));

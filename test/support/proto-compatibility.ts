@@ -1,39 +1,44 @@
 import protobuf from 'protobufjs';
 
 /**
- * What peers and clients of `before` would misunderstand in `after`, one line each; none: both may
- * run side by side. Fields and values may be added. What goes leaves its number and its name as
- * `reserved`; a call, a message or an enum never goes.
+ * Returns one line for each change in `after` that peers and clients built from `before` would
+ * misinterpret. If there are none, both versions can run side by side. Fields and enum values may
+ * be added. A removed one must have its number and name `reserved`. Calls, messages and enums must
+ * never be removed.
  */
 export function incompatibilities(before: protobuf.Root, after: protobuf.Root): string[] {
   before.resolveAll();
   after.resolveAll();
-  return inNamespace(before, after);
+  return compareNamespaces(before, after);
 }
 
-function inNamespace(before: protobuf.NamespaceBase, after: protobuf.NamespaceBase): string[] {
+function compareNamespaces(before: protobuf.NamespaceBase, after: protobuf.NamespaceBase): string[] {
   return before.nestedArray.flatMap((old) => {
-    const now = after.get(old.name);
+    const current = after.get(old.name);
     const name = nameOf(old);
     if (old instanceof protobuf.Service)
-      return now instanceof protobuf.Service ? inService(old, now) : [`service ${name} is gone`];
+      return current instanceof protobuf.Service
+        ? compareServices(old, current)
+        : [`service ${name} is gone`];
     if (old instanceof protobuf.Enum)
-      return now instanceof protobuf.Enum ? inEnum(old, now) : [`enum ${name} is gone`];
+      return current instanceof protobuf.Enum ? compareEnums(old, current) : [`enum ${name} is gone`];
     if (old instanceof protobuf.Type) {
-      if (!(now instanceof protobuf.Type)) return [`message ${name} is gone`];
-      return [...inMessage(old, now), ...inNamespace(old, now)];
+      if (!(current instanceof protobuf.Type)) return [`message ${name} is gone`];
+      return [...compareMessages(old, current), ...compareNamespaces(old, current)];
     }
     if (!(old instanceof protobuf.Namespace)) return [];
-    return now instanceof protobuf.Namespace ? inNamespace(old, now) : [`package ${name} is gone`];
+    return current instanceof protobuf.Namespace
+      ? compareNamespaces(old, current)
+      : [`package ${name} is gone`];
   });
 }
 
-function inService(before: protobuf.Service, after: protobuf.Service): string[] {
+function compareServices(before: protobuf.Service, after: protobuf.Service): string[] {
   return before.methodsArray.flatMap((old) => {
-    const now = after.methods[old.name];
+    const current = after.methods[old.name];
     const name = nameOf(old);
-    if (now === undefined) return [`rpc ${name} is gone`];
-    return changed(`rpc ${name}`, signatureOf(old), signatureOf(now));
+    if (current === undefined) return [`rpc ${name} is gone`];
+    return difference(`rpc ${name}`, signatureOf(old), signatureOf(current));
   });
 }
 
@@ -44,17 +49,17 @@ function signatureOf(method: protobuf.Method): string {
   return `(${side(request, method.requestStream)}) returns (${side(response, method.responseStream)})`;
 }
 
-function inMessage(before: protobuf.Type, after: protobuf.Type): string[] {
+function compareMessages(before: protobuf.Type, after: protobuf.Type): string[] {
   const fields = before.fieldsArray.flatMap((old) => {
-    const now = after.fieldsById[old.id];
-    if (now !== undefined)
-      return changed(`field ${nameOf(before)} ${old.id}`, fieldText(old), fieldText(now));
-    return unreserved(`field ${nameOf(old)} = ${old.id}`, old, after);
+    const current = after.fieldsById[old.id];
+    if (current !== undefined)
+      return difference(`field ${nameOf(before)} ${old.id}`, fieldText(old), fieldText(current));
+    return missingReservations(`field ${nameOf(old)} = ${old.id}`, old, after);
   });
-  return [...fields, ...released(before, after)];
+  return [...fields, ...droppedReservations(before, after)];
 }
 
-/** All that the wire and the JSON of a field depend on. */
+/** Describes everything that a field's wire and JSON encodings depend on. */
 function fieldText(field: protobuf.Field): string {
   const type = field.resolvedType === null ? field.type : nameOf(field.resolvedType);
   const oneof = field.partOf && !isOptional(field) ? ` in oneof ${field.partOf.name}` : '';
@@ -65,30 +70,37 @@ function fieldText(field: protobuf.Field): string {
 
 const isOptional = ({ options }: protobuf.Field): boolean => options?.proto3_optional === true;
 
-function inEnum(before: protobuf.Enum, after: protobuf.Enum): string[] {
+function compareEnums(before: protobuf.Enum, after: protobuf.Enum): string[] {
   const values = Object.entries(before.values).flatMap(([name, id]) => {
-    const what = `value ${nameOf(before)}.${name}`;
-    const now = after.values[name];
-    if (now !== undefined) return changed(what, String(id), String(now));
+    const label = `value ${nameOf(before)}.${name}`;
+    const current = after.values[name];
+    if (current !== undefined) return difference(label, String(id), String(current));
     const other = after.valuesById[id];
-    if (other !== undefined) return [`${what} = ${id} is now named ${other}`];
-    return unreserved(`${what} = ${id}`, { id, name }, after);
+    if (other !== undefined) return [`${label} = ${id} is now named ${other}`];
+    return missingReservations(`${label} = ${id}`, { id, name }, after);
   });
-  return [...values, ...released(before, after)];
+  return [...values, ...droppedReservations(before, after)];
 }
 
 type Reserving = protobuf.Type | protobuf.Enum;
 
-function unreserved(what: string, { id, name }: { id: number; name: string }, after: Reserving): string[] {
+function missingReservations(
+  label: string,
+  { id, name }: { id: number; name: string },
+  after: Reserving,
+): string[] {
   const free = [
     ...(isReserved(after, id, id) ? [] : [`number ${id}`]),
     ...(after.isReservedName(name) ? [] : [`name "${name}"`]),
   ];
-  return free.length === 0 ? [] : [`${what} is gone, and its ${free.join(' and its ')} not reserved`];
+  return free.length === 0 ? [] : [`${label} is gone, and its ${free.join(' and its ')} not reserved`];
 }
 
-/** What was reserved stays so: somebody may still send it. */
-function released(before: Reserving, after: Reserving): string[] {
+/**
+ * Reports reservations that were dropped. They must stay, because an older version may still send
+ * those fields.
+ */
+function droppedReservations(before: Reserving, after: Reserving): string[] {
   return (before.reserved ?? []).flatMap((entry) => {
     if (typeof entry === 'string')
       return after.isReservedName(entry)
@@ -101,13 +113,13 @@ function released(before: Reserving, after: Reserving): string[] {
   });
 }
 
-/** The library's own isReservedId takes the last number of a range for free. */
+/** Replaces the library's `isReservedId`, which treats the last number of a range as free. */
 const isReserved = ({ reserved }: Reserving, from: number, to: number): boolean =>
   (reserved ?? []).some(
     (entry) => typeof entry !== 'string' && (entry[0] ?? 0) <= from && (entry[1] ?? 0) >= to,
   );
 
-const changed = (what: string, before: string, after: string): string[] =>
-  before === after ? [] : [`${what} was ${before}, and is ${after}`];
+const difference = (label: string, before: string, after: string): string[] =>
+  before === after ? [] : [`${label} was ${before}, and is ${after}`];
 
 const nameOf = ({ fullName }: protobuf.ReflectionObject): string => fullName.replace(/^\./, '');

@@ -14,15 +14,15 @@ const ROOT = join(import.meta.dirname, '../..');
 
 export type ProxyName = 'haproxy' | 'caddy';
 
-/** HAProxy and Caddy as `docker-compose.yml` starts them, but on a network of Docker's. */
+/** HAProxy and Caddy, started as in `docker-compose.yml` but on a Docker network. */
 export interface ProxyContainers {
   names: Record<ProxyName, string>;
-  /** Waits until the one answers. */
+  /** Waits until the proxy responds. */
   ready(which: ProxyName): Promise<void>;
   remove(): Promise<void>;
 }
 
-/** What is read of `docker-compose.yml`. */
+/** The parts of `docker-compose.yml` that are used here. */
 interface Compose {
   services: Record<
     ProxyName,
@@ -36,14 +36,14 @@ interface Compose {
   >;
 }
 
-/** Folders as the containers see them. */
+/** Directories as seen from inside the containers. */
 export interface ProxyFolders {
   run: string;
   haproxy: string;
   srv: string;
 }
 
-/** As in `docker-compose.yml`. */
+/** The directories that `docker-compose.yml` uses. */
 export const composeFolders: ProxyFolders = {
   run: '/run/covey',
   haproxy: '/var/lib/covey/haproxy',
@@ -51,9 +51,9 @@ export const composeFolders: ProxyFolders = {
 };
 
 /**
- * Starts both with what a new node has. Their folders are `run`, `haproxy`, `srv`, `acme`, `config`
- * and `data` below `folder`.
- * @param options.more further arguments of each one's `docker run`
+ * Starts both proxies with the configuration of a new node. They mount the subdirectories `run`,
+ * `haproxy`, `srv`, `acme`, `config` and `data` of `folder`.
+ * @param options.more additional `docker run` arguments for each proxy
  */
 export async function startProxyContainers({
   folder,
@@ -71,26 +71,26 @@ export async function startProxyContainers({
   const log = (line: string) => process.stderr.write(`${line}\n`);
   await ensureDocker(log);
   await ensureImages(log);
-  const outside = (name: string) => join(folder, name);
-  const place = async (name: string, to: string) => {
+  const hostPath = (name: string) => join(folder, name);
+  const copyNodeFile = async (name: string, to: string) => {
     const text = await readFile(join(ROOT, 'node', name), 'utf8');
-    await writeFile(outside(to), text.replaceAll(composeFolders.run, inside.run));
+    await writeFile(hostPath(to), text.replaceAll(composeFolders.run, inside.run));
   };
   for (const name of ['run', 'haproxy', 'srv', 'acme', 'config', 'data'])
-    await mkdir(outside(name), { recursive: true });
-  await place('haproxy.cfg', 'haproxy/haproxy.cfg');
-  await place('Caddyfile', 'Caddyfile');
-  await place('maintenance.html', 'srv/index.html');
-  await writeFile(outside('haproxy/domains.map'), '');
+    await mkdir(hostPath(name), { recursive: true });
+  await copyNodeFile('haproxy.cfg', 'haproxy/haproxy.cfg');
+  await copyNodeFile('Caddyfile', 'Caddyfile');
+  await copyNodeFile('maintenance.html', 'srv/index.html');
+  await writeFile(hostPath('haproxy/domains.map'), '');
 
   const names = { haproxy: `${prefix}-haproxy-${suffix}`, caddy: `${prefix}-caddy-${suffix}` };
   const user = ['--user', `${process.getuid?.()}:${process.getgid?.()}`];
-  const mount = (from: string, to: string) => ['--volume', `${outside(from)}:${to}`];
+  const mount = (from: string, to: string) => ['--volume', `${hostPath(from)}:${to}`];
   const container = (name: string, ...rest: string[]) =>
     run(['docker', 'run', '--detach', '--name', name, ...user, ...mount('run', inside.run), ...rest]);
   const services = load(await readFile(join(ROOT, 'docker-compose.yml'), 'utf8')) as Compose;
-  /** How each ends, as on a node. */
-  const ending = (which: ProxyName) => {
+  /** Returns the `docker run` flags that make the proxy stop as it does on a node. */
+  const stopFlags = (which: ProxyName) => {
     const { stop_signal: signal, stop_grace_period: grace } = services.services[which];
     return [
       '--stop-timeout',
@@ -98,8 +98,8 @@ export async function startProxyContainers({
       ...(signal ? ['--stop-signal', signal] : []),
     ];
   };
-  /** The image, and what runs in it, as on a node. */
-  const running = (which: ProxyName) => {
+  /** Returns the `docker run` arguments for the image and command that a node uses. */
+  const commandArgs = (which: ProxyName) => {
     const { entrypoint, command, extra_hosts: hosts = [] } = services.services[which];
     const [program = '', ...rest] = [...entrypoint, ...command].map((word) =>
       word
@@ -113,16 +113,16 @@ export async function startProxyContainers({
     const engine = makeEngine();
     for (const name of Object.values(names)) await engine.removeContainer(name, { force: true });
   };
-  const answers: Record<ProxyName, () => Promise<true>> = {
+  const probes: Record<ProxyName, () => Promise<true>> = {
     haproxy: async () => {
-      await commandSocket(outside('run/haproxy.sock'))('show info', new AbortController().signal);
-      return listens(outside('run/haproxy-master.sock'));
+      await commandSocket(hostPath('run/haproxy.sock'))('show info', new AbortController().signal);
+      return probeSocket(hostPath('run/haproxy-master.sock'));
     },
-    caddy: () => adminAnswers(outside('run/caddy-admin.sock')),
+    caddy: () => probeCaddyAdmin(hostPath('run/caddy-admin.sock')),
   };
   const ready = async (which: ProxyName): Promise<void> => {
-    const answer = () => answers[which]().catch(() => undefined); // it does not listen yet
-    await until(answer, {
+    const probe = () => probes[which]().catch(() => undefined); // the proxy is not listening yet
+    await until(probe, {
       timeout: 30_000,
       every: 50,
       describe: () => `${names[which]} does not answer; its log says why`,
@@ -133,16 +133,16 @@ export async function startProxyContainers({
     container(
       names.haproxy,
       ...mount('haproxy', `${inside.haproxy}:ro`),
-      ...[...ending('haproxy'), ...(more.haproxy ?? [])],
-      ...running('haproxy'),
+      ...[...stopFlags('haproxy'), ...(more.haproxy ?? [])],
+      ...commandArgs('haproxy'),
     ),
     container(
       names.caddy,
       ...[...mount('config', '/config'), ...mount('data', '/data'), ...mount('srv', `${inside.srv}:ro`)],
       ...[...mount('Caddyfile', '/etc/covey/Caddyfile:ro'), ...mount('acme', '/etc/covey/acme:ro')],
-      ...[...ending('caddy'), ...(more.caddy ?? [])],
+      ...[...stopFlags('caddy'), ...(more.caddy ?? [])],
       ...['--env', 'XDG_CONFIG_HOME=/config', '--env', 'XDG_DATA_HOME=/data'],
-      ...running('caddy'),
+      ...commandArgs('caddy'),
     ),
   ]);
   try {
@@ -155,8 +155,8 @@ export async function startProxyContainers({
   return { names, ready, remove };
 }
 
-/** Resolves where somebody takes connections. */
-function listens(socketPath: string): Promise<true> {
+/** Resolves if the socket accepts a connection. */
+function probeSocket(socketPath: string): Promise<true> {
   return new Promise((resolve, reject) => {
     const socket = connect(socketPath, () => {
       socket.destroy();
@@ -166,21 +166,23 @@ function listens(socketPath: string): Promise<true> {
   });
 }
 
-/** Resolves once Caddy's admin API does what it is asked. */
-function adminAnswers(socketPath: string): Promise<true> {
+/** Resolves if Caddy's admin API responds with status 200. */
+function probeCaddyAdmin(socketPath: string): Promise<true> {
   return new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(20_000);
-    const asked = request(
+    const outgoing = request(
       { socketPath, path: '/config/', headers: { host: '' }, agent: false, signal },
-      (got) => {
-        got.resume();
-        got.on('error', reject);
-        got.on('end', () =>
-          got.statusCode === 200 ? resolve(true) : reject(new Error(`Caddy answers with ${got.statusCode}`)),
+      (response) => {
+        response.resume();
+        response.on('error', reject);
+        response.on('end', () =>
+          response.statusCode === 200
+            ? resolve(true)
+            : reject(new Error(`Caddy answers with ${response.statusCode}`)),
         );
       },
     );
-    asked.on('error', reject);
-    asked.end();
+    outgoing.on('error', reject);
+    outgoing.end();
   });
 }

@@ -1,11 +1,11 @@
 import { type View, viewOf } from '../../src/cluster/view.ts';
 
-/** A record's value as it lies in Consul, parsed. */
+/** The parsed JSON value of a record in Consul. */
 export type RawRecord = Record<string, unknown>;
 
 export const host = (name: string) => `${name}.example.com`;
 
-/** What is the same in records of apps on the node `n1`. */
+/** Returns the fields that the records of all apps on node `n1` share. */
 export const onFirst = (name: string) => ({
   repo_url: `https://git.example.com/${name}`,
   branch: 'master',
@@ -15,8 +15,8 @@ export const onFirst = (name: string) => ({
   urls: `http://${host(name)},https://${host(name)}`,
 });
 
-/** A rule at port 80 that leads to a container by the host of its own. */
-const byHost = (name: string, ct: string, more: object = {}) => ({
+/** Returns an HAProxy rule on port 80 that routes a dedicated host name to a container. */
+const hostRule = (name: string, ct: string, overrides: object = {}) => ({
   'http-in': {
     backends: [
       {
@@ -24,7 +24,7 @@ const byHost = (name: string, ct: string, more: object = {}) => ({
         port: 80,
         ct,
         use_backend_option: `if { hdr(host) -i x.${host(name)} }`,
-        ...more,
+        ...overrides,
       },
     ],
   },
@@ -35,12 +35,12 @@ const record = (
   index: number,
   caddyfile: string,
   haproxy: object,
-  more: object = {},
+  overrides: object = {},
 ): RawRecord => ({
   ...onFirst(name),
   caddyfile,
   haproxy: {
-    ...byHost(name, `${name}-web-1`, { peer_port: 80 }),
+    ...hostRule(name, `${name}-web-1`, { peer_port: 80 }),
     [`port-${name}`]: {
       frontend: { mode: 'tcp', bind: [`*:${2220 + index}`], options: ['timeout client 1h'] },
       backends: [
@@ -56,12 +56,15 @@ const record = (
     },
     ...haproxy,
   },
-  ...more,
+  ...overrides,
 });
 
 export const sites = (name: string) => `http://${host(name)}, https://${host(name)}`;
 
-/** Valid apps of all kinds: any of them may go wrong. Each answers with its name. */
+/**
+ * Valid apps of different kinds, any of which a test may corrupt. Their sites respond with the
+ * app's name or proxy to a backend.
+ */
 export const apps: ReadonlyMap<string, RawRecord> = new Map([
   ['alpha_master.11111', record('alpha', 1, `${sites('alpha')} {\n\trespond "alpha"\n}`, {})],
   [
@@ -109,7 +112,7 @@ export const apps: ReadonlyMap<string, RawRecord> = new Map([
 const swarmKey = (name: string, port: number) => ({
   domains: [host(name)],
   haproxy: {
-    ...byHost(name, `${name}-web`),
+    ...hostRule(name, `${name}-web`),
     [name]: {
       frontend: { mode: 'tcp', bind: [`*:${port}`] },
       backends: [{ name, port: 22, ct: `${name}-git` }],
@@ -118,15 +121,15 @@ const swarmKey = (name: string, port: number) => ({
 });
 
 /**
- * Valid swarm keys beside the apps: an app may come to claim what `wanted` has, and none what
- * `alone` has.
+ * Valid swarm keys that exist next to the apps. A mutated app may claim the names and ports of
+ * `wanted`, but never those of `alone`.
  */
 const swarm: ReadonlyMap<string, object> = new Map([
   ['alone', swarmKey('alone', 2398)],
   ['wanted', swarmKey('wanted', 2225)],
 ]);
 
-/** What a node knows where these records are in Consul, the swarm keys beside them. */
+/** Returns the view that a node has if Consul contains these records and the swarm keys. */
 export function viewOfRecords(
   records: ReadonlyMap<string, RawRecord>,
   maintenance: readonly string[] = [],

@@ -5,32 +5,32 @@ import { join } from 'node:path';
 import { run } from '../../src/lib/command.ts';
 import { freePort } from './free-port.ts';
 
-/** A running store. */
+/** A running S3-compatible server. */
 export interface S3 {
-  /** As restic writes it. */
+  /** The repository URL in restic's syntax. */
   url: string;
   credentials: { AWS_ACCESS_KEY_ID: string; AWS_SECRET_ACCESS_KEY: string };
-  /** File of the certificate that it shows, of its own making. */
+  /** The path of the server's self-signed certificate. */
   certificate: string;
   stop(): Promise<void>;
 }
 
-/** An S3-compatible store on a free port, which keeps what it gets in the folder. */
-export async function startS3(folder: string, address = '127.0.0.1'): Promise<S3> {
+/** Starts an S3-compatible server on a free port. It stores its objects under `directory`. */
+export async function startS3(directory: string, address = '127.0.0.1'): Promise<S3> {
   const port = await freePort();
-  const place = join(folder, 's3');
-  await mkdir(place);
-  const [key, certificate] = [join(folder, 's3.key'), join(folder, 's3.crt')];
-  const self = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', certificate];
-  const name = ['-subj', '/CN=localhost', '-addext', `subjectAltName=IP:${address}`];
-  await run('openssl', ['req', ...self, ...name]);
-  // Without TLS restic sends signed pieces, which this server keeps as they come.
+  const dataDirectory = join(directory, 's3');
+  await mkdir(dataDirectory);
+  const [key, certificate] = [join(directory, 's3.key'), join(directory, 's3.crt')];
+  const selfSigned = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', certificate];
+  const subject = ['-subj', '/CN=localhost', '-addext', `subjectAltName=IP:${address}`];
+  await run('openssl', ['req', ...selfSigned, ...subject]);
+  // Without TLS, restic sends signed chunks, which this server would store without decoding them.
   const tls = ['--key', key, '--cert', certificate];
-  const listens = ['-d', place, '-a', address, '-p', `${port}`];
-  const args = [...listens, ...tls, '--configure-bucket', 'backups'];
+  const listenArgs = ['-d', dataDirectory, '-a', address, '-p', `${port}`];
+  const args = [...listenArgs, ...tls, '--configure-bucket', 'backups'];
   const server = spawn('node_modules/.bin/s3rver', args, { stdio: ['ignore', 'pipe', 'inherit'] });
   await once(server.stdout, 'data');
-  server.stdout.resume(); // it tells each request, and would wait for a reader
+  server.stdout.resume(); // the server logs each request and would block on a full pipe
   return {
     url: `s3:https://${address}:${port}/backups/covey`,
     credentials: { AWS_ACCESS_KEY_ID: 'S3RVER', AWS_SECRET_ACCESS_KEY: 'S3RVER' },

@@ -9,22 +9,22 @@ import { type Kind, runSchedule } from '../../src/peer/schedule/schedule.ts';
 import { createFeed } from './feed.ts';
 
 /**
- * A schedule over records, locks and volumes that a test changes. @param locked apps that an
- * operation works on at first
+ * Starts a scheduler over records, locks and volumes that the test can change.
+ * @param locked the apps that an operation has locked initially
  */
 export function startSchedule(
   kinds: readonly Kind[],
-  first: View | undefined,
+  initialView: View | undefined,
   locked: readonly string[] = [],
 ) {
   const stopping = new AbortController();
   const locks = createFeed<KvEntry[]>();
   const volumes = createWatched<void>(undefined);
-  const said: string[] = [];
-  const view = createWatched(first);
+  const logLines: string[] = [];
+  const view = createWatched(initialView);
   let callbacks: WatchCallbacks = {};
-  let asked = 0;
-  /** Which apps an operation works on now. */
+  let watchCount = 0;
+  /** Sets the apps that are locked by an operation. */
   const lock = (...apps: string[]) =>
     locks.put(
       ['shop', 'blog'].map((app) => ({
@@ -36,36 +36,36 @@ export function startSchedule(
       })),
     );
   lock(...locked);
-  const ended = runSchedule(
+  const running = runSchedule(
     {
       kinds,
       view,
       volumes,
       kv: {
-        async *watch(prefix, signal, given = {}) {
-          asked += 1;
+        async *watch(prefix, signal, watchCallbacks = {}) {
+          watchCount += 1;
           if (prefix !== 'lock/app/') throw new Error(`no lock has its key below ${prefix}`);
-          callbacks = given;
+          callbacks = watchCallbacks;
           for await (const entries of locks.watch(signal)) yield { index: 1, entries };
         },
       },
-      logger: createLogger({ level: 'info' }, { write: (line: string) => said.push(line) }),
+      logger: createLogger({ level: 'info' }, { write: (line: string) => logLines.push(line) }),
     },
     stopping.signal,
   );
   const stop = async () => {
     stopping.abort();
-    await ended;
+    await running;
   };
   onTestFinished(stop);
   return {
-    said,
+    said: logLines,
     stop,
     lock,
-    /** How often Consul was asked who holds locks. */
-    asked: () => asked,
-    consulAnswers: (answers: boolean) =>
-      answers ? callbacks.onRecover?.() : callbacks.onError?.(new CoveyError('unavailable', 'no answer')),
+    /** Returns how many times the scheduler has started to watch the locks in Consul. */
+    asked: () => watchCount,
+    consulAnswers: (isReachable: boolean) =>
+      isReachable ? callbacks.onRecover?.() : callbacks.onError?.(new CoveyError('unavailable', 'no answer')),
     volumes: volumes.set,
     change: view.set,
   };

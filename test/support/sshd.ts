@@ -5,42 +5,46 @@ import { join } from 'node:path';
 import { run } from '../../src/lib/command.ts';
 import { freePort } from './free-port.ts';
 
-/** A running server. Who has the key is root there. */
+/** A running SSH server. Its key grants root access. */
 export interface Sshd {
-  /** Settings of a client to which it is the host `bench`. */
+  /** The path of a client configuration file that defines this server as the host `bench`. */
   config: string;
   port: number;
-  /** File of the private key, which is the server's own too. */
+  /** The path of the client's private key, which is also the server's host key. */
   key: string;
   stop(): Promise<void>;
 }
 
 /**
- * A server of its own on a free port, with keys of its own and the ciphers that it comes with;
- * undefined without sshd.
+ * Starts an SSH server on a free port, with a new key and the default ciphers. Returns undefined if
+ * sshd is not installed.
  */
-export async function startSshd(folder: string, address = '127.0.0.1'): Promise<Sshd | undefined> {
+export async function startSshd(directory: string, address = '127.0.0.1'): Promise<Sshd | undefined> {
   const sshd = (await run('which', ['sshd'], { accept: [0, 1] })).stdout.trim();
   if (sshd === '') return undefined;
-  const key = join(folder, 'ssh-key');
+  const key = join(directory, 'ssh-key');
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
-  await writeFile(join(folder, 'authorized'), await readFile(`${key}.pub`), { mode: 0o600 });
+  await writeFile(join(directory, 'authorized'), await readFile(`${key}.pub`), { mode: 0o600 });
   await mkdir('/run/sshd', { recursive: true });
   const port = await freePort();
-  const settings = [`ListenAddress=${address}`, `HostKey=${key}`, `AuthorizedKeysFile=${folder}/authorized`];
-  const more = [
+  const settings = [
+    `ListenAddress=${address}`,
+    `HostKey=${key}`,
+    `AuthorizedKeysFile=${directory}/authorized`,
+  ];
+  const moreSettings = [
     'StrictModes=no',
     'PidFile=none',
     'UsePAM=no',
     'PermitRootLogin=yes',
     'Subsystem=sftp internal-sftp',
   ];
-  const options = [...settings, ...more].flatMap((option) => ['-o', option]);
+  const options = [...settings, ...moreSettings].flatMap((option) => ['-o', option]);
   const server = spawn(sshd, ['-D', '-e', '-f', '/dev/null', '-p', `${port}`, ...options], {
     stdio: 'ignore',
   });
-  await answers(address, port, server);
-  const config = join(folder, 'ssh-config');
+  await waitUntilReady(address, port, server);
+  const config = join(directory, 'ssh-config');
   const client = [
     `HostName ${address}`,
     `Port ${port}`,
@@ -61,10 +65,10 @@ export async function startSshd(folder: string, address = '127.0.0.1'): Promise<
   };
 }
 
-async function answers(address: string, port: number, server: ChildProcess): Promise<void> {
+async function waitUntilReady(address: string, port: number, server: ChildProcess): Promise<void> {
   while (server.exitCode === null) {
-    const tried = await run('ssh-keyscan', ['-T', '1', '-p', `${port}`, address], { accept: [0, 1] });
-    if (tried.stdout !== '') return;
+    const scan = await run('ssh-keyscan', ['-T', '1', '-p', `${port}`, address], { accept: [0, 1] });
+    if (scan.stdout !== '') return;
   }
   throw new Error(`sshd ended with ${server.exitCode}`);
 }

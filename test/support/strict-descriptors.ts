@@ -14,13 +14,13 @@ type Declared = { file: string; kind: 'message' | 'enum' | 'service'; mapEntry?:
 const REPEATED = 3;
 const MESSAGE = 11;
 const ENUM = 14;
-// Whole numbers, bool and string.
+// The types that a map key can have: integers, bool and string.
 const KEY_TYPES = [3, 4, 5, 6, 7, 8, 9, 13, 15, 16, 17, 18];
 
 /**
- * What a strict reader, as that of Go, finds wrong with these files, which have to be all that they
- * need. Written from the rules of descriptor.proto and of proto3, with nothing of what makes
- * descriptors.
+ * Returns the problems that a strict parser, such as Go's, would find in these file descriptors.
+ * The list must include all their dependencies. The checks follow the rules of descriptor.proto and
+ * proto3, and share no code with the descriptor generator.
  */
 export function problemsOf(files: readonly IFileDescriptorProto[]): string[] {
   const problems: string[] = [];
@@ -31,13 +31,13 @@ export function problemsOf(files: readonly IFileDescriptorProto[]): string[] {
     if (names.has(name)) problems.push(`${name} is declared twice`);
     names.add(name);
   };
-  const declare = (name: string, what: Declared) => {
+  const declare = (name: string, declaration: Declared) => {
     claim(name);
-    declared.set(name, what);
+    declared.set(name, declaration);
   };
   const declareEnum = (file: string, scope: string, type: Enum) => {
     declare(`${scope}.${type.name}`, { file, kind: 'enum' });
-    // A value stands beside its enum, not in it.
+    // An enum value is declared in the scope that contains the enum, not inside the enum.
     for (const value of type.value ?? []) claim(`${scope}.${value.name}`);
   };
   const declareMessage = (file: string, scope: string, message: Message) => {
@@ -65,33 +65,39 @@ function problemsOfFile(
   declared: ReadonlyMap<string, Declared>,
 ): string[] {
   const problems: string[] = [];
-  const check = (right: boolean, what: string) => right || problems.push(`${file.name}: ${what}`);
+  const check = (isValid: boolean, problem: string) => isValid || problems.push(`${file.name}: ${problem}`);
   const dependencies: string[] = file.dependency ?? [];
   const used = new Set<string>();
 
-  const refer = (where: string, name: string | undefined, kind: Declared['kind']) => {
+  const refer = (location: string, name: string | undefined, kind: Declared['kind']) => {
     const found = declared.get(name ?? '');
-    check(name?.startsWith('.') === true, `${where}: ${name} is no full name`);
-    check(found?.kind === kind, `${where}: ${name} is no ${kind}`);
+    check(name?.startsWith('.') === true, `${location}: ${name} is no full name`);
+    check(found?.kind === kind, `${location}: ${name} is no ${kind}`);
     if (found && found.file !== file.name) used.add(found.file);
   };
 
   const checkField = (scope: string, message: Message, field: Field) => {
-    const where = `${scope}.${field.name}`;
+    const location = `${scope}.${field.name}`;
     const { number = 0, type = 0, typeName } = field;
-    check(number >= 1 && number < 2 ** 29 && !(number >= 19_000 && number < 20_000), `${where}: its number`);
-    check(type >= 1 && type <= 18 && type !== 10, `${where}: its type ${type}`);
-    check(field.label === 1 || field.label === REPEATED, `${where}: its label ${field.label}`);
-    check((field.jsonName ?? '') !== '', `${where}: no json_name`);
+    check(
+      number >= 1 && number < 2 ** 29 && !(number >= 19_000 && number < 20_000),
+      `${location}: its number`,
+    );
+    check(type >= 1 && type <= 18 && type !== 10, `${location}: its type ${type}`);
+    check(field.label === 1 || field.label === REPEATED, `${location}: its label ${field.label}`);
+    check((field.jsonName ?? '') !== '', `${location}: no json_name`);
     for (const { start = 0, end = 0 } of message.reservedRange ?? [])
-      check(number < start || number >= end, `${where}: its number is reserved`);
-    check(!message.reservedName?.includes(field.name ?? ''), `${where}: its name is reserved`);
+      check(number < start || number >= end, `${location}: its number is reserved`);
+    check(!message.reservedName?.includes(field.name ?? ''), `${location}: its name is reserved`);
     if (type !== MESSAGE && type !== ENUM)
-      return check(!typeName, `${where}: a type's name with type ${type}`);
-    refer(where, typeName, type === ENUM ? 'enum' : 'message');
+      return check(!typeName, `${location}: a type's name with type ${type}`);
+    refer(location, typeName, type === ENUM ? 'enum' : 'message');
     if (declared.get(typeName ?? '')?.mapEntry) {
-      check(typeName === `${scope}.${entryName(field.name ?? '')}`, `${where}: its map entry is ${typeName}`);
-      check(field.label === REPEATED, `${where}: a map that is not repeated`);
+      check(
+        typeName === `${scope}.${entryName(field.name ?? '')}`,
+        `${location}: its map entry is ${typeName}`,
+      );
+      check(field.label === REPEATED, `${location}: a map that is not repeated`);
     }
   };
 
@@ -119,13 +125,13 @@ function problemsOfFile(
     }
   };
 
-  const checkEntry = (name: string, message: Message, around: Message | undefined) => {
-    const [key, value, ...more] = message.field ?? [];
+  const checkEntry = (name: string, message: Message, parent: Message | undefined) => {
+    const [key, value, ...rest] = message.field ?? [];
     const isPart = (field: Field | undefined, part: string, number: number) =>
       field?.name === part && field.number === number && field.label === 1 && ownOneof(field) === undefined;
     check(isPart(key, 'key', 1) && KEY_TYPES.includes(key?.type ?? 0), `${name}: its key`);
-    check(isPart(value, 'value', 2) && more.length === 0, `${name}: its value`);
-    const users = (around?.field ?? []).filter(({ typeName }) => typeName === name);
+    check(isPart(value, 'value', 2) && rest.length === 0, `${name}: its value`);
+    const users = (parent?.field ?? []).filter(({ typeName }) => typeName === name);
     check(users.length === 1, `${name}: the entry of ${users.length} maps`);
   };
 
@@ -141,7 +147,7 @@ function problemsOfFile(
     }
   };
 
-  const checkMessage = (scope: string, message: Message, around?: Message) => {
+  const checkMessage = (scope: string, message: Message, parent?: Message) => {
     const name = `${scope}.${message.name}`;
     const fields = (message.field ?? []) as Field[];
     for (const key of ['number', 'jsonName'] as const)
@@ -150,7 +156,7 @@ function problemsOfFile(
       check(start >= 1 && start < end, `${name}: reserves ${start} to before ${end}`);
     for (const field of fields) checkField(name, message, field);
     checkOneofs(name, message);
-    if (message.options?.mapEntry) checkEntry(name, message, around);
+    if (message.options?.mapEntry) checkEntry(name, message, parent);
     for (const each of message.nestedType ?? []) checkMessage(name, each, message);
     for (const each of message.enumType ?? []) checkEnum(name, each);
   };
@@ -176,14 +182,14 @@ function problemsOfFile(
 }
 
 /**
- * Undefined for a field outside of oneofs, though protobufjs gives each message a 0 there by its
- * prototype.
+ * Returns the index of the field's oneof, or undefined if it has none. protobufjs would supply 0
+ * through the prototype.
  */
 function ownOneof(field: Field): number | undefined {
   return Object.hasOwn(field, 'oneofIndex') ? field.oneofIndex : undefined;
 }
 
-/** `unit_prices` -> `UnitPricesEntry` */
+/** Returns the name of a map field's entry type, such as `UnitPricesEntry` for `unit_prices`. */
 function entryName(field: string): string {
   const words = field.split('_').filter((word) => word !== '');
   return `${words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')}Entry`;

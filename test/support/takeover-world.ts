@@ -10,11 +10,11 @@ import { createVirtualTime } from './virtual-time.ts';
 const APP = 'app_m.1';
 const MASTER = 'node1';
 const SLAVE = 'node2';
-const silent = { info: () => undefined, warn: () => undefined, error: () => undefined };
+const silentLogger = { info: () => undefined, warn: () => undefined, error: () => undefined };
 
 /**
- * What may befall a node, from a moment on, for some time, in milliseconds. `backup`: then Consul
- * gets one back that is so old.
+ * A fault on a node that starts at `at` and lasts for `for`, both in milliseconds. For the kind
+ * `backup`, Consul is restored at `at` from a backup whose age is `for`.
  */
 export interface Mishap {
   kind: 'partition' | 'machine' | 'peer' | 'consul' | 'stop' | 'backup';
@@ -24,42 +24,47 @@ export interface Mishap {
 }
 
 export interface WorldResult {
-  /** When two nodes ran the app at once; undefined: never. */
+  /**
+   * The first time at which two nodes ran the app simultaneously, or undefined if they never did.
+   */
   twoWritersAt: number | undefined;
-  /** When the slave's app ran first. */
+  /** The time at which the app first ran on the slave. */
   takenOverAt: number | undefined;
-  /** Who runs the app in the end. */
+  /** The nodes that run the app at the end of the simulation. */
   running: string[];
 }
 
 /**
- * A master with its peer, a slave, and Consul, by the very code of the lease and of the decision.
- * Docker, gossip and the operation of a takeover are models with the times that they take.
+ * Simulates a master with its peer, a slave and Consul, using the real code for the lease and the
+ * failover decision. Docker, gossip and the failover operation are modelled with realistic delays.
  */
 export async function simulateTakeover(
   seed: number,
-  mishaps: readonly Mishap[],
-  until: number,
+  faults: readonly Mishap[],
+  durationMs: number,
   network: { slow?: number; lossy?: number } = {},
 ): Promise<WorldResult> {
   const random = seeded(seed);
-  const between = (least: number, most: number) => least + random() * (most - least);
+  const between = (min: number, max: number) => min + random() * (max - min);
   const time = createVirtualTime();
   const consul = createVirtualConsul(time, random, network);
-  const isHit = (node: string, ...kinds: Mishap['kind'][]) =>
-    mishaps.some(
-      (it) =>
-        it.node === node && kinds.includes(it.kind) && time.now() >= it.at && time.now() < it.at + it.for,
+  const hasFault = (node: string, ...kinds: Mishap['kind'][]) =>
+    faults.some(
+      (each) =>
+        each.node === node &&
+        kinds.includes(each.kind) &&
+        time.now() >= each.at &&
+        time.now() < each.at + each.for,
     );
-  const isCut = (node: string) => () => isHit(node, 'partition', 'machine', 'consul');
+  const isCut = (node: string) => () => hasFault(node, 'partition', 'machine', 'consul');
   const record = { master: MASTER, slave: SLAVE as string | null };
-  /** What an operation has begun to start, and not recorded. */
+  /** Set while an operation is starting the app and has not written the record yet. */
   let starting: string | undefined;
   const running = new Set<string>();
   let twoWritersAt: number | undefined;
   let takenOverAt: number | undefined;
 
-  function runs(node: string): void {
+  function markRunning(node: string): void {
     running.add(node);
     if (running.size > 1) twoWritersAt ??= time.now();
     if (node === SLAVE) takenOverAt ??= time.now();
@@ -72,90 +77,92 @@ export async function simulateTakeover(
   const never = new AbortController().signal;
 
   function startPeer(): void {
-    // What a life that has ended still does comes to nothing; but a request that it had sent may
-    // arrive.
-    const isOver = () => keeper !== life;
+    // Once this peer has stopped, its remaining work has no effect. A request that it already sent
+    // may still arrive.
+    const isStopped = () => keeper !== instance;
     const file: LeaseFile = {
       value: () => stored,
       set: async (value) => {
-        if (!isOver()) stored = value;
+        if (!isStopped()) stored = value;
       },
     };
-    const kv = consul.from(() => isOver() || isCut(MASTER)());
-    const life: Keeper = createKeeper({
+    const kv = consul.from(() => isStopped() || isCut(MASTER)());
+    const instance: Keeper = createKeeper({
       node: MASTER,
       kv,
       file,
       boot: `${boot}`,
       time,
-      logger: silent,
+      logger: silentLogger,
       stop: async (apps, { graceSeconds }) => {
-        if (isOver() || !apps.includes(APP) || !running.has(MASTER)) return { ran: [], failed: [] };
+        if (isStopped() || !apps.includes(APP) || !running.has(MASTER)) return { ran: [], failed: [] };
         await time.sleep(between(50, graceSeconds * 1000 + 300), never);
-        if (!isOver()) running.delete(MASTER);
+        if (!isStopped()) running.delete(MASTER);
         return { ran: [APP], failed: [] };
       },
     });
-    keeper = life;
-    const known = time.now() + between(200, 1_500);
+    keeper = instance;
+    const recordsLoadedAt = time.now() + between(200, 1_500);
     const follow = () => {
-      if (keeper !== life) return;
+      if (keeper !== instance) return;
       if (isCut(MASTER)()) time.at(time.now() + 100, follow);
-      else life.follow(() => (record.master === MASTER && record.slave ? [APP] : []), startApp);
+      else instance.follow(() => (record.master === MASTER && record.slave ? [APP] : []), startApp);
     };
-    time.at(known, follow);
-    void life.run();
+    time.at(recordsLoadedAt, follow);
+    void instance.run();
 
     async function startApp(_app: string, signal: AbortSignal): Promise<boolean> {
       if (running.has(MASTER)) return true;
-      if (isCut(MASTER)() || consul.isLocked() || life.forbids(APP)) return false;
+      if (isCut(MASTER)() || consul.isLocked() || instance.forbids(APP)) return false;
       if (starting !== undefined) return false;
       if (record.master !== MASTER) return true;
       await time.sleep(between(300, 2_000), signal);
-      // Docker may start it though compose was killed.
+      // Docker may start the app even though compose was killed.
       if (signal.aborted && random() < 0.5) return false;
-      if (keeper === life && !isHit(MASTER, 'machine')) runs(MASTER);
+      if (keeper === instance && !hasFault(MASTER, 'machine')) markRunning(MASTER);
       return true;
     }
-    // As the node's loop does after the machine's boot.
-    const boots = async () => {
-      if (keeper !== life) return;
-      if (!(await startApp(APP, never))) time.at(time.now() + 5_000, () => void boots());
+    // Starts the app as the node's reconcile loop does after a boot.
+    const startAfterBoot = async () => {
+      if (keeper !== instance) return;
+      if (!(await startApp(APP, never))) time.at(time.now() + 5_000, () => void startAfterBoot());
     };
-    time.at(known + 100, () => void boots());
+    time.at(recordsLoadedAt + 100, () => void startAfterBoot());
   }
 
-  function endPeer(): void {
+  function stopPeer(): void {
     keeper = undefined;
   }
 
   // The slave.
-  const signs = createSigns(time.now);
+  const observer = createSigns(time.now);
   let lastAlive = 0;
   let lastReached = 0;
   const consulLag = between(4_000, 8_000);
   const gossipLag = between(2_000, 7_000);
 
-  function lookAtMaster(): void {
-    time.at(time.now() + 500, lookAtMaster);
-    // Who is cut off himself takes the others for lost.
+  function pollMaster(): void {
+    time.at(time.now() + 500, pollMaster);
+    // A node that is cut off itself sees the other nodes as failed.
     if (!isCut(MASTER)() && !isCut(SLAVE)()) lastAlive = time.now();
-    const isApart = isHit(MASTER, 'partition', 'machine', 'peer', 'stop') || isHit(SLAVE, 'partition');
-    if (!isApart) lastReached = time.now();
+    const isPeerUnreachable =
+      hasFault(MASTER, 'partition', 'machine', 'peer', 'stop') || hasFault(SLAVE, 'partition');
+    if (!isPeerUnreachable) lastReached = time.now();
     if (isCut(SLAVE)()) return;
     if (record.slave !== SLAVE) return;
-    // What is followed comes late, above all after the node was cut off.
+    // Watched keys arrive late, especially after the node was cut off.
     const entries = consul.entries();
     time.at(time.now() + between(5, random() < 0.1 ? 3_000 : 100), () => {
-      if (!isCut(SLAVE)()) signs.leases(entries);
+      if (!isCut(SLAVE)()) observer.leases(entries);
     });
     const isAlive = time.now() - lastAlive < consulLag;
     const isReached = time.now() - lastReached < gossipLag;
-    if (isAlive) signs.alive(MASTER, time.now() - CONSUL_LAG);
-    if (isReached) signs.alive(MASTER, time.now() - GOSSIP_LAG);
-    const answers = !isHit(MASTER, 'partition', 'machine') && !isHit(SLAVE, 'partition');
-    if (answers && (signs.of(MASTER)?.silentFor ?? 0) > SILENT_AFTER) signs.alive(MASTER, time.now());
-    const seen = signs.of(MASTER);
+    if (isAlive) observer.alive(MASTER, time.now() - CONSUL_LAG);
+    if (isReached) observer.alive(MASTER, time.now() - GOSSIP_LAG);
+    const isMachineUp = !hasFault(MASTER, 'partition', 'machine') && !hasFault(SLAVE, 'partition');
+    if (isMachineUp && (observer.of(MASTER)?.silentFor ?? 0) > SILENT_AFTER)
+      observer.alive(MASTER, time.now());
+    const observed = observer.of(MASTER);
     const decision = decide({
       master: MASTER,
       after: 10_000,
@@ -164,12 +171,16 @@ export async function simulateTakeover(
       unfinishedOn: undefined,
       state: isAlive ? 'alive' : 'failed',
       reachedBy: isReached ? ['node3'] : [],
-      lease: seen && { ...seen, covers: seen.lease.apps.includes(APP), guarded: seen.lease.guarded },
+      lease: observed && {
+        ...observed,
+        covers: observed.lease.apps.includes(APP),
+        guarded: observed.lease.guarded,
+      },
       volumes: [{ volume: 'v', age: 0 }],
     });
     if (starting !== undefined) return;
-    const notBefore = time.now() + 10_000 - (seen?.silentFor ?? 0);
-    if (decision.verdict === 'take over' && seen) void takeOver({ ...seen.lease, notBefore });
+    const notBefore = time.now() + 10_000 - (observed?.silentFor ?? 0);
+    if (decision.verdict === 'take over' && observed) void takeOver({ ...observed.lease, notBefore });
   }
 
   async function takeOver(lease: { incarnation: string; counter: number; notBefore: number }): Promise<void> {
@@ -180,11 +191,11 @@ export async function simulateTakeover(
       await time.sleep(between(100, 1_500), lock.signal);
       const kv = consul.from(isCut(SLAVE)) as Parameters<typeof takeLease>[0]['kv'];
       const fence = { holder: MASTER, ...lease };
-      await takeLease({ kv, node: SLAVE, memory: { lease: signs.of }, time }, lock, fence, lock.signal);
+      await takeLease({ kv, node: SLAVE, memory: { lease: observer.of }, time }, lock, fence, lock.signal);
       starting = SLAVE;
       await time.sleep(between(300, 2_000), lock.signal);
       lock.signal.throwIfAborted();
-      runs(SLAVE);
+      markRunning(SLAVE);
       await time.sleep(between(300, 1_500), lock.signal);
       while (isCut(SLAVE)()) {
         lock.signal.throwIfAborted();
@@ -194,7 +205,7 @@ export async function simulateTakeover(
       Object.assign(record, { master: SLAVE, slave: null });
       starting = undefined;
     } catch {
-      // Undone; the journal goes once Consul can be told.
+      // The operation is undone. Its journal is removed once Consul is reachable.
       await time.sleep(between(50, 2_000), never);
       running.delete(SLAVE);
       while (isCut(SLAVE)()) await time.sleep(200, never);
@@ -203,36 +214,36 @@ export async function simulateTakeover(
     await lock.release();
   }
 
-  runs(MASTER);
+  markRunning(MASTER);
   startPeer();
-  time.at(500, lookAtMaster);
-  for (const { at, for: age } of mishaps.filter(({ kind }) => kind === 'backup'))
+  time.at(500, pollMaster);
+  for (const { at, for: age } of faults.filter(({ kind }) => kind === 'backup'))
     time.at(at - age, () => time.at(at, consul.backUp()));
-  for (const mishap of mishaps.filter(({ node }) => node === MASTER)) {
-    const { kind, at } = mishap;
-    const back = at + mishap.for;
+  for (const fault of faults.filter(({ node }) => node === MASTER)) {
+    const { kind, at } = fault;
+    const recoveredAt = at + fault.for;
     if (kind === 'machine') {
       time.at(at, () => {
-        endPeer();
+        stopPeer();
         running.delete(MASTER);
         boot += 1;
       });
-      time.at(back, () => keeper ?? startPeer());
+      time.at(recoveredAt, () => keeper ?? startPeer());
     }
     if (kind === 'peer') {
-      time.at(at, endPeer);
-      time.at(back, () => keeper ?? (isHit(MASTER, 'machine') ? undefined : startPeer()));
+      time.at(at, stopPeer);
+      time.at(recoveredAt, () => keeper ?? (hasFault(MASTER, 'machine') ? undefined : startPeer()));
     }
     if (kind === 'stop') {
       time.at(at, () => {
-        const life = keeper;
-        void life?.close().then(() => {
-          if (keeper === life) endPeer();
+        const instance = keeper;
+        void instance?.close().then(() => {
+          if (keeper === instance) stopPeer();
         });
       });
-      time.at(back, () => keeper ?? (isHit(MASTER, 'machine') ? undefined : startPeer()));
+      time.at(recoveredAt, () => keeper ?? (hasFault(MASTER, 'machine') ? undefined : startPeer()));
     }
   }
-  await time.runTo(until);
+  await time.runTo(durationMs);
   return { twoWritersAt, takenOverAt, running: [...running] };
 }

@@ -7,17 +7,18 @@ import { clusterMethods } from '../../src/rpc/proto.ts';
 import { memoryOf } from './memory.ts';
 import { plainKv } from './plain-kv.ts';
 
-const record = (name: string, owner: string | undefined, more: object = {}) => ({
+const record = (name: string, owner: string | undefined, overrides: object = {}) => ({
   repo_url: `https://git.example.com/${owner ?? 'staff'}/${name}`,
   branch: 'master',
   owner,
   master: 'n1',
   slave: 'n2',
-  ...more,
+  ...overrides,
 });
 
-/** One app of the tenant "agency", and apps of others. */
+/** The only app of the tenant "agency". */
 export const own = 'shop_master.11111';
+/** The apps of another tenant and of the staff. */
 export const foreign = ['bank_master.22222', 'blog_qualif.33333'] as const;
 export const records = {
   [own]: record('shop', 'agency', {
@@ -28,7 +29,7 @@ export const records = {
   [foreign[1]]: record('blog', undefined, { volumes: ['vault'] }),
 };
 
-/** What no message for the tenant may have in it. */
+/** Strings that no message for the tenant may contain. */
 export const secrets = [
   ...foreign,
   ...['bankmaster22222', 'blogqualif33333', 'vault'],
@@ -43,7 +44,7 @@ export const limits = {
   apps: 2,
 };
 
-const people = readPeople({
+const defaultAccess = readPeople({
   users: {
     ...Object.fromEntries(['viewer', 'monitor', 'operator'].map((role) => [role, JSON.stringify({ role })])),
     agency: JSON.stringify({ role: 'tenant', limits }),
@@ -53,32 +54,33 @@ const people = readPeople({
 });
 
 /**
- * Service Cluster behind its guard: `called` has what got to the handlers.
- * @param more further apps of the tenant
- * @param keys further ones in Consul
+ * Returns a fake Cluster service behind the real access guard. `called` records the requests that
+ * reached the handlers.
+ * @param more the number of additional apps of the tenant
+ * @param keys additional keys in Consul
  */
 export function guarded(
-  answers: Partial<Record<Call, unknown>> = {},
+  responses: Partial<Record<Call, unknown>> = {},
   { more = 0, keys = {} }: { more?: number; keys?: Record<string, string> } = {},
 ) {
   const called: { name: string; request: unknown }[] = [];
   const handlers = Object.fromEntries(
     Object.entries(clusterMethods).map(([name, { requestStream, responseStream }]) => {
-      const answer = answers[name as Call];
+      const response = responses[name as Call];
       const reply = (request: unknown) => {
         called.push({ name, request });
-        if (answer instanceof Error) throw answer;
+        if (response instanceof Error) throw response;
       };
       async function* stream(request: unknown) {
         if (requestStream) for await (const each of request as AsyncIterable<unknown>) reply(each);
         else reply(request);
-        yield* (answer ?? []) as unknown[];
+        yield* (response ?? []) as unknown[];
       }
-      const once = async (request: unknown) => {
+      const unary = async (request: unknown) => {
         reply(request);
-        return answer ?? {};
+        return response ?? {};
       };
-      return [name, responseStream ? stream : once];
+      return [name, responseStream ? stream : unary];
     }),
   );
   const members = ['n1', 'n2'].map((name, index) => ({
@@ -87,12 +89,12 @@ export function guarded(
     state: 'alive' as const,
     server: true,
   }));
-  const others = Array.from({ length: more }, (_, at) => [
+  const extraApps = Array.from({ length: more }, (_, at) => [
     `more${at}_m.aaaaa`,
     record(`more${at}`, 'agency'),
   ]);
-  const all = { ...records, ...Object.fromEntries(others) };
-  const texts = Object.entries(all).map(([name, value]) => [name, JSON.stringify(value)] as const);
+  const allRecords = { ...records, ...Object.fromEntries(extraApps) };
+  const texts = Object.entries(allRecords).map(([name, value]) => [name, JSON.stringify(value)] as const);
   const memory = memoryOf({ records: Object.fromEntries(texts), members });
   const kv = plainKv();
   for (const [name, value] of texts) kv.write(`app/${name}`, value);
@@ -101,23 +103,27 @@ export function guarded(
   return { called, cluster };
 }
 
-/** All that somebody gets who shows this and calls a method. */
+/**
+ * Calls a method with these credentials, or as the named user, and returns all response messages.
+ */
 export async function callBy(
-  shown: Shown | string,
+  credentials: Shown | string,
   { cluster }: Pick<ReturnType<typeof guarded>, 'cluster'>,
   name: string,
   request: unknown,
-  known: People = people,
+  access: People = defaultAccess,
 ): Promise<unknown[]> {
-  const certificate = typeof shown === 'string' && { certificate: { name: shown, role: 'operator' } };
-  const caller = recognise(known, certificate || (shown as Shown), Date.now());
+  const certificate = typeof credentials === 'string' && {
+    certificate: { name: credentials, role: 'operator' },
+  };
+  const caller = recognise(access, certificate || (credentials as Shown), Date.now());
   const call: CallContext = { signal: new AbortController().signal, caller };
   const method = clusterMethods[name as Call];
   const handler = cluster[name as Call] as (request: unknown, call: CallContext) => unknown;
   if (!method.responseStream) return [await handler(request, call)];
-  async function* all() {
+  async function* requests() {
     yield request;
   }
-  const messages = handler(method.requestStream ? all() : request, call) as AsyncIterable<unknown>;
+  const messages = handler(method.requestStream ? requests() : request, call) as AsyncIterable<unknown>;
   return await Array.fromAsync(messages);
 }

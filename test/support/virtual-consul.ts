@@ -5,31 +5,33 @@ import { CoveyError } from '../../src/lib/errors.ts';
 import { createKeys } from './plain-kv.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
-/** A session ends that long after it was renewed last, at the earliest. */
-const SESSION = 15_000;
+/** The minimum time from a session's last renewal until it expires. */
+const SESSION_TTL_MS = 15_000;
 
-/** No answer is waited for longer. */
-const PATIENCE = 6_000;
+const REQUEST_TIMEOUT_MS = 6_000;
 
 type Access = Pick<Kv, 'get' | 'transaction'>;
 
 /**
- * Keys with check-and-set as Consul has them, behind a network that is slow, cuts nodes off and
- * loses answers.
+ * Keys with Consul's check-and-set semantics, behind a network that is slow, cuts off nodes and
+ * loses responses.
  */
 export interface VirtualConsul {
-  /** As one node reaches it. `isCut`: whether it does not, now. */
+  /**
+   * Returns the client of one node. `isCut` returns whether that node is currently cut off from
+   * Consul.
+   */
   from(isCut: () => boolean): Access;
   entries(): KvEntry[];
   /**
-   * Takes the lock; undefined while somebody holds it. It is lost some time after the node was cut
-   * off.
+   * Acquires the lock, or returns undefined if it is held or the node is cut off. The lock is lost
+   * some time after the node is cut off.
    */
   lock(isCut: () => boolean): (Lock & { holding: AbortSignal }) | undefined;
   isLocked(): boolean;
   /**
-   * Makes a backup. Gives what restores it: keys are as they were then, and who holds the lock has
-   * lost it.
+   * Takes a backup and returns a function that restores it. A restore resets the keys and revokes
+   * the lock.
    */
   backUp(): () => void;
 }
@@ -44,25 +46,26 @@ export function createVirtualConsul(
 
   const { entries, next, apply } = createKeys((session) => holder?.id === session);
 
-  /** One way of a message. */
+  /** Returns the one-way latency of a message, in milliseconds. */
   const latency = () => (random() < slow ? random() * 2_500 : 1 + random() * 40);
 
   /**
-   * A request that is under way when the node is cut off may arrive, or not; nobody hears of it.
+   * Sends a request. If the node is cut off while the request is in flight, the request may or may
+   * not arrive, and the caller gets no response.
    */
-  async function ask<T>(isCut: () => boolean, signal: AbortSignal | undefined, answer: () => T): Promise<T> {
+  async function send<T>(isCut: () => boolean, signal: AbortSignal | undefined, handle: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const fail = () => reject(new CoveyError('unavailable', 'no answer'));
     if (signal?.aborted) fail();
     signal?.addEventListener('abort', fail, { once: true });
-    time.at(time.now() + PATIENCE, fail);
+    time.at(time.now() + REQUEST_TIMEOUT_MS, fail);
     if (!isCut()) {
       time.at(time.now() + latency(), () => {
         if (isCut() && random() < 0.5) return;
-        const given = answer();
+        const response = handle();
         if (random() < lossy) return;
         time.at(time.now() + latency(), () => {
-          if (!isCut()) resolve(given);
+          if (!isCut()) resolve(response);
         });
       });
     }
@@ -71,16 +74,16 @@ export function createVirtualConsul(
 
   return {
     from: (isCut) => ({
-      get: (key, { signal } = {}) => ask(isCut, signal, () => entries.get(key)),
-      transaction: (ops, signal) => ask(isCut, signal, () => apply(ops)),
+      get: (key, { signal } = {}) => send(isCut, signal, () => entries.get(key)),
+      transaction: (ops, signal) => send(isCut, signal, () => apply(ops)),
     }),
     entries: () => [...entries.values()],
     isLocked: () => holder !== undefined,
     backUp: () => {
-      const then = [...entries];
+      const backup = [...entries];
       return () => {
         entries.clear();
-        for (const [key, entry] of then) entries.set(key, entry);
+        for (const [key, entry] of backup) entries.set(key, entry);
         holder?.ended.abort(new CoveyError('locked', 'Consul knows no such session'));
         holder = undefined;
       };
@@ -88,21 +91,21 @@ export function createVirtualConsul(
     lock: (isCut) => {
       if (holder !== undefined || isCut()) return undefined;
       const fence = next();
-      const mine = { id: `session ${fence}`, renewedAt: time.now(), ended: new AbortController() };
-      holder = mine;
-      // The holder stops by its own clock; Consul lets go some time later.
-      const look = () => {
-        if (!isCut()) mine.renewedAt = time.now();
-        const age = time.now() - mine.renewedAt;
-        if (age >= SESSION) mine.ended.abort(new CoveyError('locked', 'the lock is lost'));
-        if (age >= SESSION + 5_000 && holder === mine) holder = undefined;
-        if (holder === mine) time.at(time.now() + 1_000, look);
+      const session = { id: `session ${fence}`, renewedAt: time.now(), ended: new AbortController() };
+      holder = session;
+      // The holder aborts by its own clock. Consul releases the lock some time later.
+      const renew = () => {
+        if (!isCut()) session.renewedAt = time.now();
+        const age = time.now() - session.renewedAt;
+        if (age >= SESSION_TTL_MS) session.ended.abort(new CoveyError('locked', 'the lock is lost'));
+        if (age >= SESSION_TTL_MS + 5_000 && holder === session) holder = undefined;
+        if (holder === session) time.at(time.now() + 1_000, renew);
       };
-      look();
+      renew();
       const release = async () => {
-        if (holder === mine) holder = undefined;
+        if (holder === session) holder = undefined;
       };
-      const { id, ended } = mine;
+      const { id, ended } = session;
       const guard = { op: 'check-session', key: 'lock', session: id } as const;
       return { key: 'lock', fence, guard, signal: ended.signal, holding: ended.signal, release };
     },

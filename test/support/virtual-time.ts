@@ -5,11 +5,14 @@ interface Timer {
   fire: () => void;
 }
 
-/** A clock that stands still until it is told to go on. */
+/** A clock that advances only through `runTo`. */
 export interface VirtualTime extends Clock {
-  /** Calls back at a moment, or at once for one that has passed. */
+  /**
+   * Schedules `work` for the time `moment`. If that time has passed, `work` runs before the clock
+   * advances again.
+   */
   at(moment: number, work: () => void): void;
-  /** Goes on to a moment, through all that happens before. */
+  /** Advances the clock to `moment` and fires all timers that are due until then, in order. */
   runTo(moment: number): Promise<void>;
 }
 
@@ -19,8 +22,8 @@ export function createVirtualTime(): VirtualTime {
 
   function add(at: number, fire: () => void): Timer {
     const timer = { at, fire };
-    const place = timers.findLastIndex((other) => other.at <= at) + 1;
-    timers.splice(place, 0, timer);
+    const index = timers.findLastIndex((other) => other.at <= at) + 1;
+    timers.splice(index, 0, timer);
     return timer;
   }
 
@@ -46,7 +49,7 @@ export function createVirtualTime(): VirtualTime {
     },
     runTo: async (moment) => {
       for (;;) {
-        // All that follows from what has happened so far, without time going on.
+        // Let all pending promise callbacks run before the clock advances.
         await new Promise((resolve) => setImmediate(resolve));
         const next = timers[0];
         if (next === undefined || next.at > moment) break;
